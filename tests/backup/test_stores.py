@@ -5,7 +5,7 @@ from __future__ import annotations
 import errno
 import os
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
@@ -27,9 +27,21 @@ from factorywager.stores.vault.store import VaultStore
 from factorywager.stores.vault.wire import Mode
 from factorywager.transports.files import exchange
 from harness.backups import KEY
-from harness.stores import KWALLET, OS_STORE, enter_bus
+from harness.bus import Bus
+from harness.daemon import Daemon
+from harness.gnome_keyring import GnomeKeyring
+from harness.kwallet import KWallet
+from harness.stores import enter_bus
 
 _NEXT_YEAR = datetime.now(UTC).replace(microsecond=0) + timedelta(days=365)
+
+
+@pytest.fixture
+def own_keyring(request: pytest.FixtureRequest, bus: Bus) -> Iterator[Daemon]:
+    """A backup takes every service, so in a shared daemon it would take what earlier tests have left."""
+    daemon: Daemon = getattr(request, "param", GnomeKeyring)(bus).start()
+    yield daemon
+    daemon.stop()
 
 
 @pytest.mark.parametrize("mode", [Mode.KEY_FILE, Mode.SEALED, pytest.param(Mode.PASSPHRASE, marks=pytest.mark.long)])
@@ -87,22 +99,18 @@ def test_the_keys_of_this_program_come_along_where_something_needs_them(tmp_path
     assert found == [True, False, False]
 
 
-def test_the_first_value_of_a_keyring_s_entry_is_not_the_newest(request: pytest.FixtureRequest, tmp_path: Path) -> None:
-    enter_bus(request.getfixturevalue, OS_STORE)
+def test_the_first_value_of_a_keyring_s_entry_is_not_the_newest(own_keyring: Daemon, tmp_path: Path) -> None:
     keyring, vault = Computer(tmp_path / "keyring", SecretServiceStore()), Computer(tmp_path / "vault")
     keyring.put("token", "one", "two")
-    try:
-        keyring.back_up(tmp_path / "file")
-    finally:
-        run(keyring.operations.delete(Ref(SERVICE, "token")))
+    keyring.back_up(tmp_path / "file")
+    keyring.operations.close()
     vault.restore(tmp_path / "file")
     first, second = run(vault.operations.versions(Ref(SERVICE, "token")))
     assert first.written <= second.written
 
 
-@pytest.mark.parametrize("kind", [OS_STORE, pytest.param(KWALLET, marks=pytest.mark.long)])
-def test_from_the_vault_into_a_keyring_and_back(kind: str, request: pytest.FixtureRequest, tmp_path: Path) -> None:
-    enter_bus(request.getfixturevalue, kind)
+@pytest.mark.parametrize("own_keyring", [GnomeKeyring, pytest.param(KWallet, marks=pytest.mark.long)], indirect=True)
+def test_from_the_vault_into_a_keyring_and_back(own_keyring: Daemon, tmp_path: Path) -> None:
     service = f"{SERVICE}.backup"
     vault, keyring = Computer(tmp_path / "vault"), Computer(tmp_path / "keyring", SecretServiceStore())
     again = Computer(tmp_path / "again")
@@ -116,15 +124,12 @@ def test_from_the_vault_into_a_keyring_and_back(kind: str, request: pytest.Fixtu
         keyring.restore(tmp_path / "first")
         again.restore(tmp_path / "second")
         expected = {Ref(service, "token"): ["one", "two", "three", "five"], Ref(service, "dated"): ["four"]}
-        found = again.histories()
-        assert {ref: texts for ref, texts in found.items() if ref.service == service} == expected
+        assert again.histories() == expected
         keyring.enter()
         assert run(keyring.operations.get(Ref(service, "dated"))).reveal() == "four"
         infos = {info.name: info.expires for info in run(keyring.operations.list(service))}
         assert infos == {"token": None, "dated": _NEXT_YEAR}
     finally:
-        keyring.enter()
-        run(keyring.operations.delete_many(service, ["token", "dated"]))
         keyring.operations.close()
 
 
