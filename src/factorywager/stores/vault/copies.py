@@ -108,13 +108,26 @@ def complete(access: VaultAccess, header: Header, terms: Terms) -> Flow[None]:
 def renew(access: VaultAccess, header: Header, terms: Terms) -> Flow[None]:
     """Make the copy anew if it is damaged; see `complete`."""
     home = access.home
-    found = yield Work(lambda: _read(home, name_of(header)), terms.deadline)
+    found = yield Work(lambda: read(home, name_of(header)), terms.deadline)
     if found is None or found[0] != header:
         yield Work(lambda: set_aside(home, name_of(header)), terms.deadline)
         yield from complete(access, header, terms)
 
 
 # --- using it -----------------------------------------------------------------------------------
+
+
+def read(home: Home, name: str) -> tuple[Header, LockedBuffer] | None:
+    """The header in a copy, and what follows it; ``None`` if it is missing or damaged."""
+    copy = LockedBuffer(LARGEST_HEADER)
+    found = read_private(home.file(name), copy.view, FAILURES)
+    if found is None or found.st_size > LARGEST_HEADER:
+        return None
+    copy.shrink(found.st_size)
+    try:
+        return decode_copy(copy), copy
+    except CorruptError:
+        return None
 
 
 def header_in(home: Home) -> Header | None:
@@ -127,7 +140,7 @@ def header_in(home: Home) -> Header | None:
         return None
     # A rekey that was killed may have left the generation before; nothing was written to that since.
     latest = max(ready, key=lambda name: _written(home.file(f"{name}.db")))
-    found = _read(home, f"{latest}.copy")
+    found = read(home, f"{latest}.copy")
     return None if found is None else found[0]
 
 
@@ -136,7 +149,7 @@ def is_damaged(home: Home) -> bool:
     in_force = home.read()
     if in_force is None or not home.has(name_of(in_force.header)):
         return False  # the next write makes it
-    found = _read(home, name_of(in_force.header))
+    found = read(home, name_of(in_force.header))
     return found is None or found[0] != in_force.header
 
 
@@ -156,7 +169,7 @@ def put_right(home: Home, in_force: InForce, engine: VaultEngine) -> Identity | 
 
 def key_of_file(home: Home, header: Header) -> tuple[LockedBuffer, LockedBuffer] | None:
     """The key and the master key of a vault whose key file is damaged or missing; the file is written anew."""
-    found = _read(home, name_of(header))
+    found = read(home, name_of(header))
     if found is None or found[0] != header or len(found[1].view) != KEY_BYTES:
         return None
     key = found[1]
@@ -175,7 +188,7 @@ def key_of_file(home: Home, header: Header) -> tuple[LockedBuffer, LockedBuffer]
 
 def key_of_store(home: Home, store: Store, header: Header, terms: Terms) -> Flow[LockedBuffer | None]:
     """The key that a store should have, and has lost, if the store can open the copy of it."""
-    found: tuple[Header, LockedBuffer] | None = yield Work(lambda: _read(home, name_of(header)), terms.deadline)
+    found: tuple[Header, LockedBuffer] | None = yield Work(lambda: read(home, name_of(header)), terms.deadline)
     if found is None or found[0] != header or not len(found[1].view):
         return None
     own = yield from _own_key(store, terms)
@@ -211,19 +224,6 @@ def aside(home: Home) -> str | None:
 
 
 # --- within -------------------------------------------------------------------------------------
-
-
-def _read(home: Home, name: str) -> tuple[Header, LockedBuffer] | None:
-    """The header in a copy, and what follows it; ``None`` if it is missing or damaged."""
-    copy = LockedBuffer(LARGEST_HEADER)
-    found = read_private(home.file(name), copy.view, FAILURES)
-    if found is None or found.st_size > LARGEST_HEADER:
-        return None
-    copy.shrink(found.st_size)
-    try:
-        return decode_copy(copy), copy
-    except CorruptError:
-        return None
 
 
 def _own_key(store: Store, terms: Terms) -> Flow[LockedBuffer | None]:

@@ -100,13 +100,13 @@ class Entries:
             " where ?1 is null or service = ?1 order by service, name",
             (service,),
         )
-        return [Info(owner, name, STORE, *map(_time, times)) for owner, name, *times in rows]
+        return [Info(owner, name, STORE, *map(moment_or_none, times)) for owner, name, *times in rows]
 
     def count(self) -> int:
         return int(self._engine.value("select count(*) from entries"))
 
     def expiry(self, ref: Ref) -> datetime | None:
-        return _time(self._engine.value("select expires from entries where service = ? and name = ?", ref))
+        return moment_or_none(self._engine.value("select expires from entries where service = ? and name = ?", ref))
 
     def modified(self, ref: Ref) -> int:
         """The time of the entry's last write; 0 if there is none."""
@@ -198,7 +198,7 @@ class Entries:
         self._engine.execute(
             "insert into entries (service, name, created, modified, expires, revision) values (?1, ?2, ?3, ?3, ?4, ?5)"
             " on conflict do update set modified = ?3, expires = ?4, revision = ?5",
-            (*ref, now, _microseconds(expires), revision),
+            (*ref, now, microseconds_of(expires), revision),
         )
         self._engine.execute(
             "insert into versions values (?, ?, ?, ?, ?, ?)",
@@ -216,7 +216,7 @@ class Entries:
         if not rows:
             return  # another program has just deleted the entry
         present, number, now = rows[0]
-        moment, last = _microseconds(since) or now, number + len(former)
+        moment, last = microseconds_of(since) or now, number + len(former)
         self._engine.execute(
             "update versions set number = ?, written = ? where service = ? and name = ? and revision = ?",
             (last, moment, *ref, present),
@@ -226,7 +226,7 @@ class Entries:
             revision = self._next_revision()
             self._engine.execute(
                 "insert into versions values (?, ?, ?, ?, ?, ?)",
-                (*ref, at, revision, _microseconds(written) or moment, self._sealed(ref, revision, value)),
+                (*ref, at, revision, microseconds_of(written) or moment, self._sealed(ref, revision, value)),
             )
         self._prune(ref, last)
 
@@ -319,7 +319,7 @@ class Entries:
         return sealed
 
     def _opened(self, ref: Ref, revision: int, sealed: bytes | None, expires: int | None = None) -> Secret:
-        return Secret.adopt(self._sealer.open(ref, revision, sealed or b""), _time(expires))
+        return Secret.adopt(self._sealer.open(ref, revision, sealed or b""), moment_or_none(expires))
 
 
 def _is_own_key(ref: Ref) -> bool:
@@ -327,7 +327,7 @@ def _is_own_key(ref: Ref) -> bool:
     return ref.name.rpartition("/")[2] == RECORDS and ref.service in (VAULT, TEAM)
 
 
-def _microseconds(moment: datetime | None) -> int | None:
+def microseconds_of(moment: datetime | None) -> int | None:
     if moment is None:
         return None
     from datetime import UTC, datetime, timedelta
@@ -335,7 +335,7 @@ def _microseconds(moment: datetime | None) -> int | None:
     return (moment - datetime(1970, 1, 1, tzinfo=UTC)) // timedelta(microseconds=1)
 
 
-def _time(microseconds: int | None) -> datetime | None:
+def moment_or_none(microseconds: int | None) -> datetime | None:
     return None if microseconds is None else moment(microseconds)
 
 

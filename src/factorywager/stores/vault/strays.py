@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 
 from ...errors import ConflictError
-from .copies import _read, name_of
+from . import copies
 from .home import Home, generation_of
 from .wire import STORE, Header
 
@@ -62,5 +62,5 @@ def _is_needless(home: Home, generation: str, in_force: Header) -> bool:
         return True
     names = [name for name in os.listdir(home.path) if name != "vault.header" and generation_of(name) is None]
     # without its copy, another version of ``vault.header`` may open it
-    is_lost = _read(home, name_of(in_force._replace(generation=generation))) is None
+    is_lost = copies.read(home, copies.name_of(in_force._replace(generation=generation))) is None
     return is_lost and not any(name.startswith("vault") and "header" in name for name in names)

@@ -11,7 +11,7 @@ from ...model import Ref
 from ...transports.files.descriptor import PLAIN
 from ..abilities import Former
 from ..whole import Decide, WholeEntry
-from .entries import Entries, _microseconds, _time, moment
+from .entries import Entries, microseconds_of, moment, moment_or_none
 
 _HELD: Final = 16 << 20  # bytes of a snapshot in memory; what is more lies in a file without a name
 
@@ -91,7 +91,7 @@ class WholeEntries(Entries):
         assert whole.present is not None
         revision = written = 0
         for at, each in enumerate((*whole.former, whole.present), number + 1):
-            revision, written = self._next_revision(), _microseconds(each.written) or now
+            revision, written = self._next_revision(), microseconds_of(each.written) or now
             self._engine.execute(
                 "insert into versions values (?, ?, ?, ?, ?, ?)",
                 (*ref, at, revision, written, self._sealed(ref, revision, each.value)),
@@ -99,7 +99,7 @@ class WholeEntries(Entries):
         self._engine.execute(
             "insert into entries (service, name, created, modified, expires, revision) values (?1, ?2, ?3, ?4, ?5, ?6)"
             " on conflict do update set created = ?3, modified = ?4, expires = ?5, revision = ?6",
-            (*ref, _microseconds(whole.created) or written, written, _microseconds(whole.expires), revision),
+            (*ref, microseconds_of(whole.created) or written, written, microseconds_of(whole.expires), revision),
         )
 
     # --- within -------------------------------------------------------------------------------
@@ -135,4 +135,4 @@ class WholeEntries(Entries):
                 continue
         present = found.pop(revision, None)
         lost = len(rows) - len(found) - (present is not None) or int(present is None)
-        return WholeEntry(ref, present, tuple(found.values()), moment(created), _time(expires), lost)
+        return WholeEntry(ref, present, tuple(found.values()), moment(created), moment_or_none(expires), lost)
