@@ -1,7 +1,7 @@
 """Each daemon, killed and started again under load: what may be lost, what may not, and that its clients recover.
 
-GNOME Keyring writes its file before it answers.  KWallet and KeePassXC write theirs a moment after, so that a kill
-takes with it what they have acknowledged within that moment, whichever client asks; never what was in the file.
+GNOME Keyring writes its file before it answers, and KWallet is told to.  KeePassXC writes its own a moment after, so
+that a kill takes with it what it has acknowledged within that moment; never what was in the file.
 
 GNOME Keyring writes a new item to its file twice: first without its value, then with it (42.1, ``CreateItem``).  If it
 is killed between the two, it has an entry with an empty value whose ``set`` was never acknowledged.  A replaced item
@@ -182,7 +182,7 @@ def _in_one_life(daemon: Daemon, act: Callable[[], None]) -> None:
 
 
 def _judge(daemon: Daemon, secrets: Secrets, writers: list[Writer]) -> None:
-    """GNOME Keyring holds what it acknowledged; the others one of what was written, whole, or nothing."""
+    """What was acknowledged is there; KeePassXC holds one of what was written, whole, or nothing."""
     found: dict[str, str | None] = {}
     lost: list[str] = []
     with daemon.raw() as raw:
@@ -196,7 +196,7 @@ def _judge(daemon: Daemon, secrets: Secrets, writers: list[Writer]) -> None:
                 assert found[name] == _seen_by_another_client(raw, name)
                 if name in writer.acknowledged and found[name] != writer.acknowledged[name]:
                     lost.append(name)
-    if isinstance(daemon, GnomeKeyring):
+    if not isinstance(daemon, KeePassXC):
         assert lost == []
 
 

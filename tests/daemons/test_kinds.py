@@ -12,7 +12,6 @@ import pytest
 from factorywager.errors import InteractionNotAllowedError
 from factorywager.flow import Deadline, blocking
 from factorywager.stores.secret_service import daemon as daemons
-from factorywager.stores.secret_service import messages as api
 from factorywager.stores.secret_service.store import SecretServiceStore
 from factorywager.stores.store import Terms
 from harness.bus import Bus
@@ -71,11 +70,3 @@ def test_a_daemon_that_imitates_another_has_none_of_its_ways() -> None:
     """As oo7-daemon does, so that GNOME's settings can change its passwords."""
     imitated = '<node><interface name="org.gnome.keyring.InternalUnsupportedGuiltRiddenInterface"/></node>'
     assert daemons.Daemon().described(imitated) == daemons.Daemon()
-
-
-def test_the_objects_that_know_whether_a_wallet_is_open() -> None:
-    """The first two are those of the real program and of its source, the third one of ksecretd's source."""
-    for path, call in zip(
-        ("/modules/kwalletd5", "/modules/kwalletd6", "/ksecretd"), api.wallet_is_open("x"), strict=True
-    ):
-        assert f"{path}\0".encode() in call._fields

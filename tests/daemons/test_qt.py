@@ -110,8 +110,11 @@ def test_a_wallet_that_the_login_opened_needs_nobody(kwallet: KWallet, secrets: 
 
 def test_a_value_that_kwallet_lost_is_an_error_and_not_an_empty_value(kwallet: KWallet, secrets: Caller) -> None:
     kwallet.start()
+    before = kwallet.file.read_bytes()
     secrets.set(SERVICE, "token", "one")
-    kwallet.restart()  # before it has written its file
+    kwallet.kill()
+    kwallet.file.write_bytes(before)  # as if it had ended before it wrote this file
+    kwallet.start()
     with pytest.raises(CorruptError) as caught:
         secrets.get(SERVICE, "token")
     assert caught.value.hint

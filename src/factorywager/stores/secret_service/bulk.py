@@ -152,5 +152,6 @@ def delete_names(conversation: Conversation, service: str, names: Sequence[str])
             if failure is None:
                 error.service, error.name = service, name
                 failure = error
+    yield from conversation.save(owners)
     if failure is not None:
         raise failure

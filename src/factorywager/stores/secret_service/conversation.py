@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import nullcontext
 from typing import TYPE_CHECKING, Final, TypeVar
 
@@ -59,6 +59,13 @@ class Conversation:
         """Unlock collections or items, if there are any; see `DaemonPrompts.unlock`."""
         if objects:
             yield from self.prompts.unlock(self.link, objects, self.terms)
+
+    def save(self, changed: Iterable[str]) -> Flow[None]:
+        """Have the changes of these collections or items written to the disk, if the daemon must be told to."""
+        if self.link.daemon.writes_late:
+            from .kwallet import save
+
+            yield from save(self.link, changed, self.deadline)
 
     def run_prompt(self, prompt: str, *, silent: bool = False) -> Flow[Received]:
         """Show one prompt and return the signal of its completion; see `DaemonPrompts.run`."""

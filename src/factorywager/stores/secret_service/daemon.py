@@ -42,6 +42,7 @@ class Daemon(NamedTuple):
         unlocks_by_prompt: ``Unlock`` always returns a prompt, which shows no dialog if the wallet is open.
         empties_values: returns an empty value for an item whose value it has lost, instead of an error.
         drops_attributes: ``CreateItem`` may leave an item without attributes as it is, so no search finds it.
+        writes_late: writes its file some seconds after a change, unless it is told to; see `kwallet.save`.
         writes_text: keeps a collection without a password as text; see `textual`.
         strips_marks: removes a leading byte order mark from every text (Qt does).
         stores_xml: keeps names in XML, which cannot hold every character.
@@ -61,6 +62,7 @@ class Daemon(NamedTuple):
     unlocks_by_prompt: bool = False
     empties_values: bool = False
     drops_attributes: bool = False
+    writes_late: bool = False
     writes_text: bool = False
     strips_marks: bool = False
     stores_xml: bool = False
@@ -132,6 +134,7 @@ _KWALLET: Final = Daemon(
     unlocks_by_prompt=True,
     empties_values=True,
     drops_attributes=True,
+    writes_late=True,
     strips_marks=True,
     unlock_hint="a login that KWallet shares its password with opens it; otherwise KWallet prompts when it is used",
 )

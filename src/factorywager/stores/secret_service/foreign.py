@@ -109,6 +109,7 @@ def delete_foreign(conversation: Conversation, entry: Foreign) -> Flow[bool]:
         yield from delete_item(conversation, entry.handle)
     except VanishedError:
         return False
+    yield from conversation.save([entry.handle])
     return True
 
 

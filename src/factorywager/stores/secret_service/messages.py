@@ -201,15 +201,6 @@ def collection_label(collection: str) -> MethodCall:
     return _call(collection, dbus.PROPERTIES, "Get", "ss", (_COLLECTION, "Label"))
 
 
-def wallet_is_open(wallet: str) -> list[MethodCall]:
-    """Asks KWallet, through its own interface, whether a wallet is open; one of the calls finds the object.
-
-    The paths are those of kwalletd5, kwalletd6 and ksecretd (KDE/kwallet, src/runtime/ksecretd).
-    """
-    paths = ("/modules/kwalletd5", "/modules/kwalletd6", "/ksecretd")
-    return [_call(path, "org.kde.KWallet", "isOpen", "s", (wallet,)) for path in paths]
-
-
 def item_attributes(item: str) -> MethodCall:
     return _call(item, dbus.PROPERTIES, "Get", "ss", (_ITEM, "Attributes"))
 

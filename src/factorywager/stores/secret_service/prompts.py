@@ -142,10 +142,10 @@ def _asks_nobody(link: SessionLink, objects: Sequence[str], terms: Terms) -> Flo
     """
     if not link.daemon.unlocks_by_prompt:
         return False
+    from .kwallet import is_open
+
     for collection in set(map(api.collection_of, objects)):
-        label = api.property_value((yield from link.ask(api.collection_label(collection), terms.deadline)), "s")
-        replies = yield from link.ask_all(api.wallet_is_open(label), terms.deadline)
-        if not any(dbus.error_name(reply) is None and dbus.body(reply, "b")[0] for reply in replies):
+        if not (yield from is_open(link, collection, terms.deadline)):
             return False
     return True
 

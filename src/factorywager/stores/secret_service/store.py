@@ -94,6 +94,7 @@ class SecretServiceStore:
                     removed = True
                     raise
                 removed = True
+            yield from conversation.save(matches.all)
             return removed
 
         return self._converse(act, terms)

@@ -76,6 +76,13 @@ def write_each(
         collection = yield from _collection(conversation)
         yield from conversation.unlock([collection])
         outcomes |= yield from _write(conversation, collection, service, locked, acknowledged)
+    if daemon.writes_late and acknowledged:
+        try:
+            yield from conversation.save([collection])
+        except (StaleSessionError, UnavailableError):
+            if not conversation.link.bus.closed:  # it is the daemon that has ended, and the values with it
+                acknowledged.clear()
+            raise
     return outcomes
 
 
