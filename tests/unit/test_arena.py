@@ -113,3 +113,25 @@ def test_it_is_zeroed_at_exit_and_when_it_is_collected(kind: str) -> None:
         {"PATH": os.environ["PATH"]},
     )
     assert out.splitlines() == ["[True, True]", "[False, True]", "at exit False"]
+
+
+@needs_linux
+@pytest.mark.parametrize("before", [0, 3])
+def test_a_cache_goes_on_where_the_kernel_refuses_further_hidden_pages(before: int) -> None:
+    """With Linux 7.3, SIGBUS ended the process.  Earlier kernels look at the limit only when the pages are mapped."""
+    out = run_python(
+        f"""
+        import resource, warnings
+        from factorywager import Secrets
+        warnings.simplefilter("ignore")
+        secrets = Secrets("memory", service="com.example.arena", cache=600)
+        values = {{str(number): str(number) * 3000 for number in range(10)}}
+        secrets.set_many(values)
+        for name in list(values)[:{before}]: secrets.get(name)
+        resource.setrlimit(resource.RLIMIT_MEMLOCK, (4096, 4096))
+        print(all(secrets.get(name) == value for _ in range(2) for name, value in values.items()))
+        print(all(secrets.operations.cache.look(("com.example.arena", name)) == values[name] for name in values))
+        """,
+        {"PATH": os.environ["PATH"]},
+    )
+    assert out.split() == ["True", "True"]

@@ -3,6 +3,9 @@
 It uses memfd_secret(2) if the kernel has it: no other page table maps such pages, not even the kernel's own, so
 neither /proc/PID/mem nor a debugger can read them.  Otherwise it uses pages like a `LockedBuffer`'s.
 
+Linux may refuse such a page when it is first touched, with SIGBUS: 7.3 counts those of all processes of a user against
+RLIMIT_MEMLOCK (seen when run; root too).  So the kernel touches each page first, and only as many as are needed.
+
 Values leave the arena as `str`, never as views, so that no view of an old value shows the next one in its place.
 """
 
@@ -32,19 +35,26 @@ class Arena:
     """
 
     def __init__(self, size: int) -> None:
-        self._secret = _secret_mapping(size)
-        self.hidden = self._secret is not None
-        self._locked = LockedBuffer(0 if self.hidden else size)
-        self._view = self._locked.view if self._secret is None else memoryview(self._secret)
+        self._size = size
         self._used = 0
-        # at exit, or when the arena is collected; an `atexit` function would keep it alive
+        self._view = memoryview(bytearray())  # the pages that may be touched
         self._finalizer = weakref.finalize(self, _zero, self._view)
+        self._secret = _secret_mapping(size)
+        self._refused = False
+        self.hidden = True
+        if not self._grow(1):
+            self._lock()
 
     def put(self, value: memoryview) -> slice | None:
-        """Copy a value in; returns its place, or ``None`` if it does not fit."""
+        """Copy a value in; returns its place, or ``None`` if it does not fit.  An empty arena takes ``size`` bytes."""
         begin, end = self._used, self._used + len(value)
-        if end > len(self._view):
+        if end > self._size:
             return None
+        if self._refused or (end > len(self._view) and not self._grow(end)):
+            if begin:
+                self._refused = True
+                return None
+            self._lock()
         self._view[begin:end] = value
         self._used = end
         return slice(begin, end)
@@ -79,6 +89,28 @@ class Arena:
             _cover(self._secret)
         self._used = 0
 
+    def _grow(self, least: int) -> bool:
+        """Get hidden pages for so many bytes; returns whether the kernel gives them."""
+        if self._secret is None:
+            return False
+        view = memoryview(self._secret)[: -(-least // mmap.PAGESIZE) * mmap.PAGESIZE]
+        given = _is_given(view[len(self._view) :])
+        if given:
+            self._use(view)
+        return given
+
+    def _lock(self) -> None:
+        """Use locked pages from now on; the arena is empty."""
+        self._secret, self._refused, self.hidden = None, False, False
+        self._locked = LockedBuffer(self._size)
+        self._use(self._locked.view)
+
+    def _use(self, view: memoryview) -> None:
+        self._view = view
+        self._finalizer.detach()
+        # at exit, or when the arena is collected; an `atexit` function would keep it alive
+        self._finalizer = weakref.finalize(self, _zero, view)
+
 
 def _secret_mapping(size: int) -> mmap.mmap | None:
     if sys.platform != "linux":
@@ -94,6 +126,15 @@ def _secret_mapping(size: int) -> mmap.mmap | None:
         return None
     finally:
         os.close(descriptor)
+
+
+def _is_given(pages: memoryview) -> bool:
+    """Have the kernel write zeros to new pages: where this process would get a signal, that call fails with EFAULT."""
+    try:
+        with open("/dev/zero", "rb", buffering=0) as zeros:
+            return zeros.readinto(pages) == len(pages)
+    except OSError:
+        return False
 
 
 def _cover(mapping: mmap.mmap) -> None:
