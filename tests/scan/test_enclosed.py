@@ -6,10 +6,12 @@ import gzip
 import io
 import json
 import os
+import random
 import subprocess
 import tarfile
 import textwrap
 import zipfile
+import zlib
 from base64 import b64encode, urlsafe_b64encode
 from collections.abc import Callable
 from email.message import EmailMessage
@@ -155,3 +157,53 @@ def test_what_only_begins_like_packed_data_is_no_gap(keep: Callable[..., None], 
 def test_it_is_read_in_pieces(before: int) -> None:
     text = b"." * before + b64encode(_PACKED) + b"'; " + _PACKED.hex().encode() + b"'"
     assert [stream.read() for _, stream in of_text(io.BytesIO(text))] == [_PACKED, _PACKED]
+
+
+def _patch(place: Path, before: bytes, after: bytes) -> bytes:
+    """What git prints of the change of a binary file."""
+    (git,) = require("git")
+    place.mkdir()
+    (place / "before").write_bytes(before)
+    (place / "after").write_bytes(after)
+    command = [git, "diff", "--no-index", "--binary", "before", "after"]
+    return subprocess.run(command, cwd=place, capture_output=True, check=False, timeout=60).stdout
+
+
+@pytest.mark.parametrize("line_end", [b"\n", b"\r\n"])
+@pytest.mark.parametrize("hunk", [1, 2], ids=["added", "removed"])
+def test_a_binary_patch_is_searched(
+    hunk: int, line_end: bytes, keep: Callable[..., None], search: Search, tmp_path: Path
+) -> None:
+    keep(entry=VALUE)
+    data = b"\0" + random.randbytes(50_000) + _TEXT
+    patch = _patch(tmp_path / "files", *((b"", data) if hunk == 1 else (data, b"")))
+    (tmp_path / "x.patch").write_bytes(patch.replace(b"\n", line_end))
+    report = search(tmp_path / "x.patch")
+    assert [each.target.path for each in report.findings] == [f"{tmp_path}/x.patch!patch {hunk}!"]
+    assert report.skipped == []
+
+
+def test_a_delta_is_searched_and_named(keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
+    keep(entry=VALUE)
+    data = b"\0" + random.randbytes(50_000)
+    (tmp_path / "x.patch").write_bytes(_patch(tmp_path / "files", data, data + b"=" + VALUE.encode()))
+    report = search(tmp_path / "x.patch")
+    assert [each.target.path for each in report.findings] == [f"{tmp_path}/x.patch!delta 1!"]
+    assert "only pieces" in report.skipped[0].why
+
+
+def test_patches_of_any_length_are_read_whole(tmp_path: Path) -> None:
+    files = [b"\0" + random.randbytes(size) for size in (*range(30, 82), 40_000)]
+    text = b"".join(_patch(tmp_path / str(number), b"", data) for number, data in enumerate(files))
+    read = [zlib.decompress(stream.read()) for _, stream in of_text(io.BytesIO(text))]
+    assert read == [hunk for data in files for hunk in (data, b"")]
+
+
+def test_a_damaged_patch_is_named(keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
+    keep(entry=VALUE)
+    lines = _patch(tmp_path / "files", b"", b"\0" + _TEXT + random.randbytes(5_000)).splitlines(keepends=True)
+    for name, line in (("cut", b"...\n"), ("too large a number", b"E~~~~~\n")):
+        (tmp_path / name).write_bytes(b"".join((*lines[:50], line, *lines[51:])))
+        report = search(tmp_path / name)
+        assert len(report.findings) == 1
+        assert "damaged" in report.skipped[0].why

@@ -18,7 +18,7 @@ from typing import IO, Any, Final, TypeAlias, cast
 
 from ..flow.pieces import Steps
 from .dumps import of_postgresql, of_redis
-from .enclosed import of_text
+from .enclosed import DELTA, of_text
 from .finding import Findings, ScanTarget
 from .locator import FileLocator
 from .pdf import of_pdf
@@ -303,6 +303,8 @@ def _among(streams: Callable[[IO[bytes]], Iterator[tuple[str, io.RawIOBase | io.
 
     def unpack(visit: _Visit, target: ScanTarget, raw: IO[bytes], depth: int) -> Steps[None]:
         for name, stream in streams(raw):
+            if name.startswith(DELTA):
+                visit.skip(f"{target.path}!{name}", "a delta of a binary patch, which has only pieces of its file")
             was_doubtful, visit.is_doubtful = visit.is_doubtful, True
             try:
                 yield from visit.member(target._replace(path=f"{target.path}!{name}"), stream, depth)

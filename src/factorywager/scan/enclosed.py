@@ -1,15 +1,16 @@
 """Data within text: Helm's releases, what Terraform's `base64gzip` makes, attachments of mail, columns of dumps.
 
-It is packed, and written in base64 or in hexadecimal digits; or it stands in lines with offsets, as `curl --trace` and
-`xxd` print it.  The search for values reports where it may begin.
+It is packed, and written in base64, in hexadecimal digits or as a binary patch of git; or it stands in lines with
+offsets, as `curl --trace` and `xxd` print it.  The search for values reports where it may begin.
 """
 
 from __future__ import annotations
 
 import io
 import re
-from base64 import b64decode
+from base64 import b64decode, b85decode
 from collections.abc import Iterator
+from string import ascii_lowercase, ascii_uppercase
 from typing import IO, Any, Final, cast
 
 from .unpacking import Ahead
@@ -18,11 +19,12 @@ from .unpacking import Ahead
 _IN_BASE64: Final = (b"H4sI", b"SDRzS", b"UEsDB", b"JVBERi", b"/Td6WFoA", b"QlpoO", b"KLUv/")
 _IN_DIGITS: Final = (b"1f8b08", b"1F8B08", b"504b0304", b"504B0304")  # gz and zip
 _IN_LINES: Final = (b"0000: ", b"00000000  ")  # curl, xxd and tcpdump; hexdump
+_IN_PATCH: Final = (b"GIT binary patch",)
 
-BEGINNINGS: Final = (*_IN_BASE64, *_IN_DIGITS, *_IN_LINES)
-BEGINS: Final = re.compile(
-    rb"(?P<digits>%s)|(?P<line>%s)|%s" % tuple(b"|".join(each) for each in (_IN_DIGITS, _IN_LINES, _IN_BASE64))
-)
+_WAYS: Final = (_IN_DIGITS, _IN_LINES, _IN_PATCH, _IN_BASE64)
+BEGINNINGS: Final = tuple(text for way in _WAYS for text in way)
+BEGINS: Final = re.compile(rb"(?P<digits>%s)|(?P<line>%s)|(?P<patch>%s)|%s" % tuple(b"|".join(way) for way in _WAYS))
+DELTA: Final = "delta"  # begins the name of data that says how to make a file of another one
 
 _KEPT: Final = 64  # bytes of a line whose rest is not there yet
 _BETWEEN: Final = re.compile(rb"\s+|\\+[nr]")  # lines, also those of a string
@@ -32,6 +34,11 @@ _LINE: Final = re.compile(rb"(?:0[xX])?[0-9A-Fa-f]{4,16}(?::| ) ?((?: {0,2}[0-9A
 _LONGEST_OFFSET: Final = 16  # digits
 _LONGEST_LINE: Final = 256  # bytes
 _FROM_URL_SAFE: Final = bytes.maketrans(b"-_", b"+/")
+# A binary patch has a hunk for the file after the change, and one for the file before it: each is a zlib stream in
+# lines of base85, whose first letter is the number of bytes (git 2.39, ``emit_binary_diff_body`` in diff.c).
+_LENGTHS: Final = (ascii_uppercase + ascii_lowercase).encode()
+_HUNK: Final = re.compile(rb"\s+(literal|delta) \d+\r?\n")
+_HUNK_LINE: Final = re.compile(rb"([A-Za-z])((?:[!#-&(-+0-9;-Z^-~-]{5}){1,13})(?:\r?\n|\Z)")
 
 
 class Decoded(io.RawIOBase):
@@ -106,6 +113,43 @@ class Dumped(io.RawIOBase):
         return size
 
 
+class Hunk(io.RawIOBase):
+    """The zlib stream in the lines of a binary patch from here on."""
+
+    def __init__(self, ahead: Ahead) -> None:
+        self._ahead = ahead
+        self._data = b""
+
+    def readinto(self, into: Any) -> int:
+        if not self._data:
+            self._decode_more()
+        size = min(len(into), len(self._data))
+        into[:size], self._data = self._data[:size], self._data[size:]
+        return size
+
+    def _decode_more(self) -> None:
+        goes_on = self._ahead.has(2 * _LONGEST_LINE)
+        text, at, lines = self._ahead.rest, 0, []
+        end = len(text) - _LONGEST_LINE if goes_on else len(text)  # a line that begins later may not be whole
+        while at < end and (line := _HUNK_LINE.match(text, at)) is not None:
+            try:
+                lines.append(b85decode(line[2])[: _LENGTHS.index(line[1]) + 1])
+            except ValueError:  # a number of more than 32 bits: the stream ends too early, and is reported as damaged
+                break
+            at = line.end()
+        self._ahead.rest, self._data = text[at:], b"".join(lines)
+
+
+def _hunks(ahead: Ahead) -> Iterator[tuple[str, Hunk]]:
+    while True:
+        ahead.has(_LONGEST_LINE)
+        found = _HUNK.match(ahead.rest)
+        if found is None:
+            return
+        ahead.rest = ahead.rest[found.end() :]
+        yield DELTA if found[1] == b"delta" else "patch", Hunk(ahead)
+
+
 def of_text(raw: IO[bytes]) -> Iterator[tuple[str, io.RawIOBase]]:
     """The data within a text."""
     ahead = Ahead(raw)
@@ -118,6 +162,12 @@ def of_text(raw: IO[bytes]) -> Iterator[tuple[str, io.RawIOBase]]:
                 return
             continue
         at = found.start()
+        if found["patch"] is not None:
+            ahead.rest = ahead.rest[found.end() :]
+            for kind, hunk in _hunks(ahead):
+                number += 1
+                yield f"{kind} {number}", hunk
+            continue
         if found["line"] is not None:
             ahead.has(at + _LONGEST_LINE)
             zeros = ahead.rest[max(0, at - _LONGEST_OFFSET) : at]
