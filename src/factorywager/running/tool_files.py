@@ -129,18 +129,18 @@ def _lines(logins: Mapping[bytes, bytes]) -> Iterable[str]:
 
 
 def name_global_file(
-    program: str, environment: dict[bytes, bytes], text: bytes, files: MemoryFiles | None
-) -> MemoryFiles:
+    program: str, environment: dict[bytes, bytes], text: bytes, files: MemoryFiles | None, *, inherited: bool
+) -> MemoryFiles | None:
     """Give npm the global file, in the place of the variables unless it is pnpm.
 
     Args:
         files: the files with the earlier one, which is renewed there.
+        inherited: whether this process becomes npm.
     """
-    if files is None:
-        from ..transports.supervision.files import MemoryFiles
+    from ..transports.supervision.files import MemoryFiles
 
-        files = MemoryFiles()
     with suppress(PlatformError):  # else it keeps the variables
+        files = files or MemoryFiles(inherited=inherited)
         path = files.put("npmrc", text, 0o600)
         is_pnpm = os.path.basename(program).startswith("pnp")
         for name in [*environment]:

@@ -147,14 +147,14 @@ class _Run:
 
             warn_of_other_values(self._session.output, self._of_project)
         try:
-            program = self._program(given)
             if self._leases is not None and not self._leases.leases:
                 self._end_leases()
+            program = self._program(given)
             if self._watch is None and self._leases is None:
                 self._session.close()
             if os.name == "nt":
                 return self._on_windows(program)
-            if self._watch is None and self._holder is None and self._leases is None and not self._mask:
+            if self._becomes_it:
                 if self._of_npm is not None:
                     self._of_npm.hand_over()
                 self._session.become(program)
@@ -163,10 +163,14 @@ class _Run:
             self._session.output.failure(str(error), error.hint)
             return Result(status=error.status)
         finally:
-            if self._watch is not None:
-                self._watch.close()
-            if self._holder is not None:
-                self._holder.close()
+            for opened in (self._watch, self._holder, self._of_npm):
+                if opened is not None:
+                    opened.close()
+
+    @property
+    def _becomes_it(self) -> bool:
+        """Whether this process becomes the program: nothing is left to do beside it."""
+        return self._watch is None and self._holder is None and self._leases is None and not self._mask
 
     def _find(self) -> CommandInput:
         """The input that the command would get now."""
@@ -214,7 +218,9 @@ class _Run:
         if given.of_npm is not None:
             from ..tool_files import name_global_file
 
-            self._of_npm = name_global_file(given.argv[0], environment, given.of_npm, self._of_npm)
+            self._of_npm = name_global_file(
+                given.argv[0], environment, given.of_npm, self._of_npm, inherited=self._becomes_it
+            )
         program = Program([os.fsencode(word) for word in given.argv], environment)
         if self._broker is None:
             return program

@@ -1,6 +1,6 @@
 """Values as files that vanish with the program, also if we are killed.
 
-A *memory file* (memfd_create(2)) is on no file system: its path is that of our descriptor, which ends with us.  It is
+A *memory file* (memfd_create(2)) is on no file system: its path is that of a descriptor, which ends with us.  It is
 sealed, so that it cannot be changed.  A *folder* is for programs that want a file's name, or follow its path, and for
 macOS: it is on a tmpfs or a `ram_disk`, and a process that waits for our end removes it.
 """
@@ -15,7 +15,7 @@ import sys
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from functools import partial
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from ...errors import PlatformError
 from ..files.descriptor import PLAIN
@@ -24,16 +24,36 @@ from ..files.writing import write_over
 from .child import remove_at_end
 from .named_pipe import taken
 
+if TYPE_CHECKING:
+    from .descriptor_holder import DescriptorHolder
+
 _PREFIX: Final = "factorywager-run-"
 _SHARED: Final = "/dev/shm"  # noqa: S108 - a tmpfs for everyone: what is made there is private
 _IN_MEMORY: Final = (b"tmpfs", b"ramfs")
 
 
 class MemoryFiles:
-    """Files without a name."""
+    """Files without a name.
 
-    def __init__(self) -> None:
+    Args:
+        inherited: whether they are for the program that this process becomes, and not for one beside it.
+
+    Attributes:
+        directory: where their paths are.
+
+    Raises:
+        PlatformError: no process can be started that holds them.
+    """
+
+    def __init__(self, *, inherited: bool = False) -> None:
         self._descriptors: dict[str, int] = {}
+        self._holder: DescriptorHolder | None = None
+        self.directory = f"/proc/{os.getpid()}/fd/"
+        if not inherited:
+            from . import descriptor_holder
+
+            self._holder = descriptor_holder.DescriptorHolder()
+            self.directory = self._holder.directory
 
     def put(self, name: str, value: bytes, mode: int) -> str:
         """Make a file, or renew it; returns its path, which holds while this process does.
@@ -53,19 +73,28 @@ class MemoryFiles:
         fcntl.fcntl(
             made, fcntl.F_ADD_SEALS, fcntl.F_SEAL_SEAL | fcntl.F_SEAL_SHRINK | fcntl.F_SEAL_GROW | fcntl.F_SEAL_WRITE
         )
-        if name in self._descriptors:  # the path stays, and leads to the new value from now on
-            os.dup2(made, self._descriptors[name], inheritable=False)
+        before = self._descriptors.get(name)  # its path stays, and leads to the new value from now on
+        try:
+            if self._holder is not None:
+                number = self._holder.take(made, before)
+            else:
+                number = os.dup(made) if before is None else os.dup2(made, before, inheritable=False)
+        finally:
             os.close(made)
-        return f"/proc/{os.getpid()}/fd/{self._descriptors.setdefault(name, made)}"
+        self._descriptors[name] = number
+        return f"{self.directory}{number}"
 
     def hand_over(self) -> None:
-        """Let them last as long as the program that this process becomes."""
+        """Let inherited ones last as long as the program that this process becomes."""
         for descriptor in self._descriptors.values():
             os.set_inheritable(descriptor, True)
 
     def close(self) -> None:
-        while self._descriptors:
-            os.close(self._descriptors.popitem()[1])
+        if self._holder is not None:
+            self._holder.close()
+        else:
+            while self._descriptors:
+                os.close(self._descriptors.popitem()[1])
 
 
 class FileLink:
@@ -82,7 +111,6 @@ class FileLink:
         if os.path.lexists(path):
             raise taken(path)
         self._path = os.path.abspath(path)
-        self._ours = f"/proc/{os.getpid()}/fd/"
         self._files = MemoryFiles()
         self._held = remove_at_end(self._remove)
 
@@ -112,7 +140,7 @@ class FileLink:
     def _remove(self) -> None:
         """Remove the link; an editor may have put a file in its place, which stays."""
         with suppress(OSError):
-            if os.readlink(self._path).startswith(self._ours):
+            if os.readlink(self._path).startswith(self._files.directory):
                 os.unlink(self._path)
 
 

@@ -1,0 +1,96 @@
+"""`DescriptorHolder`: a process that holds our descriptors, so that the user's other programs can open them by a path.
+
+They cannot open ours: for a process that leaves no dump, ``/proc/PID/fd`` is root's alone (proc(5); ptrace(2), "Ptrace
+access mode checking").  A fork that allowed it would show its copy of our memory too, so this is a new interpreter,
+without our environment.  It never reads the files.
+"""
+
+from __future__ import annotations
+
+import os
+import socket
+import subprocess
+import threading
+from typing import Final
+
+from ...errors import PlatformError
+from ..processes import python
+
+_PATIENCE: Final = 30.0  # seconds; it does not answer if somebody has stopped it
+
+# A message has a descriptor, and the number of the one that it replaces, or 0; the answer is the number that it has
+# there.  The process ends when we do, and not before: a service manager's SIGTERM is for the program.
+_PROGRAM: Final = """
+import _signal, _socket, os, sys
+_signal.signal(_signal.SIGTERM, _signal.SIG_IGN)
+parent = _socket.socket(fileno=0)
+while True:
+    number, given, _, _ = parent.recvmsg(16, _socket.CMSG_LEN(4))
+    if not given:
+        break
+    descriptor = int.from_bytes(given[0][2], sys.byteorder)
+    if int(number):
+        os.dup2(descriptor, int(number))
+        os.close(descriptor)
+    parent.send(b"%d" % (int(number) or descriptor))
+"""
+
+
+class DescriptorHolder:
+    """See the module.
+
+    Attributes:
+        directory: where its descriptors are.
+
+    Raises:
+        PlatformError: it cannot be started.
+    """
+
+    def __init__(self) -> None:
+        argv = python("-S", "-c", _PROGRAM)
+        self._lock = threading.Lock()
+        self._socket, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+        self._socket.settimeout(_PATIENCE)
+        try:
+            self._process = subprocess.Popen(  # noqa: S603 - this Python
+                argv,
+                stdin=theirs.fileno(),
+                stdout=subprocess.DEVNULL,
+                stderr=subprocess.DEVNULL,
+                cwd="/",
+                env={name: value for name, value in os.environ.items() if name == "LD_LIBRARY_PATH"},
+                start_new_session=True,
+            )
+        except OSError:
+            self._socket.close()
+            raise _failed() from None
+        finally:
+            theirs.close()
+        self.directory = f"/proc/{self._process.pid}/fd/"
+
+    def take(self, descriptor: int, instead_of: int | None) -> int:
+        """Have it hold a copy of a descriptor; returns the number of that.
+
+        Raises:
+            PlatformError: it has ended, or does not answer.
+        """
+        with self._lock:
+            try:
+                socket.send_fds(self._socket, [b"%d" % (instead_of or 0)], [descriptor], socket.MSG_NOSIGNAL)
+                return int(self._socket.recv(16))
+            except (OSError, ValueError):
+                self._process.kill()  # a late answer would be taken for that to the next message
+                raise _failed() from None
+
+    def close(self) -> None:
+        """Return when its paths lead nowhere any more."""
+        self._process.kill()
+        self._process.wait()
+        self._socket.close()
+
+
+def _failed() -> PlatformError:
+    return PlatformError(
+        "the process that holds the files in memory does not run",
+        hint="try again; `run --files folder` and `env-file` without `--link` need none",
+    )
