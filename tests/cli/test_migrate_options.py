@@ -8,6 +8,7 @@ import re
 import pytest
 
 from harness.command_line import CommandLine
+from harness.parts import require
 
 TOKEN = "ghp_" + "a1B2c3D4" * 4 + "e5F6"
 SAMPLE = "API_TOKEN=made-up-token-1\nLOG_LEVEL=debug\n"
@@ -135,6 +136,7 @@ def test_each_project_has_a_service_of_its_own(project: CommandLine) -> None:
 
 @pytest.mark.parametrize(("folder", "name"), [("config", "config"), (".streamlit", "streamlit")])
 def test_folders_of_the_same_name_in_two_repositories_are_apart(project: CommandLine, folder: str, name: str) -> None:
+    require("git")
     line = f"git init -q && mkdir {folder} && mv .env {folder} && factorywager migrate --dry-run --json {folder}/.env"
     assert json.loads(project.shell(line).out)["service"] == f"local.{project.directory.name}.{name}"
 

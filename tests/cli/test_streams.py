@@ -21,7 +21,8 @@ from harness.command_line import CommandLine
 
 
 @pytest.mark.parametrize(
-    "line", [("list",), ("get", "x"), ("list", "--json"), ("--help",), ("get", "--help"), ("doctor",), ("demo",)]
+    "line",
+    [("list",), ("get", "x"), ("list", "--json"), ("--help",), ("get", "--help"), ("doctor", "--all"), ("demo",)],
 )
 def test_a_closed_pipe_ends_it_quietly(line: tuple[str, ...], command: CommandLine) -> None:
     command("set", "x", "made-up")

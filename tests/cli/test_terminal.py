@@ -18,6 +18,7 @@ from factorywager.errors import CanceledError
 from factorywager.flow import Deadline
 from factorywager.model.ref import HELPERS
 from harness.command_line import CommandLine
+from harness.parts import require
 from harness.terminal import Terminal, at_terminal
 
 Start = Callable[..., Terminal]
@@ -398,6 +399,7 @@ def test_a_question_escapes_what_could_move_the_cursor(start: Start) -> None:
 
 
 def test_a_tool_that_can_ask_the_store_gets_no_references(start: Start, command: CommandLine) -> None:
+    require("git")
     kept = Path(command.env["HOME"], ".git-credentials")
     kept.write_text("https://bob:made-up-1@example.com\n")
     program = command.directory / "git-credential-factorywager"

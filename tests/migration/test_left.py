@@ -10,6 +10,7 @@ import pytest
 from factorywager.formats.document import OTHERS_STAY
 from factorywager.migration.commands.report import LEFT
 from harness.command_line import CommandLine
+from harness.parts import require
 
 
 def test_a_reference_of_another_keeper_is_never_replaced(command: CommandLine) -> None:
@@ -236,6 +237,7 @@ def test_a_value_around_a_secret_that_cannot_go_is_named(command: CommandLine) -
 
 
 def test_git_still_has_the_values_of_a_committed_file(command: CommandLine) -> None:
+    require("git")
     (command.directory / ".env").write_text("API_TOKEN=Kq9vT2xLw8Zr01\n")
     assert "git still has" not in command("import").err
     assert command("import", "--undo").status == 0

@@ -11,6 +11,7 @@ from dotenv import dotenv_values
 from factorywager.blocking import HybridConfig, SecretsManager
 from factorywager.errors import NotFoundError
 from harness.command_line import CommandLine
+from harness.parts import require
 
 _ENV = """\
 # of the shop
@@ -175,6 +176,7 @@ def test_two_projects_with_one_name_have_entries_of_their_own(command: CommandLi
 
 
 def test_the_work_trees_of_a_repository_share_its_entries(command: CommandLine) -> None:
+    require("git")
     command.shell(
         "git init -q app && git -C app -c user.name=a -c user.email=a@example.com commit -q --allow-empty -m a"
     )
