@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import random
 import sys
 from pathlib import Path
@@ -102,7 +103,8 @@ def test_nobody_else_sees_the_values(shop: CommandLine, lending: Lending) -> Non
     process = Process([*argv, "sh", "-c", script], env=shop.env, stdin=b"")
     try:
         password, ours = process.wait_for_line(" ").split()
-        places = [Path("/proc", ours, name) for name in ("cmdline", "environ")]
+        shown = ("cmdline", "environ") if os.geteuid() == 0 else ("cmdline",)  # `run` leaves no dump
+        places = [Path("/proc", ours, name) for name in shown]
         homes = [shop.directory, *(Path(shop.env[name]) for name in ("HOME", "FACTORYWAGER_HOME"))]
         places += [each for home in homes for each in home.rglob("*") if each.is_file()]
         assert len(places) > 5
