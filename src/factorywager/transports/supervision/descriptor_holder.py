@@ -9,12 +9,12 @@ from __future__ import annotations
 
 import os
 import socket
-import subprocess
 import threading
 from typing import Final
 
 from ...errors import PlatformError
-from ..processes import python
+from ..processes import Command, python
+from ..start import start
 
 _PATIENCE: Final = 30.0  # seconds; it does not answer if somebody has stopped it
 
@@ -47,21 +47,15 @@ class DescriptorHolder:
     """
 
     def __init__(self) -> None:
-        argv = python("-S", "-c", _PROGRAM)
+        needed = {name: value for name, value in os.environ.items() if name == "LD_LIBRARY_PATH"}
+        command = Command(python("-S", "-c", _PROGRAM), needed, directory="/")
         self._lock = threading.Lock()
         self._socket, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         self._socket.settimeout(_PATIENCE)
         try:
-            self._process = subprocess.Popen(  # noqa: S603 - this Python
-                argv,
-                stdin=theirs.fileno(),
-                stdout=subprocess.DEVNULL,
-                stderr=subprocess.DEVNULL,
-                cwd="/",
-                env={name: value for name, value in os.environ.items() if name == "LD_LIBRARY_PATH"},
-                start_new_session=True,
-            )
-        except OSError:
+            with open(os.devnull, "wb") as nowhere:
+                self._process = start(command, theirs.fileno(), nowhere.fileno(), nowhere.fileno())
+        except (OSError, PlatformError):
             self._socket.close()
             raise _failed() from None
         finally:
