@@ -18,7 +18,7 @@ from typing import IO, Any, Final, TypeAlias, cast
 
 from ..flow.pieces import Steps
 from .dumps import of_postgresql, of_redis
-from .enclosed import DELTA, of_text
+from .enclosed import Delta, of_text
 from .finding import Findings, ScanTarget
 from .locator import FileLocator
 from .pdf import of_pdf
@@ -303,7 +303,7 @@ def _among(streams: Callable[[IO[bytes]], Iterator[tuple[str, io.RawIOBase | io.
 
     def unpack(visit: _Visit, target: ScanTarget, raw: IO[bytes], depth: int) -> Steps[None]:
         for name, stream in streams(raw):
-            if name.startswith(DELTA):
+            if isinstance(stream, Delta):
                 visit.skip(f"{target.path}!{name}", "a delta of a binary patch, which has only pieces of its file")
             was_doubtful, visit.is_doubtful = visit.is_doubtful, True
             try:

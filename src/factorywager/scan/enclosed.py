@@ -11,9 +11,9 @@ import re
 from base64 import b64decode, b85decode
 from collections.abc import Iterator
 from string import ascii_lowercase, ascii_uppercase
-from typing import IO, Any, Final, cast
+from typing import IO, Final
 
-from .unpacking import Ahead
+from .unpacking import Ahead, Piecewise
 
 # The first characters of gz, zip, PDF, xz, bzip2 and zst.  Kubernetes encodes once more what is encoded already.
 _IN_BASE64: Final = (b"H4sI", b"SDRzS", b"UEsDB", b"JVBERi", b"/Td6WFoA", b"QlpoO", b"KLUv/")
@@ -24,7 +24,6 @@ _IN_PATCH: Final = (b"GIT binary patch",)
 _WAYS: Final = (_IN_DIGITS, _IN_LINES, _IN_PATCH, _IN_BASE64)
 BEGINNINGS: Final = tuple(text for way in _WAYS for text in way)
 BEGINS: Final = re.compile(rb"(?P<digits>%s)|(?P<line>%s)|(?P<patch>%s)|%s" % tuple(b"|".join(way) for way in _WAYS))
-DELTA: Final = "delta"  # begins the name of data that says how to make a file of another one
 
 _KEPT: Final = 64  # bytes of a line whose rest is not there yet
 _BETWEEN: Final = re.compile(rb"\s+|\\+[nr]")  # lines, also those of a string
@@ -41,7 +40,7 @@ _HUNK: Final = re.compile(rb"\s+(literal|delta) \d+\r?\n")
 _HUNK_LINE: Final = re.compile(rb"([A-Za-z])((?:[!#-&(-+0-9;-Z^-~-]{5}){1,13})(?:\r?\n|\Z)")
 
 
-class Decoded(io.RawIOBase):
+class Decoded(Piecewise):
     """The data that the text from here on encodes; what follows that text is given back.
 
     Args:
@@ -49,20 +48,19 @@ class Decoded(io.RawIOBase):
     """
 
     def __init__(self, ahead: Ahead, *, in_digits: bool) -> None:
-        self._ahead = ahead
+        super().__init__(ahead)
         self._in_digits = in_digits
         self._ended = False
         self._text = b""  # not decoded yet
-        self._data = b""  # not read yet
 
-    def readinto(self, into: Any) -> int:
-        while not self._data and not self._ended:
-            self._decode_more()
-        size = min(len(into), len(self._data))
-        into[:size], self._data = self._data[:size], self._data[size:]
-        return size
+    def _piece(self) -> bytes:
+        data = b""
+        while not data and not self._ended:
+            self._take_text()
+            data = self._decoded()
+        return data
 
-    def _decode_more(self) -> None:
+    def _take_text(self) -> None:
         is_last = not self._ahead.more()
         text = self._ahead.rest
         cut = 0 if is_last else len(text) - len(text.rstrip(b"\\"))  # the beginning of a line's end
@@ -72,7 +70,6 @@ class Decoded(io.RawIOBase):
         self._ended = is_last or end is not None
         self._ahead.rest = kept if end is None else text[end.start() :] + kept
         self._text += text if end is None else text[: end.start()]
-        self._data = self._decoded()
 
     def _decoded(self) -> bytes:
         """The data of what can be decoded by now."""
@@ -86,7 +83,7 @@ class Decoded(io.RawIOBase):
         return b"".join(b64decode(part[: len(part) - (len(part) % 4 == 1)] + b"==") for part in (*whole, last[:size]))
 
 
-class Dumped(io.RawIOBase):
+class Dumped(Piecewise):
     """The data in the lines of a dump from here on.
 
     Args:
@@ -94,40 +91,26 @@ class Dumped(io.RawIOBase):
     """
 
     def __init__(self, ahead: Ahead, column: int) -> None:
-        self._ahead = ahead
+        super().__init__(ahead)
         self._column = column
-        self._data = b""
 
-    def readinto(self, into: Any) -> int:
-        while not self._data:
+    def _piece(self) -> bytes:
+        while True:
             while len(self._ahead.rest) < _LONGEST_LINE and self._ahead.more():
                 pass
             line, _, rest = self._ahead.rest.partition(b"\n")
             found = _LINE.match(line, self._column)
             if found is None and line[self._column :].rstrip() != b"*":  # in place of lines like the one before
-                return 0
-            self._data = b"" if found is None else bytes.fromhex(found[1].decode())
+                return b""
             self._ahead.rest = rest
-        size = min(len(into), len(self._data))
-        into[:size], self._data = self._data[:size], self._data[size:]
-        return size
+            if found is not None:
+                return bytes.fromhex(found[1].decode())
 
 
-class Hunk(io.RawIOBase):
+class Hunk(Piecewise):
     """The zlib stream in the lines of a binary patch from here on."""
 
-    def __init__(self, ahead: Ahead) -> None:
-        self._ahead = ahead
-        self._data = b""
-
-    def readinto(self, into: Any) -> int:
-        if not self._data:
-            self._decode_more()
-        size = min(len(into), len(self._data))
-        into[:size], self._data = self._data[:size], self._data[size:]
-        return size
-
-    def _decode_more(self) -> None:
+    def _piece(self) -> bytes:
         goes_on = self._ahead.has(2 * _LONGEST_LINE)
         text, at, lines = self._ahead.rest, 0, []
         end = len(text) - _LONGEST_LINE if goes_on else len(text)  # a line that begins later may not be whole
@@ -137,7 +120,12 @@ class Hunk(io.RawIOBase):
             except ValueError:  # a number of more than 32 bits: the stream ends too early, and is reported as damaged
                 break
             at = line.end()
-        self._ahead.rest, self._data = text[at:], b"".join(lines)
+        self._ahead.rest = text[at:]
+        return b"".join(lines)
+
+
+class Delta(Hunk):
+    """A hunk that says how to make a file of another one."""
 
 
 def _hunks(ahead: Ahead) -> Iterator[tuple[str, Hunk]]:
@@ -147,7 +135,7 @@ def _hunks(ahead: Ahead) -> Iterator[tuple[str, Hunk]]:
         if found is None:
             return
         ahead.rest = ahead.rest[found.end() :]
-        yield DELTA if found[1] == b"delta" else "patch", Hunk(ahead)
+        yield ("delta", Delta(ahead)) if found[1] == b"delta" else ("patch", Hunk(ahead))
 
 
 def of_text(raw: IO[bytes]) -> Iterator[tuple[str, io.RawIOBase]]:
@@ -168,6 +156,7 @@ def of_text(raw: IO[bytes]) -> Iterator[tuple[str, io.RawIOBase]]:
                 number += 1
                 yield f"{kind} {number}", hunk
             continue
+        stream: Piecewise
         if found["line"] is not None:
             ahead.has(at + _LONGEST_LINE)
             zeros = ahead.rest[max(0, at - _LONGEST_OFFSET) : at]
@@ -177,7 +166,7 @@ def of_text(raw: IO[bytes]) -> Iterator[tuple[str, io.RawIOBase]]:
                 continue
             begin = ahead.rest.rfind(b"\n", 0, at) + 1
             ahead.rest = ahead.rest[begin:]
-            kind, stream = "dump", cast("io.RawIOBase", Dumped(ahead, at - begin))
+            kind, stream = "dump", Dumped(ahead, at - begin)
         else:
             ahead.rest = ahead.rest[at:]
             kind = "hex" if found["digits"] is not None else "base64"

@@ -15,7 +15,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from typing import IO, Any, Final, NamedTuple
 
-from .unpacking import Ahead, Inflated, Unpacked, ZlibStream
+from .unpacking import Ahead, Inflated, Piecewise, Unpacked, ZlibStream
 
 # The beginning of a deflated stream, also in the digits of base 85 (7.3.8, 7.4.3).
 _STREAM: Final = re.compile(
@@ -59,26 +59,25 @@ class _Letters(NamedTuple):
 _AS_WRITTEN: Final = _Letters(1, {})
 
 
-class _Digits(io.RawIOBase):
+class _Digits(Piecewise):
     """The data that digits of base 85 encode."""
 
     def __init__(self, ahead: Ahead) -> None:
-        self._ahead = ahead
-        self._text = self._data = b""
+        super().__init__(ahead)
+        self._text = b""
         self._ended = False
 
-    def readinto(self, into: Any) -> int:
-        while not self._data and not self._ended:
+    def _piece(self) -> bytes:
+        data = b""
+        while not data and not self._ended:
             if not self._ahead.rest and not self._ahead.more():
                 raise EOFError
             text, end, self._ahead.rest = self._ahead.rest.partition(b"~")
             self._ended = bool(end)
             self._text += b"".join(text.replace(b"z", b"!!!!!").split())
             size = len(self._text) if end else len(self._text) // 5 * 5
-            self._data, self._text = a85decode(self._text[:size]), self._text[size:]
-        size = min(len(into), len(self._data))
-        into[:size], self._data = self._data[:size], self._data[size:]
-        return size
+            data, self._text = a85decode(self._text[:size]), self._text[size:]
+        return data
 
 
 class _Rejoined(io.RawIOBase):

@@ -322,6 +322,24 @@ class Ahead:
         return taken
 
 
+class Piecewise(io.RawIOBase):
+    """Data that is decoded from what lies ahead, a piece at a time."""
+
+    def __init__(self, ahead: Ahead) -> None:
+        self._ahead = ahead
+        self._data = b""  # not read yet
+
+    def readinto(self, into: Any) -> int:
+        self._data = self._data or self._piece()
+        size = min(len(into), len(self._data))
+        into[:size], self._data = self._data[:size], self._data[size:]
+        return size
+
+    def _piece(self) -> bytes:
+        """The next one; it is empty only at the end."""
+        raise NotImplementedError
+
+
 class ZlibStream(io.RawIOBase):
     """The zlib stream that begins here; what follows it is given back."""
 
