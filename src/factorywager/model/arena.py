@@ -28,11 +28,7 @@ _CLOEXEC: Final = 0o2000000
 
 
 class Arena:
-    """``size`` bytes, filled from the start and emptied as a whole.
-
-    Attributes:
-        hidden: whether the pages are memfd_secret(2)'s.
-    """
+    """``size`` bytes, filled from the start and emptied as a whole."""
 
     def __init__(self, size: int) -> None:
         self._size = size
@@ -41,9 +37,13 @@ class Arena:
         self._finalizer = weakref.finalize(self, _zero, self._view)
         self._secret = _secret_mapping(size)
         self._refused = False
-        self.hidden = True
         if not self._grow(1):
             self._lock()
+
+    @property
+    def hidden(self) -> bool:
+        """Whether the pages are memfd_secret(2)'s."""
+        return self._secret is not None
 
     def put(self, value: memoryview) -> slice | None:
         """Copy a value in; returns its place, or ``None`` if it does not fit.  An empty arena takes ``size`` bytes."""
@@ -101,7 +101,7 @@ class Arena:
 
     def _lock(self) -> None:
         """Use locked pages from now on; the arena is empty."""
-        self._secret, self._refused, self.hidden = None, False, False
+        self._secret, self._refused = None, False
         self._locked = LockedBuffer(self._size)
         self._use(self._locked.view)
 
