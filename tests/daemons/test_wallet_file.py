@@ -111,3 +111,21 @@ def test_a_value_that_a_kill_took_before_it_was_saved_is_stored_again(
     secrets.set(SERVICE, "token", "one")
     assert interface.save is save
     assert secrets.get(SERVICE, "token") == "one"
+
+
+@pytest.mark.parametrize("there", ["/modules/kwalletd6", "/ksecretd"])
+def test_the_interface_is_found_where_later_versions_have_it(
+    bus: Bus, open_secrets: Callable[..., Caller], monkeypatch: pytest.MonkeyPatch, there: str
+) -> None:
+    """The real kwalletd5 is their double: it answers for the path that their source names, and for no other."""
+    call = interface._call
+    moved = {there: ADDRESS.object_path}
+    monkeypatch.setattr(interface, "_call", lambda path, *rest: call(moved.get(path, "/nowhere"), *rest))
+    wallet = KWallet(bus).start(unlocked=False)
+    try:
+        wallet._login()
+        open_secrets("secret-service", interactive=False, timeout=60).set(SERVICE, "token", "one")  # it is open
+        wallet.restart()
+        assert wallet.entries() == ["token"]  # it was written
+    finally:
+        wallet.stop()
