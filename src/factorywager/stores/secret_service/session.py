@@ -13,6 +13,8 @@ import os
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
+from ...model.locked import LockedBuffer
+
 if TYPE_CHECKING:
     from .session_key import SessionKey
 
@@ -29,6 +31,10 @@ _PUBLIC_KEY_BYTES: Final = 128
 # part 1, table 2), and each of the two powers takes 0.6 ms instead of 1.  The exchange of `cryptography` would test the
 # prime each time, which takes 50 times as many instructions as both.
 _EXPONENT_BYTES: Final = 20
+# Lengths of `bytes` that fill the blocks in which CPython keeps an exponent, a number of the group, and a product of two.
+# It hands out blocks in steps of 16 bytes, those that were freed last first, from pools of 16 KiB (Objects/obmalloc.c).
+_FILLINGS: Final = (15, 31, 127, 143, 271, 287)
+_FILLED: Final = 256  # blocks of each size
 
 
 class BadCiphertextError(ValueError):
@@ -40,10 +46,23 @@ class DoubtfulKeyError(ValueError):
 
 
 class Handshake:
-    """Our half of the Diffie-Hellman exchange."""
+    """Our half of the Diffie-Hellman exchange.
+
+    Whoever has the exponent or the shared number has the key.  Python's numbers cannot be wiped, so they exist only
+    during a computation, and their memory is overwritten after it.
+    """
 
     def __init__(self) -> None:
-        self._exponent = _drawn()
+        self._kept = LockedBuffer(_EXPONENT_BYTES)
+        self._draw()
+
+    def _draw(self) -> None:
+        self._kept.view[:] = _drawn().to_bytes(_EXPONENT_BYTES, "big")
+        _overwrite_freed()
+
+    @property
+    def _exponent(self) -> int:
+        return int.from_bytes(self._kept.view, "big")
 
     @cached_property
     def public_key(self) -> bytes:
@@ -53,7 +72,8 @@ class Handshake:
         highest bit set too, and agrees on a different key.  That was one session in 512.
         """
         while (key := self._power())[0] == 0xFF:
-            self._exponent = _drawn()
+            self._draw()
+        _overwrite_freed()
         return key
 
     def _power(self) -> bytes:
@@ -70,8 +90,17 @@ class Handshake:
         public = int.from_bytes(peer, "big")
         if not 1 < public < _PRIME - 1:
             raise ValueError("the daemon's public key is outside the group")
-        exponent, self._exponent = self._exponent, 0  # whoever has it has the key
-        return _derived(public, exponent)
+        try:
+            return _derived(public, self._exponent)
+        finally:
+            self._kept.wipe()
+            _overwrite_freed()
+
+
+def _overwrite_freed() -> None:
+    """Have zeros written to the memory of the numbers that were just dropped."""
+    for length in _FILLINGS:
+        list(map(bytes, [length] * _FILLED))
 
 
 def _drawn() -> int:
