@@ -25,7 +25,10 @@ from factorywager.errors import (
     StoreError,
     UnreadableWarning,
 )
+from factorywager.flow import Deadline
 from factorywager.model import Ref
+from factorywager.model.locked import LockedBuffer
+from factorywager.stores.vault import pages, salvage
 from factorywager.stores.vault.entries import Entries
 from harness.repeats import often
 from vault.workshop import SERVICE, VaultStore, admin, database, key_file, problems, put, read, run, terms
@@ -216,6 +219,28 @@ def test_another_vaults_database_is_refused(pristine: Path, home: Path, tmp_path
     store.close()
     shutil.copyfile(database(other), database(home))
     check(home, "another vault's database")
+
+
+def test_a_read_guesses_the_nonces_of_few_pages_of_a_ruined_file(
+    pristine: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Each takes a tenth of a second or more: minutes for a file of some megabytes."""
+    original = database(pristine).read_bytes()
+    assert len(original) > 3 * pages.PAGE
+    database(pristine).write_bytes(original[:24] + random.randbytes(len(original) - 24))  # the head is not encrypted
+    guessed = []
+    monkeypatch.setattr(pages, "_with_nonce", lambda text, tag, number, key: guessed.append(number))
+    with contextlib.closing(VaultStore(pristine)) as store, pytest.raises(CorruptError):
+        read(store, "entry-0")
+    assert guessed == [1, 2, 3]
+
+
+def test_mending_ends_at_the_deadline(pristine: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    tried = []
+    monkeypatch.setattr(salvage, "mended", lambda raw, number, key, guess: tried.append(number))
+    monkeypatch.setattr(Deadline, "passed", property(lambda self: len(tried) >= 2))
+    assert not salvage.mend(str(database(pristine)), LockedBuffer(32), Deadline(60))
+    assert tried == [1, 2]
 
 
 def test_a_missing_database_is_damage(pristine: Path) -> None:

@@ -206,12 +206,13 @@ def _decrypted(raw: bytes, number: int, key: memoryview) -> bytes:
     return raw[:start] + _stream(keys.stream, counter, keys.nonce[4:], raw[start:_USABLE])
 
 
-def mended(raw: bytes, number: int, key: memoryview) -> bytes | None:
+def mended(raw: bytes, number: int, key: memoryview, *, guess: bool = True) -> bytes | None:
     """A page as it was written; ``None`` if more is wrong than can be put right.
 
     Args:
         number: the page's, from 1.
         key: of all pages.
+        guess: whether to try the 4,096 nonces that differ in one byte, which takes far longer than all the rest.
     """
     from cryptography.hazmat.primitives.poly1305 import Poly1305
 
@@ -237,7 +238,7 @@ def mended(raw: bytes, number: int, key: memoryview) -> bytes | None:
             if block >> 8 * _BLOCK == 1 and _is_burst(block ^ blocks[at]):
                 right = (block - _WHOLE).to_bytes(_BLOCK, "little")
                 return raw[: at * _BLOCK] + right + raw[(at + 1) * _BLOCK :]
-    return _with_nonce(text, raw[-_BLOCK:], number, key)
+    return _with_nonce(text, raw[-_BLOCK:], number, key) if guess else None
 
 
 def _is_burst(change: int) -> bool:

@@ -24,6 +24,8 @@ if TYPE_CHECKING:
     from .home import InForce
 
 _VERSIONS = 5  # the first page of this table: the third of a new file, behind the schema and the map of its pages
+# Pages for which a nonce is guessed in vain, our choice: in another vault's file that is each.  `save` guesses for all.
+_MOST_GUESSED = 3
 
 
 class Lost(NamedTuple):
@@ -63,13 +65,17 @@ class PageFile:
         raw: bytes = self._file.xRead(PAGE, (number - 1) * PAGE)
         return raw
 
-    def mend(self, key: LockedBuffer) -> int:
-        """Put right the pages that have a few wrong bytes; returns how many."""
-        found = 0
+    def mend(self, key: LockedBuffer, deadline: Deadline) -> int:
+        """Put right the pages that have a few wrong bytes, until the deadline; returns how many."""
+        found = lost = 0
         for number in range(1, self.count + 1):
+            if deadline.passed:
+                break
             raw = self.read(number)
-            right = mended(raw, number, key.view) if len(raw) == PAGE else None
-            if right is not None and right != raw:
+            right = mended(raw, number, key.view, guess=lost < _MOST_GUESSED) if len(raw) == PAGE else None
+            if right is None:
+                lost += 1
+            elif right != raw:
                 self._file.xWrite(right, (number - 1) * PAGE)
                 found += 1
         if found:
@@ -118,7 +124,7 @@ def mend(path: str, master: LockedBuffer, deadline: Deadline) -> bool:
     key = database_key(master)
     try:
         with held(path, deadline) as file:
-            pages = file.mend(key)
+            pages = file.mend(key, deadline)
     except StoreError:
         return False
     finally:
