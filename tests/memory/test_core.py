@@ -33,7 +33,7 @@ _MODULUS = 2**127 - 1  # a number is reported as its last digit in Python's memo
 
 _REPORT = f"""
 import gc, sys, zlib
-holes = [bytes(n % 301) for n in range(60000)][::3]  # as in a program that has run for a while: freed memory lies unused
+holes = [bytes(n % 301) for n in range(60000)][::3]  # as in a program that has run for a while
 from factorywager.stores.secret_service import session
 from factorywager.stores.secret_service import link
 from factorywager.stores.vault import access

@@ -31,7 +31,7 @@ _PUBLIC_KEY_BYTES: Final = 128
 # part 1, table 2), and each of the two powers takes 0.6 ms instead of 1.  The exchange of `cryptography` would test the
 # prime each time, which takes 50 times as many instructions as both.
 _EXPONENT_BYTES: Final = 20
-# Lengths of `bytes` that fill the blocks in which CPython keeps an exponent, a number of the group, and a product of two.
+# Lengths of `bytes` that fill the blocks in which CPython keeps an exponent, a number of the group, and a product.
 # It hands out blocks in steps of 16 bytes, those that were freed last first, from pools of 16 KiB (Objects/obmalloc.c).
 _FILLINGS: Final = (15, 31, 127, 143, 271, 287)
 _FILLED: Final = 256  # blocks of each size
