@@ -103,6 +103,7 @@ for call in (lambda s: s.get("com.example", "n"), lambda s: s.set("com.example",
 """
 
 
+@pytest.mark.long
 @pytest.mark.skipif(os.name == "nt" or os.geteuid() != 0, reason="only root can become another user")
 @pytest.mark.parametrize("mode", [0o755, 0o700])
 @pytest.mark.parametrize("by", ["DBUS_SESSION_BUS_ADDRESS", "XDG_RUNTIME_DIR"])

@@ -169,7 +169,9 @@ print(peak, r.bytes, len(r.skipped))
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("name", _BOMBS)
+@pytest.mark.parametrize(
+    "name", [pytest.param(name, marks=pytest.mark.release) if name.startswith("zip") else name for name in _BOMBS]
+)
 def test_a_bomb_takes_little_memory_and_is_reported(name: str, tmp_path: Path) -> None:
     _BOMBS[name](tmp_path / "file")
     done = subprocess.run(

@@ -287,6 +287,7 @@ def history(place: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     copies.close()
 
 
+@pytest.mark.long
 def test_random_histories(monkeypatch: pytest.MonkeyPatch) -> None:
     memory = "/dev/shm" if Path("/dev/shm").is_dir() else None  # the histories wait for nothing but the disk
     for _ in range(often(500)):
