@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import gc
 import os
 import signal
@@ -80,6 +81,7 @@ def pytest_terminal_summary(terminalreporter: Any, config: pytest.Config) -> Non
 
 
 _MOST_WORKERS = 4  # each starts daemons of its own, so memory limits them before processors do
+_BATCH = 24  # tests; at the end of a run the others wait for the last batch
 
 
 @pytest.hookimpl(optionalhook=True)
@@ -109,7 +111,11 @@ def pytest_collection() -> Iterator[None]:
 
 @pytest.hookimpl(tryfirst=True)  # xdist reads the marks in the same hook
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Keep tests in one process that share a fixture that takes long to make: a Windows, a wheel."""
+    """Keep tests in one process that share a fixture that takes long to make: a Windows, a wheel.
+
+    The other quick tests go in batches of one file.  One by one, every process would make the file's fixtures, and
+    xdist's work would grow with the square of their number (``_pending_of`` in its ``scheduler/loadscope.py``).
+    """
     repeats.mark_suites(items)
     if config.option.sets is not None:
         repeats.thin_out(items, config.option.sets)
@@ -117,7 +123,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         repeats.take_one_facade(items)
     if config.option.minutes is not None:
         repeats.shuffle(items, config.option.seed)
-    for item in items:
+    for at, item in enumerate(items):
         shared_by = [name for name in ("wine", "wheel", "installed") if name in getattr(item, "fixturenames", ())]
         if shared_by:
             item.add_marker(pytest.mark.xdist_group("wheel" if "installed" in shared_by else shared_by[0]))
@@ -125,6 +131,8 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
             item.add_marker(pytest.mark.xdist_group("trees"))
         elif "server" in getattr(item, "fixturenames", ()):  # one for each file
             item.add_marker(pytest.mark.xdist_group(item.path.name))
+        elif not (item.get_closest_marker("long") or item.get_closest_marker("xdist_group")):
+            item.add_marker(pytest.mark.xdist_group(f"{item.path} {at // _BATCH}"))
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -169,7 +177,21 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[Any]) -> 
 
 @pytest.hookimpl(wrapper=True)
 def pytest_make_collect_report(collector: pytest.Collector) -> Any:
-    return _no_skip((yield))
+    with _in_turn(collector):
+        return _no_skip((yield))
+
+
+@contextlib.contextmanager
+def _in_turn(collector: pytest.Collector) -> Iterator[None]:
+    """One process at a time collects a file: in a new checkout the first compiles it, and the others find that done."""
+    if not (isinstance(collector, pytest.Module) and hasattr(collector.config, "workerinput")):
+        yield
+        return
+    import fcntl  # not on Windows, which runs no workers
+
+    with collector.path.open("rb") as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        yield
 
 
 def _no_skip(report: Any) -> Any:

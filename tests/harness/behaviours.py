@@ -218,6 +218,7 @@ for _ in range(400): select.select([], [], [], 0.05)
     def talk(screen: Screen) -> None:
         screen.expect(b"before 80 24")
         screen.resize(33, 99)
+        screen.expect(b"size 99 33")
 
     return re.findall(rb"(?:size|before) \d+ \d+", caller.on_terminal([*PY, code], talk).text)
 

@@ -4,7 +4,7 @@ To start an interpreter and to import takes most of a short command's processor 
 command is a process like any other: its own descriptors, environment, directory and session.  What depends on how an
 interpreter starts (imports, locale, isolation, `/proc`) is tested with real starts, as `CommandLine.shell` makes them.
 
-One thing is not as for users: a passphrase costs a sixtieth of the work.  Each command of a test would pay it again.
+One thing is not as for users: a passphrase is cheap (`cheap_header`).  Each command of a test would pay for it again.
 The tests of the vault's key modes have the real cost.
 """
 
@@ -29,6 +29,8 @@ from pathlib import Path
 from typing import IO
 
 import factorywager
+from factorywager.stores.vault import keys
+from factorywager.stores.vault.wire import Argon2Cost, Header, Mode
 
 PROGRAM = str(Path(factorywager.__file__).with_name("__main__.py"))
 
@@ -105,6 +107,12 @@ class Preloaded:
         return status, b"".join(parts), said
 
 
+def cheap_header(vault: str, generation: str, mode: Mode) -> Header:
+    """For the place of ``keys.Header``: a vault that is made then asks a sixtieth of the work for its passphrase."""
+    made = Header(vault, generation, mode)
+    return made._replace(cost=Argon2Cost(memory=1024)) if mode is Mode.PASSPHRASE else made
+
+
 def _at_start(env: Mapping[str, str]) -> dict[str, str]:
     return {name: value for name, value in env.items() if name.startswith(_READ_AT_START)}
 
@@ -145,7 +153,7 @@ _IMPORTED = (
 def _serve(requests: socket.socket) -> None:
     for module in _IMPORTED:
         importlib.import_module(module)
-    _ease_passphrases()
+    keys.Header = cheap_header
     gc.freeze()
     waiting = selectors.DefaultSelector()
     waiting.register(requests, selectors.EVENT_READ)
@@ -170,17 +178,6 @@ def _serve(requests: socket.socket) -> None:
             for descriptor in descriptors:
                 os.close(descriptor)
             waiting.register(os.pidfd_open(pid), selectors.EVENT_READ, (pid, report))
-
-
-def _ease_passphrases() -> None:
-    from factorywager.stores.vault import keys
-    from factorywager.stores.vault.wire import Argon2Cost, Header, Mode
-
-    def header(vault: str, generation: str, mode: Mode) -> Header:
-        made = Header(vault, generation, mode)
-        return made._replace(cost=Argon2Cost(memory=1024)) if mode is Mode.PASSPHRASE else made
-
-    keys.Header = header
 
 
 def _report(into: int, number: int) -> None:

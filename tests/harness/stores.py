@@ -14,6 +14,7 @@ from factorywager.stores.store import Store
 from factorywager.testing.samples import BYTE_ORDER_MARK, CONTROL_CHARACTERS, LINE_ENDS, NONCHARACTERS
 
 from .daemon import Daemon
+from .preloaded import cheap_header
 
 OS_STORE = {"win32": "credential manager", "darwin": "keychain"}.get(sys.platform, "secret service")
 KEYCHAIN = "keychain over the double"
@@ -77,7 +78,7 @@ def enter_bus(find: Callable[[str], Any], kind: str = "secret service") -> Daemo
 
 
 def _open_vault(kind: str, home: Path, find: Callable[[str], Any]) -> Store:
-    """A key file needs no preparing; the other modes are made once, since stretching a passphrase is slow by design."""
+    """A key file needs no preparing; the other modes are made once, with a cheap passphrase: each test opens anew."""
     from factorywager.stores.vault.store import VaultStore
 
     if kind == VAULTS[0]:
@@ -89,7 +90,9 @@ def _open_vault(kind: str, home: Path, find: Callable[[str], Any]) -> Store:
         if not phrase.exists():
             phrase.touch(0o600)
             phrase.write_text("made up phrase\n")
-            _init(VaultStore(prepared), "PASSPHRASE")
+            with pytest.MonkeyPatch.context() as patch:
+                patch.setattr("factorywager.stores.vault.keys.Header", cheap_header)
+                _init(VaultStore(prepared), "PASSPHRASE")
     else:
         if OS_STORE == "secret service":
             enter_bus(find)
