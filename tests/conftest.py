@@ -40,6 +40,10 @@ settings.load_profile("house")
 if os.environ.get("WINEPREFIX") and sys.platform == "win32":
     asyncio.set_event_loop_policy(WakefulPolicy())
 
+# Images for containers set it: each of thousands of processes would compile what it imports.
+if sys.platform == "linux" and os.environ.pop("PYTHONDONTWRITEBYTECODE", None):
+    sys.dont_write_bytecode = False
+
 # A run that is told to end (`timeout`, a CI system) stops the daemons it started, as after Ctrl-C.
 signal.signal(signal.SIGTERM, signal.default_int_handler)
 

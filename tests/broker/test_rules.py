@@ -80,6 +80,7 @@ _HOSTS = st.from_regex(r"[a-z0-9_-]{1,9}(\.[a-z0-9-]{1,9}){0,3}", fullmatch=True
 _PARAMETERS = st.one_of(st.just(""), st.text("abc[]._$%20?-", min_size=1, max_size=9))
 
 
+@pytest.mark.long
 @given(_METHODS, _HOSTS, st.integers(1, 65535), _URL_SIGNS, st.integers(1, 40), _PARAMETERS)
 def test_a_description_of_a_request_is_a_rule_that_allows_it(
     method: str, host: str, port: int, path: str, repeats: int, parameter: str
@@ -97,6 +98,7 @@ _SEGMENTS = st.lists(
 )
 
 
+@pytest.mark.long
 @given(
     st.lists(st.sampled_from(["get", "POST", "M-SEARCH"]), max_size=3),
     st.from_regex(r"(\*\.)?[A-Za-z0-9-]{1,9}(\.[a-z]{1,9}){0,2}", fullmatch=True),

@@ -129,6 +129,7 @@ def test_fifty_tasks_make_one_call(store: SecretServiceStore, wire: Wire) -> Non
     asyncio.run(main())
 
 
+@pytest.mark.long
 def test_a_thousand_objects_share_a_connection(keyring: GnomeKeyring, store: SecretServiceStore) -> None:
     """A bus takes 256 of a user."""
     store.close()

@@ -177,7 +177,12 @@ def test_a_value_in_the_locked_default_is_not_passed_over_for_an_old_one(
         secrets.get(SERVICE, "token")
 
 
-@pytest.mark.parametrize("verb", ["get", "get_or_create", "get_many", "get_many of names", "delete", "list"])
+_OTHER_VERBS = ["get", "get_many", "get_many of names", "delete", "list"]
+
+
+@pytest.mark.parametrize(
+    "verb", ["get_or_create", *(pytest.param(verb, marks=pytest.mark.long) for verb in _OTHER_VERBS)]
+)
 def test_an_entry_in_a_collection_that_was_never_open_is_not_missing(
     keyring: GnomeKeyring, secrets: Caller, interactive: Caller, prompter: Prompts, verb: str
 ) -> None:

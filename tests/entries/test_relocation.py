@@ -74,6 +74,7 @@ def test_copy_to_another_service(filled: CommandLine) -> None:
     assert _values(filled, "x", "--service", "com.example.b") == _values(filled, "old") == [*VALUES]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("store", "other"), [("vault", "secret-service"), ("secret-service", "vault")])
 def test_to_another_store_and_back(store: str, other: str, keyring: GnomeKeyring, command: CommandLine) -> None:
     keyring.start()

@@ -39,11 +39,8 @@ LOUD = (
 )
 SHORT, AMPLE = 0.1, 5.0  # seconds
 
-# `list` and the like fail as `get` and `get_many` do.
-_ONCE = [
-    pytest.param(name, marks=[pytest.mark.long] if name in ("exists", "list", "get_many of names") else [])
-    for name in OPERATIONS
-]
+# Bun's three verbs are quick; the others fail much as these do.
+_ONCE = [pytest.param(name, marks=[pytest.mark.long] * (name not in ("get", "set", "delete"))) for name in OPERATIONS]
 
 Open = Callable[..., Caller]
 

@@ -23,7 +23,7 @@ def check_format(form: str, raw: bytes) -> bool:
 
 @pytest.mark.parametrize("form", [tool.format for tool in TOOLS])
 def test_damaged_files(form: str) -> None:
-    read_damaged(form, 300)
+    read_damaged(form, 100)
 
 
 @pytest.mark.long

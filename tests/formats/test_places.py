@@ -47,7 +47,7 @@ def test_the_line_is_where_the_value_stands(tool: Tool, sample: bytes) -> None:
 
 
 @pytest.mark.parametrize("tool", TOOLS, ids=lambda tool: tool.format)
-@settings(max_examples=40)
+@settings(max_examples=15)
 @given(data=st.data())
 def test_what_is_written_is_what_the_tool_reads(tool: Tool, data: st.DataObject) -> None:
     check_rewriting(tool, data)
@@ -55,7 +55,7 @@ def test_what_is_written_is_what_the_tool_reads(tool: Tool, data: st.DataObject)
 
 @pytest.mark.long
 @pytest.mark.parametrize("tool", TOOLS, ids=lambda tool: tool.format)
-@settings(max_examples=often(300))
+@settings(max_examples=often(800))
 @given(data=st.data())
 def test_what_is_written_is_what_the_tool_reads_often(tool: Tool, data: st.DataObject) -> None:
     check_rewriting(tool, data)

@@ -246,6 +246,7 @@ def test_a_newer_git_knows_tokens_that_are_no_passwords(newer_git: Git, matrix: 
 TOKEN = f"ghp_{'16C7e42F292c6912E771' * 2}"[:40]  # made up
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("filler", ["", "x-oauth-basic", TOKEN])
 def test_a_token_in_the_place_of_the_user_is_no_part_of_a_name(git: Git, filler: str) -> None:
     """``git clone https://TOKEN@github.com/…`` is what many pages say."""

@@ -120,6 +120,7 @@ def test_docker_s_login_is_the_one_that_docker_would_send(place: Place) -> None:
     assert place.helpers.get("docker:bob@example.org") == "made-up-3"
 
 
+@pytest.mark.long
 def test_aws_takes_the_keys_of_every_profile(place: Place) -> None:
     keys = "aws_access_key_id = AKIAMADEUP\naws_secret_access_key = made-up\n"
     credentials = place.write("aws/credentials", f"[work]\n{keys}[Company/Dev]\n{keys}")
@@ -194,6 +195,7 @@ def test_kubectl_s_file_may_have_comments_and_spaces(name: str, lines: str, toke
     assert yaml.safe_load(change.texts[0] or "")["users"][0]["user"].keys() == {"exec"}
 
 
+@pytest.mark.long
 def test_a_tool_gets_the_value_where_migrate_has_left_a_reference(place: Place) -> None:
     files = {
         "git-credentials": _kept_by_git(place, "https://alice:made-up-1@example.com\n"),

@@ -171,7 +171,7 @@ def test_every_extra_has_a_program() -> None:
 
 
 @pytest.mark.parametrize(
-    "extra", [pytest.param(each, marks=[pytest.mark.long] * (each == "keepass")) for each in PROGRAMS]
+    "extra", [pytest.param(each, marks=[pytest.mark.long] * (each != "none")) for each in PROGRAMS]
 )
 def test_an_extra_names_all_that_it_needs(extra: str, modules: Mapping[str, set[str]], directory: Path) -> None:
     there = closure(*[extra] * (extra != "none")) | {"factorywager", "pip"}

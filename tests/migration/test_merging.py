@@ -48,6 +48,7 @@ def test_a_value_that_was_given_since_is_not_replaced(on_vault: Workshop) -> Non
         on_vault.undo()
 
 
+@pytest.mark.long
 def test_an_undoing_that_is_killed_goes_on(on_vault: Workshop) -> None:
     for moment in count(1):
         on_vault.file.write_text(_BEFORE)

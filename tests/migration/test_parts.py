@@ -28,6 +28,7 @@ def _delivered(command: CommandLine, part: str) -> str:
     return done.out.decode() + done.err
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("order", [_PARTS, _PARTS[::-1]], ids=" ".join)
 @pytest.mark.parametrize("lines", [["import"], ["init", "migrate --replace"]], ids=" ".join)
 def test_each_part_keeps_its_own_values(order: tuple[str, ...], lines: list[str], repository: CommandLine) -> None:

@@ -126,7 +126,7 @@ def _holds_for(kind: str, count: int) -> None:
 
 @pytest.mark.parametrize("kind", _KINDS)
 def test_nothing_leaks_is_lost_or_altered(kind: str) -> None:
-    _holds_for(kind, 200)
+    _holds_for(kind, 60)
 
 
 @pytest.mark.long

@@ -118,6 +118,7 @@ def test_packed_data_within_text_is_searched(
     assert search(tmp_path, places=frozenset()).findings == []
 
 
+@pytest.mark.long
 def test_it_is_searched_in_archives_and_in_git(
     repository: Repository, keep: Callable[..., None], search: Search, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -138,6 +138,7 @@ def test_what_is_not_searched_for_is_said_with_what_to_do(command: CommandLine) 
     }
 
 
+@pytest.mark.long
 def test_a_leaked_value_is_searched_for_until_it_is_revoked(command: CommandLine) -> None:
     """Whoever finds a copy can use it until then."""
     command("set", "token", stdin=_VALUE.encode())

@@ -48,6 +48,7 @@ _WORDS = {
 }
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("action", ACTIONS, ids=lambda action: action.label.replace(" ", "-"))
 def test_a_key_runs_what_it_shows(action: Action, monkeypatch: pytest.MonkeyPatch) -> None:
     ran: list[tuple[str, bytes]] = []

@@ -342,6 +342,7 @@ def test_anything_may_be_asked(key: str, value: str) -> None:
     assert suspicion is None or (suspicion.reason and len(suspicion.reason) < 40)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "piece",
     ["a://", "eyJ", "eyJaaaaaaaaaa.", "-----BEGIN ", "a:b@", "://:", "xox", "A", "${", "0.", "sk-proj-", "gldt-a-"],

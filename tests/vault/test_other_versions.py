@@ -100,6 +100,7 @@ def test_what_nothing_opens_is_removed(home: Path, *, is_open: bool) -> None:
     store.close()
 
 
+@pytest.mark.long
 def test_the_page_shows_how_to_bring_the_entries_together(command: CommandLine, tmp_path: Path) -> None:
     """The steps under *In a synchronized folder*."""
     home, apart = Path(command.env["FACTORYWAGER_HOME"]), tmp_path / "apart"
