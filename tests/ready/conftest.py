@@ -5,13 +5,13 @@ from __future__ import annotations
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
 import pytest
 
+import factorywager
 from harness.command_line import Done
 from harness.process import PATIENCE, eventually
 from harness.ready_client import NAMES, install, plain_calls, servers
@@ -40,7 +40,8 @@ class Ready:
             "HOME": str(self.home),
             "XDG_RUNTIME_DIR": str(self.runtime),
             "FACTORYWAGER_STORE": "vault",
-            "PYTHONPATH": os.pathsep.join(filter(None, sys.path)),
+            # Not all of `sys.path`: a server ends when such a folder changes, and ruff writes into the checkout.
+            "PYTHONPATH": str(Path(factorywager.__file__).parents[1]),
             "PLAIN_CALLS": str(self.calls),
             "TZ": "UTC",
         }
