@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import atexit
 import random
 import socket
 from typing import Final
@@ -9,8 +10,6 @@ from typing import Final
 # Below those that Linux gives to whoever connects (net.ipv4.ip_local_port_range): nobody takes one from a server that
 # has yet to start, or that starts again.
 _RANGE: Final = range(10_000, 32_000)
-
-_held: list[socket.socket] = []
 
 
 def free_ports(count: int) -> list[int]:
@@ -25,6 +24,6 @@ def free_ports(count: int) -> list[int]:
         except OSError:
             claim.close()
             continue
-        _held.append(claim)
+        atexit.register(claim.close)
         ports.append(port)
     return ports

@@ -10,6 +10,7 @@ The tests of the vault's key modes have the real cost.
 
 from __future__ import annotations
 
+import atexit
 import contextlib
 import functools
 import gc
@@ -62,6 +63,12 @@ class Preloaded:
                 pass_fds=[theirs.fileno()],
                 start_new_session=True,
             )
+        atexit.register(self._stop)
+
+    def _stop(self) -> None:
+        self._socket.close()
+        self._server.kill()  # a fork of this process may still have the socket
+        self._server.wait()
 
     def suits(self, env: Mapping[str, str]) -> bool:
         """Whether a command may run here: its environment asks for no other interpreter."""
