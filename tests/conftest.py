@@ -81,7 +81,15 @@ def pytest_configure_node(node: Any) -> None:
 
 def pytest_terminal_summary(terminalreporter: Any, config: pytest.Config) -> None:
     unsteady.summarize(terminalreporter)
+    if _draws_sets(config):
+        terminalreporter.write_line(f"of larger tests {repeats.DRAWN_SETS} cases ran: `pytest tests` runs all")
     terminalreporter.write_line(f"seed {config.option.seed}: `--seed {config.option.seed}` draws the same again")
+
+
+def _draws_sets(config: pytest.Config) -> bool:
+    """Whether this is the README's command on a developer's machine: whoever selects tests gets all their cases."""
+    selected = config.option.file_or_dir or config.option.keyword or config.option.markexpr != "not long"
+    return not (selected or _IN_CI)
 
 
 _MOST_WORKERS = 4  # each starts daemons of its own, so memory limits them before processors do
@@ -125,6 +133,8 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         repeats.thin_out(items, config.option.sets)
     if not any("::" in argument for argument in config.args):
         repeats.take_one_facade(items)
+    if _draws_sets(config):
+        repeats.draw_sets(items, config.option.seed)
     if config.option.minutes is not None:
         repeats.shuffle(items, config.option.seed)
     for at, item in enumerate(items):

@@ -3,7 +3,7 @@
 ``--share 100`` runs the full counts; the default is a twentieth of them, so that CI ends in time, and one facade
 where a test can use either.  ``--seed N`` repeats what an earlier run drew: every run prints its seed.  ``--sets N``
 takes N of each test's sets of parameters.  ``--minutes N`` draws a sample: files in random order, until the time is
-over.
+over.  A run without a selection draws `DRAWN_SETS` of a quick test's sets of parameters, except in CI.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from typing import Final
 import pytest
 
 DEFAULT_SHARE: Final = 5  # percent
+DRAWN_SETS: Final = 24  # the largest tables have hundreds, and take a seventh of the quick tests' time
 _LEAST: Final = 20  # repetitions; fewer would prove nothing
 
 # Of the suites that are shipped, and so bear no marks of ours.
@@ -85,6 +86,21 @@ def thin_out(items: list[pytest.Item], most: int) -> None:
         for sets in tests.values()
         for at in range(min(most, len(sets)))
     ]
+
+
+def draw_sets(items: list[pytest.Item], seed: int) -> None:
+    """Keep at most `DRAWN_SETS` quick items of each test function; `tests/released` keeps all, as each is a promise."""
+    tests: dict[str, list[pytest.Item]] = {}
+    for item in items:
+        if item.path.parent.name != "released" and not item.get_closest_marker("long"):
+            tests.setdefault(item.nodeid.partition("[")[0], []).append(item)
+    left = {
+        id(item)
+        for name, sets in tests.items()
+        if len(sets) > DRAWN_SETS
+        for item in random.Random(f"{seed} {name}").sample(sets, len(sets) - DRAWN_SETS)
+    }
+    items[:] = [item for item in items if id(item) not in left]
 
 
 def take_one_facade(items: list[pytest.Item]) -> None:
