@@ -6,10 +6,14 @@ import socket
 import ssl
 from collections.abc import Callable
 from functools import partial
-from typing import Any, Self
+from typing import Any, Final, Self
 
 from ..errors import ArgumentValueError, FactoryWagerError, PlatformError, UnavailableError
 from ..flow import Abandonable, Deadline
+
+# The peer has gone, with TLS's word for it or without, as when it is killed: nothing is wrong with TLS, and a later try
+# may succeed (`ssl`, "Exceptions").
+TLS_ENDED: Final = (ssl.SSLEOFError, ssl.SSLZeroReturnError)
 
 
 class _Limited:
@@ -184,6 +188,8 @@ class Stream:
     def _explained(self, error: OSError) -> FactoryWagerError:
         if isinstance(error, TimeoutError):
             return self._deadline.error(f"{self.place} did not answer")
+        if isinstance(error, TLS_ENDED):
+            return UnavailableError.for_now(f"{self.place} ended the connection")
         if isinstance(error, ssl.SSLError):
             reason = getattr(error, "verify_message", None) or error.reason or "no reason"
             return PlatformError(f"TLS with {self.place} failed: {reason.rstrip('.').lower().replace('_', ' ')}")
