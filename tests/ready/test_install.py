@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import subprocess
 import sys
+import sysconfig
 import venv
 import zipfile
 from collections.abc import Mapping
@@ -66,6 +67,7 @@ def test_an_installed_client_is_served(tmp_path: Path, fresh: Ready) -> None:
         "--no-index",
     ]
     subprocess.run([*pip, wheel], check=True, timeout=200)
+    fresh.env["PYTHONPATH"] = sysconfig.get_path("platlib")  # the dependencies
     link = tmp_path / "fw"
     link.symlink_to(environment / "bin/fw")
     assert fresh("get", "token", program=str(link)).out == b"made-up-value\n"
