@@ -391,7 +391,8 @@ while input(): print(sts.get_caller_identity()['Arn'], flush=True)"""
 
     try:
         marks = process.wait_for_line("").split()
-        process.wait_for_line("403")  # no rule allows it, and the broker has read the values again
+        # No rule allows it, and the broker has read the values again.  A whole line: a placeholder may hold the digits.
+        eventually(lambda: "403" in process.lines, "it is refused")
         eventually(lambda: len(sessions()) > 2, "it has had three sessions")
         assert not any(mark.encode() in each for mark in marks for each in server.requests)
     finally:
