@@ -89,7 +89,7 @@ def pytest_terminal_summary(terminalreporter: Any, config: pytest.Config) -> Non
 def _draws_sets(config: pytest.Config) -> bool:
     """Whether this is the README's command on a developer's machine: whoever selects tests gets all their cases."""
     selected = config.option.file_or_dir or config.option.keyword or config.option.markexpr != "not long"
-    return not (selected or _IN_CI)
+    return not (selected or config.option.share >= 100 or _IN_CI)
 
 
 _MOST_WORKERS = 4  # each starts daemons of its own, so memory limits them before processors do
@@ -134,7 +134,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     if not any("::" in argument for argument in config.args):
         repeats.take_one_facade(items)
     if _draws_sets(config):
-        repeats.draw_sets(items, config.option.seed)
+        repeats.thin_out(items, repeats.DRAWN_SETS, config.option.seed)
     if config.option.minutes is not None:
         repeats.shuffle(items, config.option.seed)
     for at, item in enumerate(items):

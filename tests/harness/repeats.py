@@ -76,30 +76,21 @@ def mark_suites(items: list[pytest.Item]) -> None:
             item.add_marker(pytest.mark.long)
 
 
-def thin_out(items: list[pytest.Item], most: int) -> None:
-    """Keep at most ``most`` items of each test function, as far apart as they can be."""
+def thin_out(items: list[pytest.Item], most: int, seed: int | None = None) -> None:
+    """Keep at most ``most`` items of each test function, as far apart as they can be.
+
+    With a seed they are drawn, and only among the quick tests outside `tests/released`, where each is a promise.
+    """
     tests: dict[str, list[pytest.Item]] = {}
     for item in items:
-        tests.setdefault(item.nodeid.partition("[")[0], []).append(item)
-    items[:] = [
-        sets[len(sets) * at // most] if len(sets) > most else sets[at]
-        for sets in tests.values()
-        for at in range(min(most, len(sets)))
-    ]
-
-
-def draw_sets(items: list[pytest.Item], seed: int) -> None:
-    """Keep at most `DRAWN_SETS` quick items of each test function; `tests/released` keeps all, as each is a promise."""
-    tests: dict[str, list[pytest.Item]] = {}
-    for item in items:
-        if item.path.parent.name != "released" and not item.get_closest_marker("long"):
+        if seed is None or not (item.path.parent.name == "released" or item.get_closest_marker("long")):
             tests.setdefault(item.nodeid.partition("[")[0], []).append(item)
-    left = {
-        id(item)
-        for name, sets in tests.items()
-        if len(sets) > DRAWN_SETS
-        for item in random.Random(f"{seed} {name}").sample(sets, len(sets) - DRAWN_SETS)
-    }
+    left: set[int] = set()
+    for name, sets in tests.items():
+        if len(sets) > most:
+            spread = [sets[len(sets) * at // most] for at in range(most)]
+            kept = spread if seed is None else random.Random(f"{seed} {name}").sample(sets, most)
+            left |= set(map(id, sets)) - set(map(id, kept))
     items[:] = [item for item in items if id(item) not in left]
 
 

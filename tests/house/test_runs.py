@@ -21,12 +21,20 @@ def test_program():
     subprocess.run(["age-keygen"])
 """
 
+TABLE = """
+import pytest
+@pytest.mark.parametrize("number", range(40))
+def test_table(number):
+    with open("cases", "a") as file:
+        file.write(f"{number}\\n")
+"""
 
-def _run(directory: Path, *options: str) -> str:
-    (directory / "test_made.py").write_text(MODULE)
+
+def _run(directory: Path, *options: str, module: str = MODULE) -> str:
+    (directory / "test_made.py").write_text(module)
     options = ("-p", "conftest", "-p", "no:cacheprovider", "-rs", "--rootdir=.", *options)
     done = subprocess.run(
-        [sys.executable, "-m", "pytest", *options, "."],
+        [sys.executable, "-m", "pytest", *options],
         cwd=directory,
         env={**os.environ, "PYTHONPATH": str(TESTS), "CI": "", "PATH": str(directory)},
         capture_output=True,
@@ -54,3 +62,17 @@ def test_a_test_whose_program_is_missing_is_skipped(tmp_path: Path) -> None:
 def test_no_test_begins_when_the_time_is_over(tmp_path: Path) -> None:
     _run(tmp_path, "--minutes", "0")
     assert not (tmp_path / "seeds").exists()
+
+
+@pytest.mark.long
+def test_only_the_bare_command_draws_cases_and_says_so(tmp_path: Path) -> None:
+    def cases(*options: str) -> tuple[list[int], bool]:
+        (tmp_path / "cases").write_text("")
+        printed = _run(tmp_path, "-m", "not long", *options, module=TABLE)
+        return [int(line) for line in (tmp_path / "cases").read_text().split()], "24 cases ran" in printed
+
+    drawn, said = cases("--seed", "1")
+    assert (len(drawn), said) == (24, True)
+    assert cases("--seed", "1")[0] == drawn != cases("--seed", "2")[0]
+    assert cases(".") == cases("--share", "100") == (list(range(40)), False)
+    assert cases("--sets", "4", ".") == ([0, 10, 20, 30], False)
