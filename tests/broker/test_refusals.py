@@ -10,6 +10,7 @@ from collections.abc import Callable
 import pytest
 
 from factorywager.broker.certificates import Authority
+from harness.web_server import CLOSE_NOTIFY, HANDSHAKE_FAILURE, ending
 
 from .conftest import OTHER
 from .running import API, MARK, Running, credential
@@ -122,6 +123,23 @@ def test_a_server_that_cannot_be_reached_is_named_with_the_reason(started: Calla
         running.ask("GET", "/user", host=OTHER)
     with pytest.raises(OSError, match=r"absent\.example.test:443 is not among the places"):
         running.ask("GET", "/user", host="absent.example.test")
+
+
+@pytest.mark.parametrize(
+    ("last", "words"),
+    [
+        pytest.param(b"", f"{API} ended the connection", id="killed"),
+        pytest.param(CLOSE_NOTIFY, f"{API} ended the connection", id="close_notify"),
+        pytest.param(HANDSHAKE_FAILURE, f"TLS with {API} failed: ", id="handshake_failure"),
+    ],
+)
+def test_an_ended_handshake_is_told_from_a_refused_one(
+    started: Callable[..., Running], last: bytes, words: str
+) -> None:
+    with ending(last) as port:
+        answer = started(credential(API), places={(API, 443): port}).ask("GET", "/user", KEY)
+    assert answer.status == 502
+    assert answer.reason.startswith(f"factorywager: {words}")
 
 
 def test_a_certificate_is_always_verified(started: Callable[..., Running], upstream: Upstream) -> None:

@@ -10,7 +10,7 @@ import re
 import socket
 import ssl
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from cryptography import x509
@@ -20,6 +20,9 @@ from cryptography.x509.oid import NameOID
 
 Script = Callable[[socket.socket], None]
 DELAY = 7
+
+# TLS's alerts: a record of two bytes, level and description (RFC 8446, 5.1 and 6)
+CLOSE_NOTIFY, HANDSHAKE_FAILURE = b"\x15\3\3\0\2\1\0", b"\x15\3\3\0\2\2\x28"
 
 _BASIC = re.compile(rb"^authorization: basic (.*?)\r?$", re.I | re.M)
 
@@ -100,6 +103,27 @@ class WebServer:
                         )
                     else:
                         self._script(connection)
+
+
+@contextlib.contextmanager
+def ending(last: bytes) -> Iterator[int]:
+    """The port of a server that says ``last`` to every client, and ends the connection."""
+
+    def end() -> None:
+        with contextlib.suppress(OSError):  # the listener is shut
+            while True:
+                with listener.accept()[0] as connection, contextlib.suppress(OSError):
+                    connection.sendall(last)
+                    connection.shutdown(socket.SHUT_WR)
+                    while connection.recv(4096):  # what is left unread would reset the connection
+                        pass
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        threading.Thread(target=end, daemon=True).start()
+        try:
+            yield listener.getsockname()[1]
+        finally:
+            _shut(listener)
 
 
 def _shut(opened: socket.socket) -> None:

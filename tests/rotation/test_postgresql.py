@@ -187,7 +187,7 @@ def test_a_url_that_demands_the_right_certificate(server: Postgres) -> None:
     assert stored(ref).endswith(trusted)
     assert _psql(stored(ref))
     other = store("other", stored(ref).replace(trusted, "?sslmode=verify-full"))
-    with pytest.raises(PlatformError, match=r"TLS with 127.0.0.1:.* failed: .*certificate"):
+    with pytest.raises(PlatformError, match=r"the certificate of 127.0.0.1:\d+ is not trusted: "):
         run(mine.rotate(Task(other, "postgresql", {})))
 
 

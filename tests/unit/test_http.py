@@ -25,7 +25,7 @@ from harness.forks import fork, status_of
 from harness.process import eventually
 from harness.timing import GRACE, under
 from harness.web_request import AMPLE, OK, SECRET, SHORT, flow, get, once, refused, says
-from harness.web_server import Authority, Script, WebServer
+from harness.web_server import CLOSE_NOTIFY, HANDSHAKE_FAILURE, Authority, Script, WebServer, ending
 
 # --- replies ------------------------------------------------------------------------------------------
 
@@ -185,28 +185,14 @@ def test_a_connection_that_is_reset(serve, client: Client, drive) -> None:
     refused(UnavailableError, drive, get(client, serve(script).url))
 
 
-_ALERT = b"\x15\3\3\0\2"  # a record of two bytes, level and description (RFC 8446, 5.1 and 6)
-
-
 @pytest.mark.parametrize(
     ("last", "kind"),
-    [(b"", UnavailableError), (_ALERT + b"\1\0", UnavailableError), (_ALERT + b"\2\x28", PlatformError)],
+    [(b"", UnavailableError), (CLOSE_NOTIFY, UnavailableError), (HANDSHAKE_FAILURE, PlatformError)],
     ids=["killed", "close_notify", "handshake_failure"],
 )
 def test_a_server_that_ends_during_the_handshake_may_be_asked_again(client: Client, drive, last: bytes, kind) -> None:
     """Unless it refuses.  A database's connection makes the same difference."""
-
-    def end(listener: socket.socket) -> None:
-        for _ in range(2):
-            with listener.accept()[0] as connection:
-                connection.sendall(last)
-                connection.shutdown(socket.SHUT_WR)
-                while connection.recv(4096):  # what is left unread would reset the connection
-                    pass
-
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        port = listener.getsockname()[1]
-        threading.Thread(target=end, args=(listener,), daemon=True).start()
+    with ending(last) as port:
         of_http = refused(kind, drive, get(client, f"https://127.0.0.1:{port}"))
         with closing(sockets.Stream("127.0.0.1", port, Deadline(AMPLE))) as stream, pytest.raises(kind) as of_stream:
             stream.encrypt(sockets.tls("require"))

@@ -13,6 +13,7 @@ import h11
 
 from ..errors import FactoryWagerError
 from ..transports.http_network import Proxy, is_spared, parsed, trust
+from ..transports.sockets import TLS_ENDED, tls_failure
 from .refusal import Refusal
 from .streams import Stream
 
@@ -141,12 +142,10 @@ def _words(error: OSError, host: str) -> str:
     """Why a server cannot be reached, as a clause."""
     if isinstance(error, TimeoutError):
         return f"{host} did not answer within {_PATIENCE} seconds"
-    if isinstance(error, ssl.SSLCertVerificationError):
-        return f"the certificate of {host} is not trusted: {error.verify_message.rstrip('.').lower()}"
-    if isinstance(error, ssl.SSLError):
-        return f"TLS with {host} failed: {(error.reason or 'no reason').lower().replace('_', ' ')}"
-    if isinstance(error, ConnectionResetError):
+    if isinstance(error, (ConnectionResetError, *TLS_ENDED)):
         return f"{host} ended the connection"
+    if isinstance(error, ssl.SSLError):
+        return tls_failure(error, host)
     # `asyncio` has words of its own for the system's errors, and no number if several addresses failed
     reason = os.strerror(error.errno) if error.errno is not None and error.errno > 0 else error.strerror
     return f"{host} cannot be reached: {(reason or 'no address of it answers').lower()}"

@@ -18,7 +18,7 @@ from ..flow import Deadline, Request
 from .http_connection import Connection, Endpoint, RefusedByProxyError
 from .http_message import Headers, NotHttpError, TooLargeError
 from .http_network import Proxy, is_here, proxy_for, trust
-from .sockets import TLS_ENDED, TLSSocket
+from .sockets import TLS_ENDED, TLSSocket, tls_failure
 
 LARGEST_BODY: Final = 4 * 1024 * 1024  # a Secret of Kubernetes and an entry of OpenBao hold at most 1 MiB
 _MOST_IDLE: Final = 8  # `flow.workers` has as many threads
@@ -217,13 +217,12 @@ class Http(Request[Reply]):
         if isinstance(error, RefusedByProxyError):
             return error.explained(host, hint)
         if isinstance(error, ssl.SSLCertVerificationError):
-            reason = error.verify_message.rstrip(".").lower()
             hint = "if an authority of your own signed it, name that authority's PEM file, for example in SSL_CERT_FILE"
-            return PlatformError(f"the certificate of {host} is not trusted: {reason}", hint=hint)
+            return PlatformError(tls_failure(error, host), hint=hint)
         if isinstance(error, TLS_ENDED):
             return UnavailableError.for_now(f"no reply from {host}: it ended the connection", hint=hint)
         if isinstance(error, ssl.SSLError):
-            return PlatformError(f"TLS with {host} failed: {(error.reason or 'no reason').lower().replace('_', ' ')}")
+            return PlatformError(tls_failure(error, host))
         if isinstance(error, TooLargeError):
             return PlatformError(f"the reply of {host} is larger than {self._largest} bytes")
         if isinstance(error, NotHttpError):

@@ -16,6 +16,13 @@ from ..flow import Abandonable, Deadline
 TLS_ENDED: Final = (ssl.SSLEOFError, ssl.SSLZeroReturnError)
 
 
+def tls_failure(error: ssl.SSLError, peer: str) -> str:
+    """Why TLS with a peer has failed, as a clause; not for `TLS_ENDED`."""
+    if isinstance(error, ssl.SSLCertVerificationError):
+        return f"the certificate of {peer} is not trusted: {error.verify_message.rstrip('.').lower()}"
+    return f"TLS with {peer} failed: {(error.reason or 'no reason').lower().replace('_', ' ')}"
+
+
 class _Limited:
     """Mix-in for sockets: a call may take what is left of the request, so a drip of bytes cannot outlast the request.
 
@@ -191,8 +198,7 @@ class Stream:
         if isinstance(error, TLS_ENDED):
             return UnavailableError.for_now(f"{self.place} ended the connection")
         if isinstance(error, ssl.SSLError):
-            reason = getattr(error, "verify_message", None) or error.reason or "no reason"
-            return PlatformError(f"TLS with {self.place} failed: {reason.rstrip('.').lower().replace('_', ' ')}")
+            return PlatformError(tls_failure(error, self.place))
         return UnavailableError.for_now(f"{self.place} cannot be reached: {(error.strerror or 'no reason').lower()}")
 
 
