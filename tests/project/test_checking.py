@@ -12,7 +12,7 @@ import pytest
 
 from factorywager.cli.main import main
 from factorywager.flow.progress import Progress
-from factorywager.project.usage import used
+from factorywager.project.needs.usage import used
 from harness.command_line import CommandLine
 from harness.terminal import Terminal, at_terminal
 

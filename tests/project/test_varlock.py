@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.project.varlock import varlock
+from factorywager.project.needs.varlock import varlock
 from harness.command_line import CommandLine
 from harness.parts import node_home
 from harness.writers import peer

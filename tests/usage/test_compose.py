@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.project.env_reads.compose import uses
+from factorywager.project.needs.env_reads.compose import uses
 from formats.compose import INSTALL, PROGRAM
 from harness.command_line import CommandLine
 

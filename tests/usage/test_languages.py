@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.project.env_reads.languages import reader
-from factorywager.project.env_reads.use import is_surrounding
+from factorywager.project.needs.env_reads.languages import reader
+from factorywager.project.needs.env_reads.use import is_surrounding
 from harness.command_line import CommandLine
 from harness.parts import require
 

@@ -11,7 +11,7 @@ from shlex import split
 from typing import Final
 
 from ..model.named_tuple import NamedTuple
-from ..project.env_reads.languages import is_compose
+from ..project.needs.env_reads.languages import is_compose
 from ..transports.files.reading import read_found
 from .starting import files, passing
 from .starting.shell_lines import started

@@ -20,7 +20,7 @@ from ...cli.session import Session
 from ...cli.spans import iso, local
 from ...errors import ArgumentValueError
 from ...history.commands import restore
-from ...project.commands.naming import words
+from ...project.naming import words
 from ...rotation.commands.due import PERSON
 from ..file import opened
 from ..merging import Fate

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from ...cli.results import Result
 from ...cli.session import Session
-from ...project.commands.naming import to_read
+from ...project.naming import to_read
 from .relocation import RelocationOptions, relocated
 
 if TYPE_CHECKING:

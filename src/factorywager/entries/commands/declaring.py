@@ -9,8 +9,8 @@ from ...errors import FactoryWagerError
 from ...model.ref import entry_name
 from ...model.standard_names import variable_of
 from ...project import current
-from ...project.commands.naming import declared, is_variable
 from ...project.manifest_file import nearest
+from ...project.naming import declared, is_variable
 
 if TYPE_CHECKING:
     from ...cli.session import Session

@@ -26,8 +26,8 @@ class Options(ConfirmedOptions, InternalOptions):
 
 def run(session: Session, options: Options) -> Result[Deleted]:
     if session.in_project:
-        from ...project.commands.demands import warn_of_need
-        from ...project.commands.naming import to_change
+        from ...project.demands import warn_of_need
+        from ...project.naming import to_change
 
         ref = to_change(session, options.name)
         warn_of_need(session, ref)

@@ -18,8 +18,8 @@ from ...cli.session import Session
 from ...cli.terminal.secret_input import checked
 from ...errors import CanceledError, ConflictError, FactoryWagerError, InteractionNotAllowedError
 from ...model import Ref, Secret
-from ...project.commands.demands import warn_of_rules
-from ...project.commands.naming import to_store
+from ...project.demands import warn_of_rules
+from ...project.naming import to_store
 from ...stores.store import Options as StoreOptions
 from ..editor import Editor
 from ..moving import EntryLocation, info_of

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn, cast
 from ...cli.results import Result
 from ...errors import ArgumentValueError, FactoryWagerError
 from ...model import Secret
-from ...project.commands.naming import declared
 from ...project.generation import drawn, make
+from ...project.naming import declared
 from .set import store
 
 if TYPE_CHECKING:

@@ -76,7 +76,7 @@ def find(session: Session, name: str, version: int | None = None) -> ReadValue:
         except NotFoundError as error:
             if (error.service, error.name) != ref or version is not None:
                 raise
-    from ...project.commands.naming import declared, existing, shared
+    from ...project.naming import declared, existing, shared
 
     if (own := existing(session, name)) is not None:
         return entry(session, Reference(own), version)

@@ -13,8 +13,8 @@ from ...cli.options import ConfirmedOptions, argument
 from ...cli.output import shown
 from ...cli.results import Result
 from ...cli.session import Session
-from ...project.commands.demands import warn_of_need
-from ...project.commands.naming import to_change
+from ...project.demands import warn_of_need
+from ...project.naming import to_change
 from ..purging import UNREACHED, purge
 from .file_references import warn_of_files
 

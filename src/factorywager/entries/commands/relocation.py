@@ -11,8 +11,8 @@ from ...errors import ArgumentValueError, CanceledError, ConflictError
 from ...model import Ref
 from ...model.ref import entry_name, is_reserved
 from ...model.reference import Reference, is_reference, parse, written
-from ...project.commands.demands import declarations_of
-from ...project.commands.naming import is_variable
+from ...project.demands import declarations_of
+from ...project.naming import is_variable
 from ..moving import EntryLocation, Original, bring, bring_leak, fitted, original, remove
 from .file_references import warn_of_files
 

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from ...cli.results import Result
 from ...cli.session import Session
-from ...project.commands.naming import to_change
+from ...project.naming import to_change
 from .relocation import RelocationOptions, relocated
 
 if TYPE_CHECKING:

@@ -65,7 +65,7 @@ class Options(ConfirmedOptions, InternalOptions, CopyingOptions):
 def run(session: Session, options: Options) -> Result[Stored]:
     if not session.in_project:
         return _stored(session, options, session.ref_to_write(options.name), options.value)
-    from ...project.commands.naming import to_store
+    from ...project.naming import to_store
     from .declaring import Declaring
 
     ref = to_store(session, options.name)
@@ -100,7 +100,7 @@ def store(
     """Store one value, wherever it comes from."""
     value = given if isinstance(given, Secret) else _read(session, given, ref)
     if session.in_project:
-        from ...project.commands.demands import warn_of_rules
+        from ...project.demands import warn_of_rules
 
         warn_of_rules(session, ref, value)
     session.confirm_replacing({ref: value})

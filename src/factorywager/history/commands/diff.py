@@ -15,7 +15,7 @@ from ...errors import NotFoundError
 from ...ledger import keys
 from ...ledger.fingerprints import SHOWN, Fingerprints
 from ...model import Ref, Secret
-from ...project.commands.naming import to_read
+from ...project.naming import to_read
 from ...stores.abilities import no_version
 from ..comparing import compare
 

@@ -12,7 +12,7 @@ from ...cli.options import CommonOptions, argument
 from ...cli.results import Result, Table
 from ...cli.session import Session
 from ...cli.spans import iso, local
-from ...project.commands.naming import to_read
+from ...project.naming import to_read
 
 if TYPE_CHECKING:
     from .documents import Version

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from ...cli.options import RehearsedOptions, argument, optional, version_number
 from ...cli.results import Result
 from ...cli.session import Session
-from ...project.commands.naming import to_change
+from ...project.naming import to_change
 from .diff import latest_two
 
 if TYPE_CHECKING:

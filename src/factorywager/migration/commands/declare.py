@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from ...errors import ConflictError
 from ...formats.found import ValueOrigin
 from ...model import Ref
-from ...project.declaration_drafts import Drafts, is_declarable
 from ...project.manifest_file import ManifestChange, nearest
+from ...project.needs.declaration_drafts import Drafts, is_declarable
 from ..selection import sources_of
 
 if TYPE_CHECKING:
     from ...cli.session import Session
-    from ...project.initial import Initial
+    from ...project.needs.initial import Initial
     from ...project.project import Project
     from ...project.value_files import ValueFile
     from ..selection import ChosenValue

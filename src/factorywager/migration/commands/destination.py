@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING, NamedTuple
 from ...errors import ArgumentValueError, NotFoundError
 from ...formats import dotenv
 from ...project import current
-from ...project.declaration_drafts import Drafts, profile_of
-from ...project.initial import part_of
 from ...project.location import may_have_project
 from ...project.manifest_file import manifest_in
+from ...project.needs.declaration_drafts import Drafts, profile_of
+from ...project.needs.initial import part_of
 from ...project.outcome import wipe
 from ..project import ProjectServices, folder_of
 from ..selection import service_of

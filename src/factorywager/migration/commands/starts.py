@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...errors import FactoryWagerError, NotFoundError
 from ...project import current
-from ...project.declaration_drafts import profile_of
+from ...project.needs.declaration_drafts import profile_of
 from ..plan import Treatment
 from ..starting.files import SERVED
 from ..starts import Starts, starts
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ..plan import MigrationPlan
     from .documents import StartToChange
 
-_ALONE: Final = ".dev.vars"  # see `project.wrangler`
+_ALONE: Final = ".dev.vars"  # see `project.needs.wrangler`
 _MOST: Final = 5  # lines that are shown; --json has all of them
 
 

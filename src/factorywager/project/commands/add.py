@@ -14,9 +14,9 @@ from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ArgumentValueError, ConflictError
 from .. import current
-from ..env_reads.use import NAME
 from ..kinds.registry import SpecificationError, read
 from ..manifest_file import nearest
+from ..needs.env_reads.use import NAME
 
 if TYPE_CHECKING:
     from ..manifest_file import ManifestFile

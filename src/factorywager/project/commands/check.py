@@ -24,8 +24,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from ..manifest.compiled import Manifest
+    from ..needs.usage import Comparison, Used
     from ..outcome import ValueOutcome
-    from ..usage import Comparison, Used
     from .documents import Checked, VariableChecked
 
 
@@ -112,7 +112,7 @@ def _failure(session: Session, outcomes: Mapping[str, ValueOutcome]) -> FactoryW
 
 
 def _usage(session: Session) -> Comparison:
-    from ..usage import compared
+    from ..needs.usage import compared
 
     file = nearest(os.path.realpath(os.curdir), current.project(session).root)
     with of_a_scan(session.output) as progress:

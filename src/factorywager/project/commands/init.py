@@ -21,16 +21,16 @@ from ...cli.terminal.progress import of_a_scan
 from ...errors import FactoryWagerError, StoreError
 from ...flow import Deadline
 from .. import current
-from ..declaration_drafts import profile_of
-from ..discovery import collect
-from ..initial import Initial, initial, part_of, refuse_existing
 from ..manifest_file import ManifestChange
+from ..needs.declaration_drafts import profile_of
+from ..needs.discovery import collect
+from ..needs.initial import Initial, initial, part_of, refuse_existing
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
     from ...model import Ref
-    from ..declaration_drafts import Drafts
+    from ..needs.declaration_drafts import Drafts
     from ..value_files import ValueFile
     from .documents import Initialized
 

@@ -19,9 +19,9 @@ from ...cli.terminal.secret_input import read_secret
 from ...errors import CanceledError, CorruptError, FactoryWagerError
 from ...operations import checked
 from .. import current
+from ..demands import problem_of
 from ..kinds.registry import described
 from ..outcome import ValueOutcome, ValueStatus, wipe
-from .demands import problem_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence

@@ -12,7 +12,7 @@ from ...model.home import records_home
 from ...model.ref import entry_name, typed
 from ...model.settings import DEFAULT_SERVICE
 from ..location import here
-from .naming import QUICK
+from ..naming import QUICK
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

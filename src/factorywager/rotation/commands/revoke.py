@@ -14,7 +14,7 @@ from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import InteractionRequiredError, NotFoundError
 from ...ledger import leaks
-from ...project.commands.naming import to_change, words
+from ...project.naming import to_change, words
 from . import revoking
 
 if TYPE_CHECKING:

@@ -14,7 +14,7 @@ from ...detection.tokens import known_in
 from ...errors import ConflictError, FactoryWagerError
 from ...ledger import leaks
 from ...operations.earlier_values import EarlierValue, earlier
-from ...project.commands.naming import words
+from ...project.naming import words
 from ...stores.origin import origin
 from .. import revocation
 

@@ -29,8 +29,8 @@ from ...cli.terminal.secret_input import read_secret
 from ...errors import ArgumentValueError, NotFoundError
 from ...model import standard_names
 from ...project import current
-from ...project.commands.demands import warn_of_rules
-from ...project.commands.naming import to_change
+from ...project.demands import warn_of_rules
+from ...project.naming import to_change
 from ...project.trust import Trust
 from ...transports.timers import KINDS
 from ..drivers import DRIVERS, fitting, make, names

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
 from ...cli.results import Table
-from ...project.commands.naming import words
+from ...project.naming import words
 from ..document import coverage, stated
 from ..exposure import Exposure
 from ..finding import SEEN_BY_OTHERS, Finding, entry_of

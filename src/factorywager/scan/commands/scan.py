@@ -23,7 +23,7 @@ from ...cli.terminal import progress as line
 from ...errors import ArgumentValueError, NotFoundError
 from ...ledger import leaks
 from ...project import current
-from ...project.commands.naming import entry_of
+from ...project.naming import entry_of
 from .. import baseline, document
 from ..files import Limits
 from ..finding import seen_by_others

@@ -8,17 +8,17 @@ from collections.abc import Mapping, Sequence
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final
 
-from ..errors import ConflictError
-from ..model.named_tuple import NamedTuple
-from ..stores.team.file import FILE as TEAM_FILE
+from ...errors import ConflictError
+from ...model.named_tuple import NamedTuple
+from ...stores.team.file import FILE as TEAM_FILE
+from ..location import NAME, PYPROJECT
+from ..manifest.team_source import with_team
+from ..manifest.writing import declaration, key, value
+from ..manifest_file import manifest_in
 from .declaration_drafts import Drafts, staying
-from .location import NAME, PYPROJECT
-from .manifest.team_source import with_team
-from .manifest.writing import declaration, key, value
-from .manifest_file import manifest_in
 
 if TYPE_CHECKING:
-    from .manifest.compiled import Manifest
+    from ..manifest.compiled import Manifest
 
 _HEAD: Final = """\
 # The variables that this project's programs need.  Values are in the store and never here, so this file is committed.

@@ -8,14 +8,15 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from ..errors import FactoryWagerError
-from ..flow import Deadline, Flow
-from ..flow.progress import OnProgress, ignore
-from ..formats import dotenv, shell
-from . import foreign_manifests, value_files, varlock, wrangler
+from ...errors import FactoryWagerError
+from ...flow import Deadline, Flow
+from ...flow.progress import OnProgress, ignore
+from ...formats import dotenv, shell
+from .. import value_files
+from ..location import NAME
+from . import foreign_manifests, varlock, wrangler
 from .declaration_drafts import Drafts, is_copy, is_example
 from .env_reads.languages import is_compose, reader
-from .location import NAME
 from .usage import used, uses_in
 
 

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any, Final
 
-from ...formats.plain_yaml import YamlText, read, without_comments
+from ....formats.plain_yaml import YamlText, read, without_comments
 from .quoting import LinePositions
 from .use import NAME, Use
 

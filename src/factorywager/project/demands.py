@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...cli.terminal.secret_input import checked as usable
-from ...model.fields import InvalidError
-from .. import current
-from ..manifest import delivered
+from ..cli.terminal.secret_input import checked as usable
+from ..model.fields import InvalidError
+from . import current
+from .manifest import delivered
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ...cli.session import Session
-    from ...model import Ref, Secret
-    from ..manifest.compiled import Declaration, Manifest
+    from ..cli.session import Session
+    from ..model import Ref, Secret
+    from .manifest.compiled import Declaration, Manifest
 
 
 def declarations_of(session: Session, ref: Ref) -> Iterator[tuple[Manifest, Declaration]]:

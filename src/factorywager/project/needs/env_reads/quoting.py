@@ -12,7 +12,7 @@ from bisect import bisect_right
 from functools import cache
 from typing import Final
 
-from ...model.named_tuple import NamedTuple
+from ....model.named_tuple import NamedTuple
 
 BLANK: Final = "\0"
 _NO_LINE: Final = re.compile(r"[^\n]")

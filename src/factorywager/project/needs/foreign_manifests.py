@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from ..errors import CorruptError
-from ..model.named_tuple import NamedTuple
+from ...errors import CorruptError
+from ...model.named_tuple import NamedTuple
+from ..manifest.tree import ValueTree, parse
 from .env_reads.use import NAME
-from .manifest.tree import ValueTree, parse
 
 SECRETSPEC: Final = "secretspec.toml"
 FNOX: Final = "fnox.toml"

@@ -12,21 +12,21 @@ from collections.abc import Iterable, Mapping, Sequence
 from types import MappingProxyType
 from typing import Any, Final
 
-from ..detection.names import named
-from ..formats.classification import PLACEHOLDER, is_public_name, judge
-from ..formats.dotenv import commented_references
-from ..formats.found import Found
-from ..formats.names import may_be_secret
-from ..model import Ref
-from ..model.dangerous_variables import is_dangerous
-from ..model.ref import entry_name, is_reserved
-from ..model.reference import is_reference, parse
-from ..model.standard_names import name_of
+from ...detection.names import named
+from ...formats.classification import PLACEHOLDER, is_public_name, judge
+from ...formats.dotenv import commented_references
+from ...formats.found import Found
+from ...formats.names import may_be_secret
+from ...model import Ref
+from ...model.dangerous_variables import is_dangerous
+from ...model.ref import entry_name, is_reserved
+from ...model.reference import is_reference, parse
+from ...model.standard_names import name_of
+from ..folders import service_of
+from ..kinds.shapes import type_of
+from ..value_files import ValueFile
 from .env_reads.use import NAME, Use, is_surrounding
-from .folders import service_of
 from .foreign_manifests import ForeignDeclaration
-from .kinds.shapes import type_of
-from .value_files import ValueFile
 
 _ORDER: Final = (
     "about", "docs", "type", "required", "secret", "default", "generate", "chain", "deliver", "as", "name", "own",

@@ -9,17 +9,17 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from ...errors import FactoryWagerError
-from ...model import Ref
-from ...model.ref import entry_name
-from .. import current
-from ..other_names import standing
+from ..errors import FactoryWagerError
+from ..model import Ref
+from ..model.ref import entry_name
+from . import current
+from .other_names import standing
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ...cli.session import Session
-    from ..manifest.compiled import Declaration
+    from ..cli.session import Session
+    from .manifest.compiled import Declaration
 
 QUICK: Final = ("secret-service", "keychain", "credential-manager", "vault", "team", "memory")
 """The stores that are asked only for a hint; a server may take long to answer."""
@@ -82,7 +82,7 @@ def words(session: Session, ref: Ref) -> str:
     """An entry as a command takes it here: by its name alone, if that is enough."""
     from shlex import quote
 
-    from ...scan.finding import words_of
+    from ..scan.finding import words_of
 
     name = quote(ref.name) if ref.service == session.service else words_of(*ref)
     return f"{name}{session.store_option}"

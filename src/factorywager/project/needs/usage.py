@@ -8,18 +8,18 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Final
 
-from ..flow.progress import OnProgress, Progress, ignore
-from ..model.named_tuple import NamedTuple
-from ..model.settings import PREFIX
-from ..scan.exclusions import GITS, OURS, ScanRules
-from ..scan.finding import Findings
-from ..transports.files.reading import read_found
+from ...flow.progress import OnProgress, Progress, ignore
+from ...model.named_tuple import NamedTuple
+from ...model.settings import PREFIX
+from ...scan.exclusions import GITS, OURS, ScanRules
+from ...scan.finding import Findings
+from ...transports.files.reading import read_found
+from ..location import LOCAL, NAME, PYPROJECT
+from ..manifest.compiled import Manifest
+from ..manifest.composing import inputs
 from .env_reads.compose import included
 from .env_reads.languages import is_compose, reader
 from .env_reads.use import Use, is_surrounding
-from .location import LOCAL, NAME, PYPROJECT
-from .manifest.compiled import Manifest
-from .manifest.composing import inputs
 
 _LARGEST: Final = 1 << 20  # bytes of a file; what is longer was not written by hand
 

@@ -13,8 +13,8 @@ import json
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from ..errors import CorruptError
-from ..formats.json_text import without_comments
+from ...errors import CorruptError
+from ...formats.json_text import without_comments
 from .env_reads.use import NAME
 from .foreign_manifests import ForeignDeclaration, Included
 
