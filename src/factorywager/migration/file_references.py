@@ -12,6 +12,7 @@ from ..ledger.records import Records
 from ..model import Ref
 from ..model.reference import SCHEME, written
 from ..operations import Operations
+from ..project.dotenv.lines import index_lines, name_shadowed_entry
 from ..project.value_files import LONGEST
 from ..transports.files.reading import read_found
 from .notes import MIGRATIONS
@@ -39,24 +40,32 @@ def file_references(operations: Operations, ref: Ref) -> Flow[Sequence[FileRefer
     finally:
         records.close()
     runs = {
-        file.path: journal.identity
+        file.path: (journal.identity, entry.key)
         for journal in journals
         for file in journal.items
         if file.path is not None and file.after is not None and file.service == ref.service
-        if any(entry.name == ref.name for entry in file.entries)
+        for entry in file.entries
+        if entry.name == ref.name
     }
     found: list[FileReference] = yield Work(partial(_holding, runs, ref), operations.terms().deadline)
     return found
 
 
-def _holding(runs: dict[str, str], ref: Ref) -> list[FileReference]:
+def _holding(runs: dict[str, tuple[str, str]], ref: Ref) -> list[FileReference]:
     plain = re.escape(written(ref).removeprefix(SCHEME))
     mention = re.compile(rf"{SCHEME}(?:[a-z0-9-]+@)?{plain}(?![A-Za-z0-9._~%-])".encode())
     found = []
-    for path, run in runs.items():
+    for path, (run, variable) in runs.items():
         try:
-            if mention.search(read_found(path, LONGEST)):
-                found.append(FileReference(path, run))
+            raw = read_found(path, LONGEST)
         except OSError:  # gone or unreadable: then no program reads the reference either
             continue
+        if mention.search(raw) or _has_reference(raw, variable, ref.name):
+            found.append(FileReference(path, run))
     return found
+
+
+def _has_reference(raw: bytes, variable: str, entry: str) -> bool:
+    """Whether a variable's line is a ``${FW_…}`` reference that stands for this entry."""
+    line = index_lines(raw.decode("utf-8-sig", "replace")).get(variable) if b"FW_" in raw else None
+    return line is not None and line.form == "reference" and line.is_shadowed == entry.endswith(name_shadowed_entry(""))

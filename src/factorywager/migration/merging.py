@@ -31,8 +31,12 @@ def merged(prints: Fingerprints, file: FileNote, before: bytes, now: bytes, decl
     if rewrite is None:
         return None
     lines, made, at = now.split(b"\n"), list[bytes](), 0
+    numbers: dict[bytes, list[int]] = {}
+    for number, line in enumerate(lines):
+        numbers.setdefault(line, []).append(number)
     for old, new in _changes(rewrite, {each.key for each in file.entries}):
-        found = next((n for n in range(at, len(lines) - len(new) + 1) if lines[n : n + len(new)] == new), None)
+        starts = numbers.get(new[0], ()) if new else (at,)
+        found = next((n for n in starts if n >= at and lines[n : n + len(new)] == new), None)
         if found is not None:
             made += lines[at:found]
             at = found + len(new)
@@ -75,8 +79,9 @@ def _changes(rewrite: Rewrite, keys: Container[str]) -> Iterator[tuple[Sequence[
     before, after = raw.split(b"\n"), rewrite.after.split(b"\n")
     places = sorted(place[:2] for found in rewrite.source.found if found.key in keys for place in found.places)
     groups: list[list[int]] = []  # the first line, the last one, and how many lines fewer there are after
+    first = counted = 0
     for begin, end in places:
-        first, fewer = raw.count(b"\n", 0, begin), raw.count(b"\n", begin, end)
+        first, fewer, counted = first + raw.count(b"\n", counted, begin), raw.count(b"\n", begin, end), begin
         if groups and first <= groups[-1][1]:
             groups[-1][1:] = first + fewer, groups[-1][2] + fewer
         else:

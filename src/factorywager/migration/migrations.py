@@ -20,7 +20,7 @@ from . import notes, resuming, transaction
 from . import plan as plans
 from .leftovers import remaining_drafts, settle
 from .notes import FileNote
-from .plan import MigrationPlan, Treatment
+from .plan import Edit, MigrationPlan, Treatment
 from .runs import ANY, Which, places
 from .selection import ChosenValue
 from .transaction import MigrationContext, Tally
@@ -43,6 +43,7 @@ class Job(NamedTuple):
         beside: files that the migration also writes.
         follow: whether a reference counts as the value that it stands for.
         advice: the hint of a conflict, if the service is this project's own.
+        edit: the files' new contents, if the caller computes them; the treatment is `Treatment.REPLACE` then.
     """
 
     service: str
@@ -55,6 +56,7 @@ class Job(NamedTuple):
     beside: Sequence[ManifestChange] = ()
     follow: bool = False
     advice: str | None = None
+    edit: Edit | None = None
 
 
 class Migrations:
@@ -273,6 +275,7 @@ class Migrations:
             job.provider,
             declared=job.declared,
             follow=job.follow,
+            edit=job.edit,
         )
         return plan._replace(beside=job.beside)
 
@@ -341,9 +344,11 @@ def _taking_over(
 
 
 def _with_folders(records: Records[FileNote], journals: Sequence[Journal[FileNote]]) -> Flow[list[Journal[FileNote]]]:
-    """The same journals, with `FileNote.folder`."""
+    """The same journals, with `FileNote.folder` and `FileNote.batch`."""
     made = []
     for journal in journals:
+        if (batch := (yield from notes.read_kept(records, journal, notes.BATCH_NAME))) is not None:
+            journal = journal._replace(items=tuple(file._replace(batch=batch.decode()) for file in journal.items))  # noqa: PLW2901
         folder = None if notes.show_folder(journal.items) else (yield from records.kept(journal, notes.FOLDER_NAME))
         if folder is not None:
             way = yield from records.moving(journal)
@@ -360,7 +365,9 @@ def refuse_interrupted(journal: Journal[FileNote]) -> None:
     Raises:
         ConflictError: it has.
     """
-    if journal.stage is Stage.ACTING and all(file.begun is False for file in journal.items):
+    # a new import would take an overwritten entry for the value of a line that refers to it
+    overwrites = any(each.state == "conflict" for file in journal.items if file.batch for each in file.entries)
+    if journal.stage is Stage.ACTING and all(file.begun is False for file in journal.items) and not overwrites:
         return
     left = remaining_drafts(journal)
     beside = f"; {', '.join(left)} may hold their values in the clear" if left else ""

@@ -60,6 +60,7 @@ class FileNote(NamedTuple):
         provider: as `MigrationPlan.provider`.
         folder: the one in which the migration was begun, if the file's name does not show it.  It is kept beside the
             journal, in which earlier versions know no such field.
+        batch: `Edit.batch`, if the migration is part of an import.  It is kept beside the journal too.
     """
 
     given: str | None
@@ -75,6 +76,7 @@ class FileNote(NamedTuple):
     owner: tuple[int, int] | None = None  # not in records of earlier versions
     provider: str | None = None
     folder: str | None = None
+    batch: str | None = None
 
     @property
     def access(self) -> Permissions:
@@ -89,7 +91,7 @@ class FileNote(NamedTuple):
 
 def _encode(note: FileNote) -> dict[str, Any]:
     document = note._asdict() | {"entries": [entry._asdict() for entry in note.entries]}
-    del document["folder"]
+    del document["folder"], document["batch"]
     return document
 
 
@@ -196,6 +198,37 @@ DECLARED_NAME: Final = "declared"
 """The name under which a journal keeps `MigrationPlan.declared`, with spaces between the variables."""
 
 
+BATCH_NAME: Final = "batch"
+"""The name under which a journal keeps `FileNote.batch`."""
+
+
+VALUES_NAME: Final = "values"
+"""The name under which a journal keeps the values of an `Edit`, which its files need not have: JSON, by entry."""
+
+
+def read_kept(records: Records[FileNote], journal: Journal[FileNote], name: str) -> Flow[bytes | None]:
+    """The bytes that a journal keeps under a name."""
+    kept = yield from records.kept(journal, name)
+    if kept is None:
+        return None
+    with kept.lease() as view:
+        raw = bytes(view)
+    kept.wipe()
+    return raw
+
+
+def encode_edit(plan: MigrationPlan, files: Sequence[FileNote]) -> dict[str, bytes]:
+    """What a journal keeps of the plan's `Edit`, by name."""
+    if plan.edit is None:
+        return {}
+    numbers = {file.path: number for number, file in enumerate(files)}
+    return {
+        BATCH_NAME: plan.edit.batch.encode(),
+        VALUES_NAME: json.dumps({name: step.found.value for name, step in plan.moves.items()}).encode(),
+        **{edited_name(numbers[rewrite.path]): rewrite.after for rewrite in plan.rewrites},
+    }
+
+
 def declared(records: Records[FileNote], journal: Journal[FileNote]) -> Flow[frozenset[str]]:
     """`MigrationPlan.declared` of a migration."""
     kept = yield from records.kept(journal, DECLARED_NAME)
@@ -239,6 +272,11 @@ def _bytes(text: str) -> bytes:
 def original_name(number: int) -> str:
     """The name under which a journal keeps its ``number``-th file as it was."""
     return f"file/{number}"
+
+
+def edited_name(number: int) -> str:
+    """The name under which a journal keeps its ``number``-th file as an `Edit` leaves it."""
+    return f"edited/{number}"
 
 
 def merged_name(number: int) -> str:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+from bisect import bisect
 from codecs import BOM_UTF8
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
@@ -73,6 +74,22 @@ class Rewrite(NamedTuple):
     after: bytes
 
 
+class Edit(NamedTuple):
+    """The new contents of a migration's files, if the caller computes them itself, as `import` does.
+
+    Values are stored as the caller gives them, and need not be in the files.
+
+    Attributes:
+        batch: the same for all migrations of one `fw import`.
+        contents: the new bytes, by `ValueFile.path`; a file may be absent or unchanged.
+        replaces: entries that may be overwritten without force.
+    """
+
+    batch: str
+    contents: Mapping[str, bytes]
+    replaces: frozenset[str] = frozenset()
+
+
 class MigrationPlan(NamedTuple):
     """The whole plan.  Steps are in the order of the files, and of the values in each.
 
@@ -81,6 +98,7 @@ class MigrationPlan(NamedTuple):
         declared: the variables that the manifest declares.  In a ``.env`` file their lines become comments: a
             program that is started without `run` finds no value, where it would take a reference for one.
         beside: files that are also written.
+        edit: the source of the rewrites, if they are not computed from the steps.
     """
 
     service: str
@@ -91,6 +109,7 @@ class MigrationPlan(NamedTuple):
     provider: str | None = None
     declared: frozenset[str] = frozenset()
     beside: Sequence[ManifestChange] = ()
+    edit: Edit | None = None
 
     @property
     def references(self) -> list[ValueFile]:
@@ -113,9 +132,14 @@ class MigrationPlan(NamedTuple):
         return {step.name: step for step in self.steps if step.moves}
 
     @property
-    def conflicts(self) -> list[str]:
+    def overwrites(self) -> list[str]:
         """The names of entries that hold another value."""
         return list(dict.fromkeys(step.name for step in self.steps if step.state == "conflict"))
+
+    @property
+    def conflicts(self) -> list[str]:
+        """Those of `overwrites` that need the user's consent."""
+        return [name for name in self.overwrites if self.edit is None or name not in self.edit.replaces]
 
     @property
     def changes_something(self) -> bool:
@@ -133,6 +157,7 @@ def make(
     *,
     declared: frozenset[str] = frozenset(),
     follow: bool = False,
+    edit: Edit | None = None,
 ) -> Flow[MigrationPlan]:
     """Compare the values with the store's entries, and plan a step for each.
 
@@ -147,11 +172,11 @@ def make(
     held = yield from operations.get_many(service, list(dict.fromkeys(one.name for one in chosen)))
     steps = []
     for one in chosen:
-        value = yield from value_of(operations, one.found, follow=follow)
+        value = _encode_value(one.found) if edit else (yield from value_of(operations, one.found, follow=follow))
         steps.append(_step(one, value, held.get(one.name), fingerprints))
     for secret in held.values():
         secret.wipe()
-    return planned(service, treatment, steps, fingerprints, provider, declared=declared)
+    return planned(service, treatment, steps, fingerprints, provider, declared=declared, edit=edit)
 
 
 def planned(
@@ -162,10 +187,11 @@ def planned(
     provider: str | None,
     *,
     declared: frozenset[str] = frozenset(),
+    edit: Edit | None = None,
 ) -> MigrationPlan:
     """The plan of these steps.  See `make` for its errors."""
-    plan = MigrationPlan(service, treatment, steps, (), fingerprints, provider, declared)
-    return plan._replace(rewrites=_rewrites(plan))
+    plan = MigrationPlan(service, treatment, steps, (), fingerprints, provider, declared, edit=edit)
+    return plan._replace(rewrites=_rewrites(plan) if edit is None else _list_edited(steps, edit))
 
 
 def value_of(operations: Operations, found: Found, *, follow: bool) -> Flow[Secret | None]:
@@ -175,16 +201,20 @@ def value_of(operations: Operations, found: Found, *, follow: bool) -> Flow[Secr
         CorruptError: it is not text.
     """
     if not is_reference(found.value):
-        try:
-            return Secret(found.value.encode())
-        except UnicodeEncodeError:
-            raise CorruptError(f"the value of {found.key} is not UTF-8 text: nothing was migrated") from None
+        return _encode_value(found)
     if follow:
         with suppress(CorruptError):
             ref, provider, field, version = parse(found.value)
             if provider in (None, operations.name) and field is None and version is None:
                 return (yield from operations.get(ref))
     return None
+
+
+def _encode_value(found: Found) -> Secret:
+    try:
+        return Secret(found.value.encode())
+    except UnicodeEncodeError:
+        raise CorruptError(f"the value of {found.key} is not UTF-8 text: nothing was migrated") from None
 
 
 def _step(one: ChosenValue, value: Secret | None, held: Secret | None, fingerprints: Fingerprints) -> MigrationStep:
@@ -201,6 +231,17 @@ def _step(one: ChosenValue, value: Secret | None, held: Secret | None, fingerpri
         state = "unchanged" if held == value else "conflict"
     expires = held.expires if held is not None and state == "conflict" else None
     return MigrationStep(source, found, name, value, state, fingerprints.of_value(value), expires)
+
+
+def _list_edited(steps: Sequence[MigrationStep], edit: Edit) -> list[Rewrite]:
+    """The files that an edit changes."""
+    sources = {step.source.path: step.source for step in steps}
+    assert edit.contents.keys() <= sources.keys()  # the journal has only the files of the steps
+    return [
+        Rewrite(source, path, edit.contents[path])
+        for path, source in sources.items()
+        if path is not None and edit.contents.get(path, source.raw) != source.raw
+    ]
 
 
 def _rewrites(plan: MigrationPlan) -> list[Rewrite]:
@@ -259,9 +300,9 @@ def _comments(raw: bytes, founds: Sequence[Found]) -> list[tuple[Found, str]]:
     Other lines of the same variable would count from then on: they become comments, too, with all that is in them.
     """
     made = []
+    starts = [0, *(end.end() for end in _LINE_END.finditer(raw))]
     for found in founds:
-        slots = (*found.places, *found.other_places)
-        begins = [max(raw.rfind(b"\n", 0, place.begin), raw.rfind(b"\r", 0, place.begin)) + 1 for place in slots]
+        begins = [starts[bisect(starts, place.begin) - 1] for place in (*found.places, *found.other_places)]
         for place in found.other_places:
             begins += [end.end() for end in _LINE_END.finditer(raw, place.begin, place.end)]
         at = [begin or len(BOM_UTF8) * raw.startswith(BOM_UTF8) for begin in begins]

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+import json
+from collections.abc import Iterable, Mapping, Sequence
 from functools import partial
 from typing import Literal
 
 from ..errors import ConflictError, CorruptError, NotFoundError
 from ..flow import Flow, Work
+from ..formats.found import Found
 from ..ledger.fingerprints import Fingerprints
 from ..ledger.journal import Journal
 from ..ledger.ledger import Ledger
@@ -19,7 +21,7 @@ from ..project.value_files import ValueFile
 from . import drafts, notes
 from .leftovers import matches, pair, settle
 from .notes import FileNote
-from .plan import MigrationStep, Rewrite, planned, value_of
+from .plan import Edit, MigrationStep, Rewrite, planned, value_of
 from .transaction import MigrationContext, draft_all, finish
 
 
@@ -45,11 +47,25 @@ def resume(context: MigrationContext, ledger: Ledger[FileNote], journal: Journal
     steps = yield from _steps(context.operations, ledger, journal, left)
     first = journal.items[0]
     declared = yield from notes.declared(ledger.records, journal)
-    plan = planned(first.service, first.treatment, steps, prints, first.provider, declared=declared)
+    edit = yield from _read_edit(ledger, journal, left)
+    plan = planned(first.service, first.treatment, steps, prints, first.provider, declared=declared, edit=edit)
     plan = plan._replace(beside=(yield from notes.side_files(ledger.records, journal)))
     journal = yield from _expecting(ledger, journal, plan.rewrites)
     yield from draft_all(context, journal, plan.rewrites)
     return (yield from finish(context, ledger, journal, plan))
+
+
+def _read_edit(ledger: Ledger[FileNote], journal: Journal[FileNote], left: Iterable[int]) -> Flow[Edit | None]:
+    """The migration's edit of the files with these numbers; ``None`` if it has none."""
+    batch = journal.items[0].batch
+    if batch is None:
+        return None
+    contents = {}
+    for number in left:
+        edited = yield from notes.read_kept(ledger.records, journal, notes.edited_name(number))
+        if edited is not None:
+            contents[journal.items[number].path or ""] = edited
+    return Edit(batch, contents)
 
 
 def _expecting(
@@ -96,7 +112,10 @@ def _again(file: FileNote, operations: Operations) -> Flow[ValueFile]:
     """The file as it is now."""
     if file.path is None or file.format is None:
         raise NotFoundError(f"{file.given} cannot be read again")
-    found = yield from value_files.read(file.path, file.format, operations.terms().deadline)
+    deadline = operations.terms().deadline
+    if file.batch is not None:  # the values are in the journal
+        return ValueFile(file.given, file.path, None, (yield from value_files.raw(file.path, deadline)), ())
+    found = yield from value_files.read(file.path, file.format, deadline)
     return found._replace(given=file.given)
 
 
@@ -108,6 +127,8 @@ def _steps(
     names = list(dict.fromkeys(note.name for file in journal.items for note in file.entries))
     held = yield from operations.get_readable(service, names)
     lost = {name for name, error in held.unreadable.items() if isinstance(error, CorruptError)}  # it is lost anyway
+    kept = yield from notes.read_kept(ledger.records, journal, notes.VALUES_NAME)
+    given: dict[str, str] | None = None if kept is None else json.loads(kept)
     steps: list[MigrationStep] = []
     for number, file in enumerate(journal.items):
         if number not in left:
@@ -116,8 +137,11 @@ def _steps(
             continue
         by_key = left[number].by_key()
         for note in file.entries:
-            found = by_key.get(note.key)
-            value = None if found is None else (yield from value_of(operations, found, follow=True))
+            if given is None:
+                found = by_key.get(note.key)
+                value = None if found is None else (yield from value_of(operations, found, follow=True))
+            else:
+                found, value = Found(note.key, given[note.name]), Secret(given[note.name])
             if found is None or value is None or not prints.fit_value(note.hash, value):
                 raise ConflictError(
                     f"{note.key} has another value now, although its file has not changed: "

@@ -219,8 +219,9 @@ def _begin(context: MigrationContext, ledger: Ledger[FileNote], plan: MigrationP
         for number, file in enumerate(files)
         if file.path is not None
     }
-    if plan.conflicts:
-        former = yield from operations.get_many(plan.service, plan.conflicts)
+    kept |= {name: Secret(raw) for name, raw in notes.encode_edit(plan, files).items()}
+    if plan.overwrites:
+        former = yield from operations.get_many(plan.service, plan.overwrites)
         kept |= {notes.former_name(name): value for name, value in former.items()}
     if not notes.show_folder(files) and (folder := here()):
         kept[notes.FOLDER_NAME] = Secret(os.fsencode(folder))
@@ -286,10 +287,13 @@ def finish(
 
 
 def _parts(operations: Operations, steps: Sequence[MigrationStep]) -> Flow[Sequence[Sequence[MigrationStep]]]:
-    """The steps, grouped into single changes: one entry, or many new ones if the store can create them together."""
+    """The steps, grouped into single changes: one entry, or many new ones if the store can create them together.
+
+    New entries come first: one may be the copy of an entry that is about to be overwritten.
+    """
     store = yield from operations.serving(operations.terms())
     if not isinstance(store, CreatesMany | WritesEach):
-        return [[step] for step in steps]
+        return [[step] for step in sorted(steps, key=lambda step: step.state != "new")]
     new = [step for step in steps if step.state == "new"]
     return [new[at : at + _AT_ONCE] for at in range(0, len(new), _AT_ONCE)] + [[s] for s in steps if s.state != "new"]
 

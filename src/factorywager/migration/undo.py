@@ -170,7 +170,7 @@ def _examine(
             continue
         raw = yield from _original(records, prints, journal, number)
         if one.is_changed:
-            raw = _merged(prints, one, raw, (yield from notes.declared(records, journal)))
+            raw = yield from _merged(records, prints, journal, one, raw)
             one = one._replace(merged=raw)
         yield context.work(partial(_permitted, journal, one, raw))
         look.returns.append(one)
@@ -250,15 +250,22 @@ def _adopt(
     return (yield from ledger.advance(journal, one.number, file))
 
 
-def _merged(prints: Fingerprints, one: _Return, before: bytes, declared: frozenset[str]) -> bytes:
+def _merged(
+    records: Records[FileNote], prints: Fingerprints, journal: Journal[FileNote], one: _Return, before: bytes
+) -> Flow[bytes]:
     """The file's present bytes with the values that have left it.
 
     Raises:
         ConflictError: the lines that they have left are no longer there.
     """
     from .merging import merged
+    from .merging_edits import revert_edit
 
-    made = merged(prints, one.file, before, one.now or b"", declared)
+    edited = yield from notes.read_kept(records, journal, notes.edited_name(one.number))
+    if edited is not None:
+        original = yield from notes.read_kept(records, journal, notes.original_name(one.number))
+        return revert_edit(original or before, edited, one.now or b"")
+    made = merged(prints, one.file, before, one.now or b"", (yield from notes.declared(records, journal)))
     if made is None:
         raise _changed_since(one.file)
     return made

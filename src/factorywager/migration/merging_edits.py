@@ -1,0 +1,130 @@
+"""`revert_edit`: undo an import's changes to a dotenv file line by line, keeping what the user has changed since."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+from ..project.dotenv.lines import Line, index_lines
+
+BOM: Final = "\ufeff"
+
+_STATEMENT: Final = re.compile(
+    r"(?!\Z)((?:[ \t]*(?:export[ \t]+)?[A-Za-z_][A-Za-z0-9_]*[ \t]*(?:=|:[ \t])[ \t]*"
+    r"(?:'[^']*'|\"(?:\\.|[^\"\\])*+\"|`[^`]*`))?[^\r\n]*)(\r\n?|\n|\Z)",
+    re.DOTALL,
+)
+
+
+class Statement(NamedTuple):
+    """One line of a dotenv file, or all lines of a quoted value.
+
+    Attributes:
+        text: without its last newline.
+        end: that newline; empty at the end of the file.
+        line: the variable that it is about; the span counts from the start of ``text``.
+    """
+
+    text: str
+    end: str
+    line: Line | None
+
+    def __repr__(self) -> str:
+        return f"Statement({self.line!r})"
+
+    @property
+    def has_value(self) -> bool:
+        return self.line is not None and self.line.form == "value"
+
+
+def split_statements(raw: bytes) -> list[Statement]:
+    """A file's statements, without a byte order mark."""
+    text = raw.decode("utf-8", "surrogateescape").removeprefix(BOM)
+    return [Statement(one, end, next(iter(index_lines(one).values()), None)) for one, end in _STATEMENT.findall(text)]
+
+
+def join_statements(statements: Sequence[Statement], like: bytes) -> bytes:
+    """The file of these statements, with the byte order mark and the newlines of ``like``."""
+    newline = "\r\n" if b"\r\n" in like else "\n"
+    parts = [BOM] if like.startswith(BOM.encode()) else []
+    parts += [one.text + (one.end or newline) for one in statements[:-1]]
+    parts += [one.text + one.end for one in statements[-1:]]
+    return "".join(parts).encode("utf-8", "surrogateescape")
+
+
+def revert_edit(before: bytes, after: bytes, now: bytes) -> bytes:
+    """The file's present bytes with each line that an import changed as it was before.
+
+    No value is lost: a line that the user has deleted comes back.  If the user has assigned the variable again, that
+    line still counts, and the old one comes back as a comment.
+    """
+    old, new, present = split_statements(before), split_statements(after), split_statements(now)
+    removed, added = _group(_subtract(old, new)), _group(_subtract(new, old))
+    names = removed.keys() - {None}
+    untouched = {one.text for one in new if one.has_value}
+    assigned = {_name(one) for one in present if one.has_value and one.text not in untouched}
+    for name in names & assigned:
+        removed[name] = [_comment_out(one) for one in removed[name]]
+    left = Counter(_name(one) for one in present if one.line is not None and not one.has_value)
+    kept = Counter(one.text for one in old if one.line is not None and not one.has_value)
+    kept &= Counter(one.text for one in new)
+    extra = Counter(one.text for one in added.get(None, ()))
+    made: list[list[Statement]] = [[]]
+    places: dict[str | None, int] = {}
+    for one in present:
+        name = _name(one)
+        if extra[one.text] > 0:
+            extra[one.text] -= 1
+        elif name in names and not one.has_value and removed[name] and (left[name] == 1 or not kept[one.text]):
+            count = len(removed[name]) if left[name] == 1 else 1
+            back, removed[name] = removed[name][:count], removed[name][count:]
+            made.append([*back[:-1], _replace_line(one, back[-1], added.get(name, ()))])
+        else:
+            made.append([one])
+        left[name] -= not one.has_value
+        places[name] = len(made) - 1
+    at = 0
+    for one in old:  # a line that is gone follows the variable that it followed before
+        name = _name(one)
+        if name is not None:
+            at = places.get(name, at)
+        if removed.get(name) and (name is not None or one == removed[name][0]):
+            made[at].append(removed[name].pop(0))
+    return join_statements([one for group in made for one in group], now)
+
+
+def _name(statement: Statement) -> str | None:
+    return None if statement.line is None else statement.line.name
+
+
+def _subtract(statements: Sequence[Statement], others: Sequence[Statement]) -> Iterator[Statement]:
+    """The statements that are not among the others."""
+    counts = Counter(one.text for one in others)
+    for one in statements:
+        counts[one.text] -= 1
+        if counts[one.text] < 0:
+            yield one
+
+
+def _group(statements: Iterator[Statement]) -> dict[str | None, list[Statement]]:
+    groups: dict[str | None, list[Statement]] = {}
+    for one in statements:
+        groups.setdefault(_name(one), []).append(one)
+    return groups
+
+
+def _comment_out(statement: Statement) -> Statement:
+    if statement.line is not None and statement.line.form == "comment":
+        return statement
+    return Statement(re.sub(r"\A|\r\n?|\n", r"\g<0># ", statement.text), statement.end, None)
+
+
+def _replace_line(present: Statement, old: Statement, written: Sequence[Statement]) -> Statement:
+    """The old statement in place of the present one, with a comment that the user has added to that line."""
+    if present.line is None or any(one.text == present.text for one in written):
+        return old._replace(end=present.end)
+    (begin, end), text = present.line.span, present.text
+    inner = old.text if old.line is None else old.text[slice(*old.line.span)]
+    return Statement(text[:begin] + inner + text[end:], present.end, old.line)
