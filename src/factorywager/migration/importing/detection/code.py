@@ -1,0 +1,269 @@
+"""Find the calls in source code that load dotenv files."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Callable, Iterator, Mapping
+from typing import Final
+
+from ....project.dotenv.loaders import UNKNOWN
+from .paths import Source, read_expression
+from .tree import Use, join_paths
+
+MODE_FILES: Final = (".env", ".env.*")
+STANDARD_FILES: Final = (
+    ".env",
+    ".env.local",
+    *(f".env.{mode}{local}" for mode in ("development", "test", "production") for local in ("", ".local")),
+)
+
+_Found = Iterator[tuple[str, tuple[str, ...]]]
+
+# Each alternative is searched on its own: a pattern that begins with a literal is many times faster.
+_HINTS: Final = (
+    re.compile(rb"\.env(?<![\w)\]?]\.env)(?!\w)"),
+    re.compile(rb"\.env[\"'`](?<!process\.env.)"),
+    re.compile(rb"otenv"),
+)
+_WORDS: Final[Mapping[str, tuple[bytes, ...]]] = {
+    "node": (b"loadEnv", b"ConfigModule.forRoot", b"envDir"),
+    "python": (b"import environ", b"read_env", b"decouple", b"BaseSettings"),
+    "go": (b"viper", b"gotenv"),
+}
+LANGUAGES: Final[Mapping[str, str]] = {
+    **dict.fromkeys(("js", "cjs", "mjs", "jsx", "ts", "cts", "mts", "tsx", "sequelizerc"), "node"),
+    **dict.fromkeys(("rb", "ru", "rake"), "ruby"),
+    **dict.fromkeys(("java", "kt", "kts", "cs", "ex", "exs", "dart", "swift", "gradle"), "other"),
+    "py": "python",
+    "php": "php",
+    "go": "go",
+    "rs": "rust",
+}
+
+_READS: Final = r"readFile(?:Sync)?|readTextFile|Bun\.file|\bopen|file_get_contents|parse_ini_file|\bfile|\bfopen" + (
+    r"|File\.(?:read|readlines|foreach)|os\.(?:Open|ReadFile)|read_to_string"
+)
+_SPLITS: Final = (
+    r"""(?i)(?:split\w*|partition|explode|indexOf|Cut|startsWith)\([^()\n]{0,30}=["'`]|parse_ini_file"""
+    + (r"|\)(?:\\s\*)?=(?:\\s\*)?\(")
+)
+_WRITES: Final = (
+    r"""(?i)write_?(?:file|text)|appendFile|file_put_contents|File\.write|\.write(?:lines)?\(|["'][wa]\+?["']"""
+)
+_TEST_FILE: Final = re.compile(r"[._](?:test|spec)\.\w+$|^test_|Test\.\w+$")
+_PARSES: Final = "{evidence} parses {file} itself, so it will not see the moved secrets."
+
+
+def may_load(language: str, raw: bytes) -> bool:
+    """A quick test that rules out most files."""
+    return any(hint.search(raw) for hint in _HINTS) or any(word in raw for word in _WORDS.get(language, ()))
+
+
+def find_code_uses(language: str, source: Source) -> list[Use]:
+    """The loaders that a source file calls.  A use without paths is a library that is imported but loads no file."""
+    uses = [Use(loader, source.path, paths) for loader, paths in _FINDERS[language](source)]
+    if any(use.paths for use in uses) or _TEST_FILE.search(os.path.basename(source.path)):
+        return uses
+    if source.has(_WRITES):
+        return uses
+    read = [path for call in source.find_calls(_READS) for path in source.locate_named(call)]
+    for found in re.finditer(r"\.(?:read_text|open)\(", source.text):
+        read += source.locate_named(source.text[max(0, found.start() - 200) : found.start()].rpartition("\n")[2])
+    if read:
+        parses = source.has(_SPLITS)
+        uses.append(Use(UNKNOWN, source.path, tuple(read), _PARSES if parses else "", weak=not parses))
+    elif not uses and source.has(r"(?im)^.{0,80}\b(?:import|require|use|using)\b.{0,80}dotenv"):
+        uses.append(Use(UNKNOWN, source.path, source.locate_argument(""), weak=True))
+    return uses
+
+
+def _read_option(arguments: str, name: str) -> str | None:
+    """The value of a keyword argument or an object's key; for JavaScript's ``{ path }``, the name itself."""
+    if found := re.search(rf"\b(?:{name})[\"']?\s*[:=]\s*", arguments):
+        return read_expression(arguments, found.end(), ",")
+    found = re.search(rf"[{{,]\s*({name})\s*[,}}]", arguments)
+    return found[1] if found else None
+
+
+def _is_on(arguments: str, name: str) -> bool:
+    return (_read_option(arguments, name) or "false").strip() not in ("false", "False")
+
+
+def _locate_option(source: Source, arguments: str, name: str) -> tuple[str, ...]:
+    value = _read_option(arguments, name)
+    if value is None and re.fullmatch(r"\w+", arguments.strip()):
+        value = arguments
+    return source.locate_default(".env") if value is None else source.locate_argument(value)
+
+
+def _find_bindings(source: Source, module: str, function: str) -> str | None:
+    """A pattern for the calls of a module's function, under any name; ``None`` if the module is not imported."""
+    quoted = rf"""["'](?:npm:)?(?:{module})["']"""
+    if not source.has(rf"(?:from|import|require)\s*\(?\s*{quoted}"):
+        return None
+    names = [rf"{quoted}\s*\)+\s*\.(?:default\.)?(?:{function})", rf"(?i:dotenv\w*)\.(?:{function})"]
+    binding = (
+        r"\b(?:import|const|let|var)\s+((?:[\w$*, ]|\{[^{}]{0,300}\}){1,80}?)\s*(?:from|=\s*(?:await\s+)?\w+\()\s*"
+    )
+    for bound in re.findall(binding + quoted, source.text):
+        names += [rf"\b{re.escape(name)}\.(?:{function})" for name in re.findall(r"[\w$]+", bound)]
+        for own, alias in re.findall(rf"\b({function})\b(?:\s*(?:as|:)\s*(\w+))?", bound):
+            names.append(rf"(?<![\w.]){alias or own}")
+    return "|".join(names)
+
+
+def _find_node(source: Source) -> _Found:
+    expands = source.has(r"""["']dotenv-expand["']""")
+    plain = "dotenv-expand" if expands else "dotenv"
+    for found in re.finditer(r"""["'](@dotenvx/dotenvx|dotenv(?:-\w+)?)/(?:config|load)(?:\.js)?["']""", source.text):
+        if found[1] == "dotenv-flow":
+            yield "dotenv-flow", source.locate_default(*MODE_FILES)
+        else:
+            loader = {"@dotenvx/dotenvx": "dotenvx", "dotenv-expand": "dotenv-expand"}.get(found[1], plain)
+            yield loader, source.locate_default(".env")
+    family = "dotenv(?:-safe|-defaults|-extended)?"
+    if calls := _find_bindings(source, family, "config|configDotenv|load"):
+        yield plain, ()
+        for arguments in source.find_calls(calls):
+            loader = "dotenv-override" if _is_on(arguments, "override") else plain
+            if _read_option(arguments, "processEnv") or (not expands and source.has(r"\.parsed\b|\{ *parsed\b")):
+                loader = plain if expands else "dotenv-parse"
+            yield loader, _locate_option(source, arguments, "path")
+        for arguments in source.find_calls(_find_bindings(source, family, "parse") or ""):
+            paths = source.locate_named(arguments) or source.locate_named(source.text, 0)
+            yield plain if expands else "dotenv-parse", paths
+    for arguments in source.find_calls(_find_bindings(source, "@dotenvx/dotenvx", "config") or "(?!)"):
+        paths = _locate_option(source, arguments, "path")
+        yield "dotenvx", source.locate_default(*MODE_FILES) if "convention" in arguments else paths
+    for arguments in source.find_calls(_find_bindings(source, "dotenv-flow", "config") or "(?!)"):
+        yield "dotenv-flow", _locate_all(source, _read_option(arguments, "path") or "", MODE_FILES)
+    yield from _find_node_frameworks(source)
+
+
+def _find_node_frameworks(source: Source) -> _Found:
+    for arguments in source.find_calls(r"\bloadEnvFile"):
+        if source.has(r"process\.loadEnvFile|[\"'](?:node:)?process[\"']"):
+            yield "node", source.locate_argument(arguments) if arguments.strip() else source.locate_default(".env")
+    if source.has(r"\bparseEnv\(") and source.has(r"[\"'](?:node:)?util[\"']"):
+        yield "dotenv-parse", source.locate_named(source.text, 0)
+    for arguments in source.find_calls(r"ConfigModule\.forRoot"):
+        loader = "dotenv-expand" if _is_on(arguments, "expandVariables") else "dotenv"
+        ignored = (_read_option(arguments, "ignoreEnvFile") or "").strip() == "true"
+        yield loader, () if ignored else _locate_option(source, arguments, "envFilePath")
+    if "@next/env" in source.text:
+        for arguments in source.find_calls("loadEnvConfig"):
+            yield "next", _locate_all(source, read_expression(arguments, 0, ","), STANDARD_FILES)
+    if source.has(r"[\"'](?:vite|vitest/config|astro/config)[\"']") or "vite.config" in source.path:
+        folders = [read_expression(call.partition(",")[2], 0, ",") for call in source.find_calls(r"\bloadEnv")]
+        for folder in (*folders, *filter(None, [_read_option(source.text, "envDir")])):
+            yield "vite", _locate_all(source, folder, MODE_FILES)
+    if source.has(r"[\"'](?:@fastify/env|env-schema)[\"']") and _is_on(source.text, "dotenv"):
+        yield "dotenv-expand" if _is_on(source.text, "expandEnv") else "dotenv", source.locate_argument("")
+    if source.has(r"[\"']dotenv-webpack[\"']"):
+        loader = "dotenv" if _is_on(source.text, "systemvars") else "dotenv-parse"
+        yield loader, source.locate_argument("")
+
+
+def _locate_all(source: Source, folder: str, names: tuple[str, ...]) -> tuple[str, ...]:
+    return join_paths(os.path.dirname(source.locate_in(folder, ".env*")[0]), names)
+
+
+def _find_python(source: Source) -> _Found:
+    def locate(arguments: str, default: tuple[str, ...]) -> tuple[str, ...]:
+        if found := re.search(r"find_dotenv\((?:\s*(?:filename=)?[\"']([\w.-]+))?", arguments):
+            return source.tree.find_upward(source.folder, found[1] or ".env")
+        first = re.sub(r"\b(?:verbose|override|overwrite|encoding|interpolate|recurse)\s*=[^,]*,?", "", arguments)
+        return source.locate_argument(first) if first.strip() else default
+
+    upward = source.tree.find_upward(source.folder)
+    if source.has(r"\b(?:from|import) +(?:\w+, *)*dotenv\b"):
+        alias = re.search(r"load_dotenv as (\w+)", source.text)
+        for arguments in source.find_calls(rf"\b(?:load_dotenv|read_dotenv{f'|{alias[1]}' if alias else ''})"):
+            loader = "python-dotenv-override" if _is_on(arguments, "override") else "python-dotenv"
+            yield UNKNOWN if "interpolate=False" in arguments else loader, locate(arguments, upward)
+        for arguments in source.find_calls(r"\bdotenv_values"):
+            yield "dotenv-values", locate(arguments, upward)
+        for arguments in source.find_calls(r"\bget_key"):
+            yield "dotenv-values", locate(arguments, upward)
+    if source.has(r"BaseSettings|SettingsConfigDict|\b_env_file\b"):
+        yield "pydantic-settings", ()
+        for found in re.finditer(r"""(?<![a-z])env_file["']?(?:: *[\w |]+(?==))? *[:=]\s*+(?!None)""", source.text):
+            yield "pydantic-settings", source.locate_argument(read_expression(source.text, found.end(), ",\n"))
+    environs = source.has(r"\b(?:from|import) environs\b")
+    if source.has(r"(?m)^\s*(?:from environ import|import (?:\w+, *)*environ\b)"):
+        yield "django-environ", ()
+    for arguments in source.find_calls(r"\.read_env"):
+        if environs:
+            loader = "python-dotenv-override" if _is_on(arguments, "override") else "python-dotenv"
+            yield loader, locate(arguments, upward)
+        else:
+            yield "django-environ", locate(arguments, source.tree.find_first([source.folder, *source.working], ".env"))
+    if source.has(r"\b(?:from|import) decouple\b"):
+        named = [path for call in source.find_calls("RepositoryEnv") for path in source.locate_argument(call)]
+        yield "python-decouple", tuple(named) or upward
+    if "starlette.config" in source.text:
+        for arguments in filter(None, source.find_calls(r"(?<!class )\bConfig")):
+            yield "starlette", source.locate_argument(arguments)
+    if "Dynaconf" in source.text and _is_on(source.text, "load_dotenv"):
+        yield "python-dotenv", upward
+
+
+def _find_php(source: Source) -> _Found:
+    if "Symfony\\Component\\Dotenv" in source.text:
+        for arguments in source.find_calls("->(?:bootEnv|loadEnv)"):
+            yield "symfony", tuple(path + end for path in source.locate_argument(arguments) for end in ("", ".*"))
+        for arguments in source.find_calls("->(?:load|overload)"):
+            yield "symfony", source.locate_argument(arguments)
+        return
+    for arguments in source.find_calls(r"Dotenv::create\w*|new \\?(?:Dotenv\\)?Dotenv"):
+        folder = read_expression(arguments, 0, ",")
+        names = [os.path.basename(path) for path in source.locate_named(arguments[len(folder) :])] or [".env"]
+        yield "phpdotenv", tuple(path for name in names for path in source.locate_in(folder, name))
+
+
+def _find_ruby(source: Source) -> _Found:
+    if source.has(r"""["']dotenv/(?:load|tasks)["']"""):
+        yield "ruby-dotenv", source.locate_default(".env")
+    for found in re.finditer(r"Dotenv\.(?:load|overload|overwrite|parse)\b!?", source.text):
+        arguments = read_expression(source.text, found.end(), "\n")
+        yield (
+            "ruby-dotenv",
+            source.locate_argument(arguments) if arguments.strip("() ") else source.locate_default(".env"),
+        )
+
+
+def _find_go(source: Source) -> _Found:
+    if "godotenv/autoload" in source.text:
+        yield "godotenv", source.locate_default(".env")
+    for library, loader in (("godotenv", "godotenv"), ("gotenv", "viper-env")):
+        for arguments in source.find_calls(rf"\b{library}\.(?:Load|Over[lL]oad|Read)"):
+            yield loader, source.locate_argument(arguments) if arguments else source.locate_default(".env")
+    if "spf13/viper" in source.text:
+        loader = "viper-env" if source.has(r"\.AutomaticEnv\(") else "viper"
+        yield loader, ()
+        for arguments in source.find_calls(r"\.SetConfigFile"):
+            yield loader, source.locate_named(arguments) or source.locate_named(source.text, 0)
+        for name in re.findall(r'\.SetConfigName\("([\w.-]*)"\)', source.text):
+            name = name if ".env" in name else f"{name}.env"
+            for folder in list(source.find_calls(r"\.AddConfigPath")) or [""]:
+                yield loader, source.locate_in(folder, name)
+
+
+def _find_rust(source: Source) -> _Found:
+    if source.has(r"\bdotenvy?(?:::|\(\))"):
+        if source.has(r"\bdotenv(?:_override|_iter)?\(\)"):
+            yield "dotenvy", source.tree.find_upward(source.project)
+        for arguments in source.find_calls(r"\bfrom_(?:filename|path)\w*"):
+            yield "dotenvy", source.locate_named(arguments)
+
+
+_FINDERS: Final[Mapping[str, Callable[[Source], _Found]]] = {
+    "node": _find_node,
+    "python": _find_python,
+    "php": _find_php,
+    "ruby": _find_ruby,
+    "go": _find_go,
+    "rust": _find_rust,
+    "other": lambda source: iter(()),
+}

@@ -1,0 +1,107 @@
+"""Find how Compose files and Dockerfiles use dotenv files."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator, Mapping
+from fnmatch import fnmatchcase
+from typing import Any, Final
+
+from ....formats.plain_yaml import read, without_comments
+from ....project.dotenv.loaders import UNKNOWN
+from .paths import clean_path
+from .tree import Tree, Use, is_template, join_paths
+
+_COMPOSE: Final = re.compile(r"(?:[\w.-]*[.-])?compose(?:[._-][\w.-]+)?\.ya?ml")
+_DEFAULT: Final = re.compile(r"(?:docker-)?compose(?:\.override)?\.ya?ml")
+
+_MOUNTED: Final = "{evidence} mounts {file} into a container, which will not get the moved secrets from it."
+_COPIED: Final = "{evidence} copies {file} into an image, which will not get the moved secrets from it."
+_RAW: Final = "{evidence} reads {file} with `format: raw`, so that container will not get the moved secrets."
+
+
+def find_compose_uses(tree: Tree, path: str) -> Iterator[Use]:
+    """How a YAML file uses dotenv files, if it is a Compose file."""
+    folder, name = os.path.split(path)
+    raw = b"" if is_template(name) or "lock" in name else tree.read_bytes(path)
+    if not raw or not (_COMPOSE.fullmatch(name) or (b"env_file" in raw and b"services:" in raw)):
+        return
+    text = raw.decode("utf-8-sig", "replace")
+    yield Use("compose", path, join_paths(folder, [".env"]))
+    try:
+        documents = [each for each in read(text) if isinstance(each, dict)]
+    except (ValueError, RecursionError):
+        blocks = re.findall(r"env_file:(.*(?:\n *(?:- |path:|required:).*)*)", without_comments(text))
+        yield Use("compose-env-file", path, _locate(tree, folder, re.findall(r"""[^\s"',\[\]]+""", " ".join(blocks))))
+        return
+    for document in documents:
+        for included in _as_list(document.get("include")):
+            if isinstance(included, dict):
+                yield Use("compose", path, _locate(tree, folder, _as_list(included.get("env_file"))))
+        services = document.get("services")
+        for service in services.values() if isinstance(services, dict) else ():
+            if isinstance(service, dict):
+                yield from _find_service_uses(tree, path, service)
+
+
+def _as_list(value: Any) -> list[Any]:
+    return value if isinstance(value, list) else [] if value is None else [value]
+
+
+def _expand(word: object) -> str:
+    return re.sub(r"\$\{\w+:?-([^{}]*)\}", r"\1", re.sub(r"\$\{?PWD\}?", ".", str(word)))
+
+
+def _locate(tree: Tree, folder: str, words: list[Any]) -> tuple[str, ...]:
+    names = filter(None, (clean_path(_expand(word)) for word in words if isinstance(word, str)))
+    return join_paths(folder, (re.sub(r".*\*[^/]*/", "", name) for name in names))
+
+
+def _find_service_uses(tree: Tree, path: str, service: Mapping[str, Any]) -> Iterator[Use]:
+    folder = os.path.dirname(path)
+    given: list[str] = []
+    for each in _as_list(service.get("env_file")):
+        paths = _locate(tree, folder, [each.get("path") if isinstance(each, dict) else each])
+        given += paths
+        if isinstance(each, dict) and each.get("format") == "raw":
+            yield Use("docker-env-file", path, paths, _RAW)
+        else:
+            yield Use("compose-env-file", path, paths)
+    # With `env_file`, the container has the values in its environment, and its own loader leaves them alone.
+    for volume in _as_list(service.get("volumes")):
+        source = _expand(volume.get("source") if isinstance(volume, dict) else volume).partition(":")[0]
+        if paths := tuple(each for each in _locate(tree, folder, [source]) if each not in given):
+            yield Use(UNKNOWN, path, paths, weak=True)
+            yield Use("", path, paths, _MOUNTED)
+        elif source.startswith(".") and not given and _DEFAULT.fullmatch(os.path.basename(path)):
+            yield Use("", path, join_paths(folder, [f"{source}/.env"]), _MOUNTED, weak=True)
+    build = service.get("build")
+    if build and not given and _DEFAULT.fullmatch(os.path.basename(path)):
+        options = build if isinstance(build, dict) else {"context": build}
+        [context] = join_paths(folder, [_expand(options.get("context") or ".")])
+        [dockerfile] = join_paths(context, [str(options.get("dockerfile") or "Dockerfile")])
+        if context in tree.folders and _copies_dotenv(tree, context, dockerfile):
+            yield Use("", dockerfile, join_paths(context, [".env"]), _COPIED, weak=True)
+
+
+def _copies_dotenv(tree: Tree, context: str, dockerfile: str) -> bool:
+    """Whether a build copies its whole context, with the ``.env`` in it."""
+    if not re.search(r"(?m)^(?:COPY|ADD) +(?:--(?!from)\S+ +)*\./? ", tree.read_text(dockerfile)):
+        return False
+    copied = True
+    for rule in tree.read_text(os.path.join(context, ".dockerignore")).split():
+        if fnmatchcase(".env", rule.lstrip("!/").removeprefix("**/").removeprefix("./")):
+            copied = rule.startswith("!")
+    return copied
+
+
+def find_dockerfile_uses(tree: Tree, path: str) -> Iterator[Use]:
+    """The dotenv files that a Dockerfile copies by name."""
+    folder = os.path.dirname(path)
+    for line in re.findall(r"(?m)^(?:COPY|ADD) +(?!.*--from)(.+)", tree.read_text(path)):
+        for name in filter(None, map(clean_path, re.findall(r'[^\s",\[\]]+', line)[:-1])):
+            if not is_template(name):
+                paths = tree.find_first([folder, tree.find_project(folder), tree.top], name)
+                yield Use(UNKNOWN, path, paths, weak=True)
+                yield Use("", path, paths, _COPIED)

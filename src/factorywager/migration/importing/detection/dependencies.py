@@ -1,0 +1,200 @@
+"""Find the frameworks and dotenv libraries that a project depends on."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+from collections.abc import Collection, Iterator, Mapping
+from typing import Any, Final, NamedTuple
+
+from ....project.dotenv.loaders import UNKNOWN
+from .code import MODE_FILES, STANDARD_FILES
+from .tree import Tree, Use, join_paths
+
+_ONE: Final = (".env",)
+_LOCAL: Final = (".env", ".env.local")
+
+_Table = Mapping[str, tuple[str, tuple[str, ...]]]
+
+# Frameworks and tools that load files by themselves: the loader that they embed or behave like, and its files.
+_FRAMEWORKS: Final[Mapping[str, _Table]] = {
+    "node": {
+        "next": ("next", STANDARD_FILES),
+        # dotenv-expand with Next's order of files, in which tests skip .env.local
+        **dict.fromkeys(("expo", "react-scripts", "parcel"), ("next", STANDARD_FILES)),
+        **dict.fromkeys(
+            ("vite", "vitest", "astro", "@sveltejs/kit", "@react-router/dev", "vitepress", "vinxi", "sanity", "wxt"),
+            ("vite", MODE_FILES),
+        ),
+        **dict.fromkeys(("nuxt", "nuxt3", "nitropack", "nitro"), ("dotenv-expand", _ONE)),
+        **dict.fromkeys(("@vue/cli-service", "@rsbuild/core", "@adonisjs/core", "nx"), ("dotenv-expand", MODE_FILES)),
+        **dict.fromkeys(("@strapi/strapi", "drizzle-kit", "fastify-cli", "@remix-run/dev"), ("dotenv", _ONE)),
+        "gatsby": ("dotenv-parse", (".env.development", ".env.production")),
+        "react-native-dotenv": ("dotenv", STANDARD_FILES),
+    },
+    "python": {"pytest-dotenv": ("python-dotenv", _ONE), "honcho": ("foreman", _ONE)},
+    "php": {
+        **dict.fromkeys(("laravel/framework", "laravel/lumen-framework"), ("phpdotenv", MODE_FILES)),
+        "symfony/dotenv": ("symfony", MODE_FILES),
+        "codeigniter4/framework": ("phpdotenv", _ONE),
+    },
+    "ruby": {"dotenv-rails": ("ruby-dotenv", MODE_FILES), "foreman": ("foreman", _ONE)},
+    "rust": {"sqlx": ("dotenvy", _ONE), "diesel": ("dotenvy", _ONE)},
+}
+
+# Libraries that load files only when they are called.
+_LIBRARIES: Final[Mapping[str, _Table]] = {
+    "node": {
+        **dict.fromkeys(("dotenv", "dotenv-safe", "dotenv-defaults", "dotenv-extended"), ("dotenv", _ONE)),
+        "@nestjs/config": ("dotenv", _ONE),
+        "dotenv-expand": ("dotenv-expand", _ONE),
+        "dotenv-cli": ("dotenv-expand", _ONE),
+        "dotenv-flow": ("dotenv-flow", MODE_FILES),
+        "@dotenvx/dotenvx": ("dotenvx", _ONE),
+        "@next/env": ("next", STANDARD_FILES),
+        "env-cmd": ("env-cmd", _ONE),
+    },
+    "python": {
+        **dict.fromkeys(("python-dotenv", "environs", "dotenv"), ("python-dotenv", _ONE)),
+        **{name: (name, _ONE) for name in ("pydantic-settings", "django-environ", "python-decouple")},
+    },
+    "php": {"vlucas/phpdotenv": ("phpdotenv", _ONE)},
+    "ruby": {"dotenv": ("ruby-dotenv", _ONE)},
+    "go": {"github.com/joho/godotenv": ("godotenv", _ONE), "github.com/spf13/viper": ("viper", _ONE)},
+    "rust": {"dotenvy": ("dotenvy", _ONE), "dotenv": ("dotenvy", _ONE)},
+}
+
+_PYTHON_FILE: Final = re.compile(r"pyproject\.toml|Pipfile|setup\.(?:py|cfg)|[\w.-]*requirements[\w.-]*\.(?:txt|in)")
+_NAMES: Final[Mapping[str, tuple[str, str]]] = {
+    "Gemfile": ("ruby", r"""(?m)^\s*gem[ (]+["']([\w-]+)"""),
+    "go.mod": ("go", r"(?m)^(?:require)?[ \t]+(\S+) v\S+$"),
+    "Cargo.toml": ("rust", r"(?m)^(?:\[[\w.-]*dependencies\.)?([\w-]+)(?: *=|\.workspace|\])"),
+}
+_ARTISAN: Final = "`php artisan serve` hides the moved secrets from its server unless you add `--no-reload`."
+
+
+class Package(NamedTuple):
+    """One dependency manifest.
+
+    Attributes:
+        folder: the project that it describes.
+        name: the name by which other packages of the repository depend on it.
+        needs: the version of each dependency, where it matters; otherwise empty text.
+        scripts: the commands that it defines.
+    """
+
+    path: str
+    folder: str
+    language: str
+    needs: Mapping[str, str]
+    name: str = ""
+    scripts: tuple[str, ...] = ()
+
+
+def read_package(tree: Tree, folder: str, name: str) -> Package | None:
+    """A dependency manifest; ``None`` if the file is something else."""
+    if name in ("package.json", "composer.json"):
+        return _read_json(tree, os.path.join(folder, name))
+    if name in _NAMES:
+        path, (language, pattern) = os.path.join(folder, name), _NAMES[name]
+        return Package(path, folder, language, dict.fromkeys(re.findall(pattern, tree.read_text(path)), ""))
+    listed = name.endswith(".txt") and os.path.basename(folder) == "requirements"
+    if listed or _PYTHON_FILE.fullmatch(name):
+        path = os.path.join(folder, name)
+        text = re.sub(r"#.*", "", tree.read_text(path)).lower().replace("_", "-")
+        names = re.findall(r"""(?m)(?:^[ \t]*|["'])([a-z][\w-]*)""", text)
+        return Package(path, os.path.dirname(folder) if listed else folder, "python", dict.fromkeys(names, ""))
+    return None
+
+
+def _read_json(tree: Tree, path: str) -> Package:
+    try:
+        document = json.loads(tree.read_bytes(path))
+    except (ValueError, RecursionError):
+        document = None
+
+    def read_table(key: str) -> dict[str, Any]:
+        table = document.get(key) if isinstance(document, dict) else None
+        return table if isinstance(table, dict) else {}
+
+    keys = ("dependencies", "devDependencies", "optionalDependencies", "require", "require-dev")
+    needs = {name: str(version) for key in keys for name, version in read_table(key).items()}
+    commands = [
+        *read_table("scripts").values(),
+        read_table("prisma").get("seed"),
+        read_table("nodemonConfig").get("exec"),
+    ]
+    commands += [" ".join(map(str, each)) for each in (read_table("jest").get("setupFiles"),) if isinstance(each, list)]
+    lines = [line for each in commands for line in (each if isinstance(each, list) else [each])]
+    name = str(document.get("name", "")) if isinstance(document, dict) else ""
+    if isinstance(document, dict) and str(document.get("packageManager")).startswith("bun@"):
+        needs["bun"] = ""
+    language = "node" if path.endswith("package.json") else "php"
+    scripts = tuple(line for line in lines if isinstance(line, str) and len(line) < 2000)
+    return Package(path, os.path.dirname(path), language, needs, name, scripts)
+
+
+def find_framework_uses(tree: Tree, package: Package) -> Iterator[Use]:
+    """The loaders that run without a call in the project's code."""
+    folder, needs = package.folder, package.needs
+    files = tree.folders[folder]
+
+    def make_use(loader: str, names: Collection[str], caveat: str = "") -> Use:
+        return Use(loader, package.path, join_paths(folder, names), caveat)
+
+    for name, (loader, names) in _FRAMEWORKS.get(package.language, {}).items():
+        if name in needs and not (name == "@remix-run/dev" and "vite" in needs):
+            yield make_use(loader, names, _ARTISAN if name == "laravel/framework" and _serves(package) else "")
+    if package.language == "node":
+        version = re.search(r"\d+", needs.get("prisma") or needs.get("@prisma/client") or "7")
+        if version is None or int(version[0]) < 7:  # Prisma 7 loads no file
+            yield make_use("dotenv-expand", (".env", "prisma/.env"))
+        if "wrangler" in needs or any(name.startswith("wrangler.") for name in files):
+            yield make_use("wrangler", (".dev.vars", ".dev.vars.*"))
+            if ".dev.vars" not in files and any(name.startswith("wrangler.") for name in files):
+                yield make_use("wrangler", _LOCAL)
+        if {"bun", "bun-types", "@types/bun"} & needs.keys():
+            yield make_use("bun", STANDARD_FILES)
+        if "react-native-config" in needs:
+            yield make_use(
+                UNKNOWN, MODE_FILES, "react-native-config parses {file} itself and will not see the moved secrets."
+            )
+    elif package.language == "python":
+        if "flask" in needs and "python-dotenv" in needs:
+            yield Use("python-dotenv", package.path, tree.find_upward(folder))
+        if package.path.endswith("Pipfile"):
+            yield make_use("python-dotenv-override", _ONE)
+    elif package.language == "ruby" and "dotenv" in needs and {"rails", "railties"} & needs.keys():
+        yield make_use("ruby-dotenv", MODE_FILES)
+
+
+def _serves(package: Package) -> bool:
+    """Whether a Laravel app may be started with ``artisan serve``, which keeps only a few variables."""
+    serving = [line for line in package.scripts if "artisan serve" in line]
+    return not serving or not all("--no-reload" in line for line in serving)
+
+
+def find_library_uses(package: Package, called: Collection[str]) -> Iterator[Use]:
+    """The default files of libraries whose call was not found.
+
+    Args:
+        called: the loaders that the project's code and scripts use.
+    """
+    table = _LIBRARIES.get(package.language, {})
+    for name in package.needs:
+        if name in table:
+            loader, names = table[name]
+            variants = {loader, *_VARIANTS.get(loader, ())}
+            if not variants & {*called} and not (loader == "dotenv" and "dotenv-expand" in package.needs):
+                yield Use(loader, package.path, join_paths(package.folder, names))
+        elif "dotenv" in name.lower() and not name.startswith(("@types/", "eslint")) and not called:
+            yield Use(UNKNOWN, package.path, join_paths(package.folder, _ONE), weak=True)
+
+
+# Other loaders whose use explains the dependency on a library.
+_VARIANTS: Final[Mapping[str, tuple[str, ...]]] = {
+    "dotenv": ("dotenv-override", "dotenv-parse", "dotenv-expand"),
+    "python-dotenv": ("python-dotenv-override", "dotenv-values", "pydantic-settings"),
+    "viper": ("viper-env",),
+}

@@ -1,0 +1,182 @@
+"""Work out which dotenv files an expression in source code names, without running it."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator
+from typing import Final
+
+from ....project.dotenv.layout import is_dotenv_name
+from .tree import Tree, join_paths
+
+_STRING: Final = re.compile(r"""(["'`])((?:\$\{[^{}\n]{0,120}\}|(?!\1)[^\\\n]|\\.){0,300}+)\1""")
+_PLACEHOLDER: Final = re.compile(r"[$#]?\{[^{}]*\}|\$\w+|%[sv]")
+_PLAIN_PATH: Final = re.compile(r"[\w@.*/-]+")
+_FILE_FOLDER: Final = re.compile(r"__dirname|import\.meta\.(?:dir|url)|__DIR__|__dir__")
+_FILE_ITSELF: Final = re.compile(r"__file__|__FILE__|__filename|fileURLToPath\(import\.meta\.url")
+_UP: Final = re.compile(r"\.parent\b|\bdirname\(|\.parents\[(\d)\]|, *(\d)\)|\) *- *(\d)")
+_WORKING_FOLDER: Final = re.compile(r"cwd\(\)|Getwd|Dir\.pwd")
+_NAME: Final = re.compile(r"(?<![\w.])\$?[A-Za-z_]\w*+(?!\s*[(:=]|\.(?:join|resolve|path|Join)\b)")
+_JOINED_BEFORE: Final = re.compile(
+    r"(?:[/+.]|\b(?:join|resolve|Join|joinpath|Path|_DIR|_dir|root)\((?:.*,)?)\s*f?\Z", re.S
+)
+_COMMENT: Final = re.compile(
+    r'''(?ms)^[ \t]*(?:/\*.*?(?:\*/|\Z)|(?://|\#)[^\n]*|r?""".*?(?:"""|\Z))|[ \t](?://|\#)[ \t][^\n]*'''
+)
+_LONGEST_CALL: Final = 1500
+_MOST_STEPS: Final = 3  # from a variable to its definition
+
+
+def strip_comments(text: str) -> str:
+    """Source code without its comments and docstrings."""
+    return _COMMENT.sub("", text)
+
+
+def read_expression(text: str, start: int, ends: str = "") -> str:
+    """The text from an offset to the bracket that closes around it, or to one of `ends` outside brackets."""
+    depth = 0
+    piece = text[start : start + _LONGEST_CALL]
+    for index, char in enumerate(piece):
+        depth += (char in "([{") - (char in ")]}")
+        if depth < 0 or (depth == 0 and char in ends):
+            return piece[:index]
+    return piece
+
+
+def clean_path(written: str) -> str | None:
+    """A written path with ``*`` for its variable parts; ``None`` unless it names a dotenv file."""
+    path = re.sub(r"\*+", "*", _PLACEHOLDER.sub("*", written))
+    name = path.rpartition("/")[2]
+    if name.endswith((".env.", ".env-")):
+        path, name = path + "*", name + "*"
+    if not _PLAIN_PATH.fullmatch(path) or name in ("process.env", "import.meta.env", "Deno.env", "Bun.env"):
+        return None
+    return path if is_dotenv_name(name) or is_dotenv_name(name.rstrip("*")) else None
+
+
+class Source:
+    """One file of source code.
+
+    Attributes:
+        text: without comments.
+        project: the folder of its app, in which it presumably runs.
+        working: the folders in which it may run.
+    """
+
+    def __init__(self, tree: Tree, path: str, text: str) -> None:
+        self.tree, self.path, self.text = tree, path, strip_comments(text)
+        self.folder = os.path.dirname(path)
+        self.project = tree.find_project(self.folder)
+        self.working = [
+            self.project,
+            *(each for each in tree.list_parents(self.folder) if len(each) > len(self.project)),
+        ]
+
+    def find_calls(self, pattern: str) -> Iterator[str]:
+        """The arguments of each call of a function whose name matches a pattern."""
+        for _, found in zip(range(50), re.finditer(rf"(?:{pattern})\s*\(", self.text), strict=False):
+            yield read_expression(self.text, found.end())
+
+    def has(self, pattern: str) -> bool:
+        """Whether a pattern occurs in the code."""
+        return re.search(pattern, self.text) is not None
+
+    def locate_default(self, *names: str) -> tuple[str, ...]:
+        """Files in the working directory."""
+        folders = self.working
+        if self.path.endswith(".py"):  # unlike npm, nothing makes Python start in the project's folder
+            folders = [*folders, *self.tree.list_parents(self.project)]
+        return tuple(path for name in names for path in self.tree.find_first(folders, name))
+
+    def locate_argument(self, expression: str) -> tuple[str, ...]:
+        """The files that an argument names; if it cannot be followed, all that the code names, or else ``.env``."""
+        return self.locate_named(expression) or self.locate_named(self.text, 0) or self.locate_default(".env")
+
+    def locate_named(self, expression: str, steps: int = _MOST_STEPS) -> tuple[str, ...]:
+        """The dotenv files that an expression names, directly or through variables."""
+        paths: list[str] = []
+        for found in _STRING.finditer(expression):
+            name = clean_path(found[2])
+            if name is not None and len(paths) < 50:
+                if re.match(r"\s*\+", expression[found.end() : found.end() + 20]) and not name.endswith("*"):
+                    name += "*"
+                paths += self._locate(name, _read_operands(expression, found.start()), found[2])
+        if steps:
+            for definition in self._find_definitions(expression):
+                paths += self.locate_named(definition, steps - 1)
+        return tuple(dict.fromkeys(paths))
+
+    def locate_in(self, expression: str, name: str) -> tuple[str, ...]:
+        """A file in the folder that an expression names."""
+        return self._locate(name, expression, "") if expression.strip() else self.locate_default(name)
+
+    def _find_definitions(self, expression: str) -> Iterator[str]:
+        for name in list(dict.fromkeys(_NAME.findall(_STRING.sub("", expression))))[:6]:
+            found = re.search(rf"{re.escape(name)}(?::[ \w\[\]|]{{1,40}})? *(?::?=(?![=>])| of | in )\s*", self.text)
+            if found and not re.match(r"\w", self.text[found.start() - 1 : found.start()]):
+                yield read_expression(self.text, found.end(), ";\n")
+
+    def _locate(self, name: str, before: str, written: str) -> tuple[str, ...]:
+        """A file, given the operands that are joined in front of its name."""
+        before += " ".join(re.findall(r"\{([^{}]*)\}/", written))
+        if "*" in os.path.dirname(name):
+            name = name[os.path.dirname(name).rindex("*") + 1 :].partition("/")[2]
+        elif name.startswith("/") and not before:
+            return (name,)
+        parts = [found[2] for found in _STRING.finditer(before) if _PLAIN_PATH.fullmatch(found[2])]
+        name = "/".join(part.strip("/") or "." for part in (*parts, name))
+        base = self._find_base(before, _MOST_STEPS)
+        if base is not None and self.tree.has_dotenv((paths := join_paths(base, [name]))[0]):
+            return paths
+        if base is not None and self._find_base(before, 0) and not name.startswith(".."):
+            return join_paths(base, [name])
+        if base is not None:  # compiled code runs from another depth than its source
+            return self.tree.find_first([base, *self.working], name)
+        if _WORKING_FOLDER.search(before) or not _NAME.search(_STRING.sub("", before)):
+            return self.locate_default(name)
+        return self.tree.find_first([*self.working, *self.tree.list_parents(self.project)], name)
+
+    def _find_base(self, expression: str, steps: int) -> str | None:
+        """The folder that an expression derives from the location of this file."""
+        base = (
+            self.path if _FILE_ITSELF.search(expression) else self.folder if _FILE_FOLDER.search(expression) else None
+        )
+        if base is None and steps:
+            for definition in self._find_definitions(expression):
+                if base := self._find_base(definition, steps - 1):
+                    parts = [found[2].strip("/") for found in _STRING.finditer(definition)]
+                    base = os.path.normpath(os.path.join(base, *parts))
+                    break
+        if base is not None:
+            for found in _UP.finditer(expression):
+                for _ in range(
+                    int(found[1]) + 1 if found[1] else int(found[2]) - 1 if found[2] else int(found[3] or 1)
+                ):
+                    base = os.path.dirname(base)
+        return base
+
+
+def _read_operands(text: str, end: int) -> str:
+    """The operands that are joined in front of the string at an offset: ``__dirname, '..',`` in a call of ``join``."""
+    depth, start, comma = 0, max(0, end - 300), None
+    for index in range(end - 1, start - 1, -1):
+        char = text[index]
+        depth += (char in ")]}") - (char in "([{")
+        if depth < 0:
+            call = text[max(0, index - 30) : index + 1]
+            if char == "(" and (joined := re.search(r"(\w*(?:_DIR|_dir|root))(?:\.\w+)?\($", call)):
+                return f"{joined[1]}, {text[index + 1 : end]}"
+            if char == "(" and call.endswith("URL("):
+                return "import.meta.url"
+            if char == "(" and _JOINED_BEFORE.search(call):
+                return text[index + 1 : end].removesuffix("f")
+            start = index + 1
+            break
+        if depth == 0 and char in ",\n" and comma is None:
+            comma = index + 1
+        if depth == 0 and char in "=:;?|":
+            start = index + 1
+            break
+    before = text[comma or start : end]
+    return before.removesuffix("f") if _JOINED_BEFORE.search(before) else ""

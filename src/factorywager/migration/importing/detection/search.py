@@ -1,0 +1,103 @@
+"""`find_uses`: read a repository's files and collect every place that loads a dotenv file."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections import defaultdict
+from collections.abc import Iterator
+from typing import Final
+
+from ....project.dotenv.loaders import LOADERS
+from .code import LANGUAGES, STANDARD_FILES, find_code_uses, may_load
+from .commands import find_command_uses, find_script_uses, is_script
+from .containers import find_compose_uses, find_dockerfile_uses
+from .dependencies import Package, find_framework_uses, find_library_uses, read_package
+from .paths import Source
+from .tree import Tree, Use, decode_text, join_paths
+
+_BUN_FILES: Final = frozenset({"bun.lock", "bun.lockb", "bunfig.toml"})
+_NOT_LIBRARY: Final = re.compile(r"(?i)config\.\w+$|test|spec|e2e|script|seed|migrat|example")
+_SETS_NODE_OPTIONS: Final = re.compile(r"""\bNODE_OPTIONS=("[^"]*"|'[^']*'|\S*)""")
+_NODE_OPTIONS: Final = (
+    "NODE_OPTIONS is overwritten by a script in {package}, which will not get the secrets of {{file}}."
+)
+
+
+def find_uses(tree: Tree) -> list[Use]:
+    """Every use of a dotenv file, those in code and scripts first."""
+    uses: list[Use] = []
+    packages: list[Package] = []
+    for folder, names in tree.folders.items():
+        for name in names:
+            if package := read_package(tree, folder, name):
+                packages.append(package)
+                for line in package.scripts:
+                    uses += find_command_uses(tree, package.path, line, [folder])
+            uses += _read_file(tree, folder, name)
+    called: dict[str, set[str]] = defaultdict(set)
+    for use in uses:
+        if use.paths or use.evidence.rpartition(".")[2] in LANGUAGES:
+            for folder in tree.list_parents(os.path.dirname(use.evidence)):
+                called[folder].add(use.loader)
+    uses += _share_with_dependents(tree, uses, packages)
+    for package in packages:
+        uses += find_framework_uses(tree, package)
+        uses += find_library_uses(package, called[package.folder])
+    uses += _find_bun_uses(tree, packages)
+    return _add_node_options_caveats(tree, [use for use in uses if use.paths], packages)
+
+
+def _read_file(tree: Tree, folder: str, name: str) -> Iterator[Use]:
+    path = f"{folder}{os.sep}{name}"
+    extension = name.rpartition(".")[2]
+    if extension in LANGUAGES and "." in name:
+        if not name.endswith((".min.js", ".d.ts")) and may_load(LANGUAGES[extension], raw := tree.read_bytes(path)):
+            source = Source(tree, path, decode_text(raw))
+            yield from find_code_uses(LANGUAGES[extension], source)
+    elif is_script(folder, name):
+        yield from find_script_uses(tree, path, tree.read_text(path))
+    elif extension in ("yml", "yaml"):
+        yield from find_compose_uses(tree, path)
+    elif "Dockerfile" in name or "Containerfile" in name:
+        yield from find_dockerfile_uses(tree, path)
+
+
+def _share_with_dependents(tree: Tree, uses: list[Use], packages: list[Package]) -> list[Use]:
+    """A workspace library that loads ``.env`` from the working directory loads that of each app that imports it."""
+    libraries = {package.folder: package for package in packages if package.name and package.language == "node"}
+    shared: list[Use] = []
+    for use in uses:
+        library = libraries.get(tree.find_project(os.path.dirname(use.evidence)))
+        if library is None or LANGUAGES.get(use.evidence.rpartition(".")[2]) != "node":
+            continue
+        if not _NOT_LIBRARY.search(use.evidence[len(library.folder) :]):
+            own = [path for path in use.paths if os.path.dirname(path) == library.folder and not tree.has_dotenv(path)]
+            for app in packages:
+                if library.name in app.needs:
+                    shared.append(use._replace(paths=join_paths(app.folder, map(os.path.basename, own))))
+    return shared
+
+
+def _find_bun_uses(tree: Tree, packages: list[Package]) -> Iterator[Use]:
+    """Bun loads the files of whichever folder of its workspace it runs in."""
+    folders = {package.folder for package in packages if package.language == "node"}
+    for folder, names in tree.folders.items():
+        for name in _BUN_FILES.intersection(names):
+            for each in sorted({folder, *(each for each in folders if each.startswith(folder + os.sep))}):
+                yield Use("bun", os.path.join(folder, name), join_paths(each, STANDARD_FILES))
+
+
+def _add_node_options_caveats(tree: Tree, uses: list[Use], packages: list[Package]) -> list[Use]:
+    """Mark the loaders that depend on the preload where a script drops it."""
+    dropping = {
+        package.folder: os.path.relpath(package.path, tree.top).replace("{", "{{").replace("}", "}}")
+        for package in packages
+        for line in package.scripts
+        if any("NODE_OPTIONS" not in value for value in _SETS_NODE_OPTIONS.findall(line))
+    }
+    for index, use in enumerate(uses):
+        package = dropping.get(tree.find_project(os.path.dirname(use.evidence)))
+        if package and use.loader and LOADERS[use.loader].preloadable and not use.caveat:
+            uses[index] = use._replace(caveat=_NODE_OPTIONS.format(package=package))
+    return uses

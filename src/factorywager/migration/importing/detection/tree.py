@@ -1,0 +1,155 @@
+"""`Tree`: a bounded listing of a repository.  `Use`: one place in it that loads dotenv files."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections import deque
+from collections.abc import Iterable, Iterator
+from fnmatch import fnmatchcase
+from typing import Final, NamedTuple
+
+from ....project.dotenv.layout import is_dotenv_name, is_searched
+from ....transports.files.reading import read_found
+
+# cal.com, one of the largest monorepos with dotenv files, stays below a fifth of each total.
+MAX_ENTRIES: Final = 100_000
+MAX_TOTAL_BYTES: Final = 256 << 20
+MAX_FILE_BYTES: Final = 256 << 10
+
+_PROJECT_FILE: Final = re.compile(
+    r"package\.json|deno\.jsonc?|pyproject\.toml|setup\.(?:py|cfg)|Pipfile|requirements[\w.-]*\.(?:txt|in)|manage\.py"
+    r"|composer\.json|Gemfile|go\.mod|Cargo\.toml|mix\.exs|pom\.xml|build\.gradle(?:\.kts)?"
+)
+_TEMPLATE: Final = re.compile(r"(?i)(?:^|[._-])(?:example|sample|template|tmpl|tpl|dist|schema)(?:$|[._-])")
+
+
+class Use(NamedTuple):
+    """One place that loads dotenv files.
+
+    Attributes:
+        loader: a key of `LOADERS`; empty for a caveat about whichever loader reads the file.
+        evidence: the file that shows it, absolute.
+        paths: the files that it loads, absolute; ``*`` in a file name stands for any text.
+        caveat: as in `Reader`, with ``{evidence}`` and ``{file}`` in place of the names.
+        weak: whether it counts only if nothing else loads the file.
+    """
+
+    loader: str
+    evidence: str
+    paths: tuple[str, ...]
+    caveat: str = ""
+    weak: bool = False
+
+
+def is_project_file(name: str) -> bool:
+    """Whether a file of this name marks the folder of an app or a package."""
+    return _PROJECT_FILE.fullmatch(name) is not None
+
+
+def is_template(name: str) -> bool:
+    """Whether a file is meant to be copied, like ``.env.example``."""
+    return _TEMPLATE.search(name) is not None
+
+
+def match_path(path: str, pattern: str) -> bool:
+    """Whether a path is one of `Use.paths`.  A template matches only its exact name."""
+    if "*" not in pattern:
+        return path == pattern
+    (folder, name), (wanted, names) = os.path.split(path), os.path.split(pattern)
+    return folder == wanted and not is_template(name) and fnmatchcase(name, names.replace("[", "[[]"))
+
+
+def join_paths(folder: str, names: Iterable[str]) -> tuple[str, ...]:
+    """The absolute form of paths that are relative to a folder."""
+    return tuple(os.path.normpath(os.path.join(folder, name)) for name in names)
+
+
+class Tree:
+    """The files of a repository, without dependencies, build output, virtualenvs and nested repositories.
+
+    The walk is breadth-first, so that a limit cuts off the deepest files.
+
+    Attributes:
+        folders: the names of the files in each folder, parents first.
+        dotenv_files: absolute and sorted.
+    """
+
+    def __init__(self, top: str) -> None:
+        self.top = top
+        self.folders: dict[str, list[str]] = {}
+        self._bytes_left = MAX_TOTAL_BYTES
+        self._projects: dict[str, str] = {}
+        self._dotenv: dict[str, list[str]] = {}
+        self._walk()
+        self.dotenv_files = sorted(path for paths in self._dotenv.values() for path in paths)
+
+    def _walk(self) -> None:
+        waiting, left = deque([self.top]), MAX_ENTRIES
+        while waiting and left > 0:
+            folder = waiting.popleft()
+            files: list[str] = []
+            below: list[str] = []
+            try:
+                with os.scandir(folder) as entries:
+                    for _, entry in zip(range(left), entries, strict=False):
+                        (below if entry.is_dir(follow_symlinks=False) else files).append(entry.name)
+            except OSError:
+                continue
+            left -= len(files) + len(below)
+            if folder != self.top and (".git" in below or "conda-meta" in below or {".git", "pyvenv.cfg"} & {*files}):
+                continue
+            self.folders[folder] = sorted(files)
+            paths = [os.path.join(folder, name) for name in files if is_dotenv_name(name)]
+            self._dotenv[folder] = [path for path in paths if not os.path.isdir(path)]
+            waiting += [os.path.join(folder, name) for name in sorted(below) if is_searched(name)]
+
+    def read_bytes(self, path: str) -> bytes:
+        """The start of a file; empty if it is not a readable regular file, or the limit is reached."""
+        if self._bytes_left <= 0:
+            return b""
+        try:
+            raw = read_found(path, MAX_FILE_BYTES)
+        except OSError:
+            return b""
+        self._bytes_left -= len(raw)
+        return raw
+
+    def read_text(self, path: str) -> str:
+        """`read_bytes`, as text."""
+        return decode_text(self.read_bytes(path))
+
+    def list_parents(self, folder: str) -> Iterator[str]:
+        """A folder and those above it, up to the top."""
+        while True:
+            yield folder
+            if len(folder) <= len(self.top):
+                return
+            folder = os.path.dirname(folder)
+
+    def find_project(self, folder: str) -> str:
+        """The folder of the app or package that a folder belongs to; the top if there is none."""
+        if folder not in self._projects:
+            found = (
+                each for each in self.list_parents(folder) if any(map(is_project_file, self.folders.get(each, ())))
+            )
+            self._projects[folder] = next(found, self.top)
+        return self._projects[folder]
+
+    def has_dotenv(self, pattern: str) -> bool:
+        """Whether a dotenv file matches one of `Use.paths`."""
+        return any(match_path(path, pattern) for path in self._dotenv.get(os.path.dirname(pattern), ()))
+
+    def find_first(self, folders: Iterable[str], name: str) -> tuple[str, ...]:
+        """A relative path in the first of these folders where it exists, or else in the first folder."""
+        paths = [path for folder in folders for path in join_paths(folder, [name])]
+        return (next(filter(self.has_dotenv, paths), paths[0]),)
+
+    def find_upward(self, folder: str, name: str = ".env") -> tuple[str, ...]:
+        """The file that a search from a folder through its parents finds."""
+        return self.find_first(self.list_parents(folder), name)
+
+
+def decode_text(raw: bytes) -> str:
+    """A file's text with Unix newlines, and without the very long lines of generated code, which slow down patterns."""
+    return "\n".join(line for line in raw.decode("utf-8-sig", "replace").splitlines() if len(line) < 20_000)
