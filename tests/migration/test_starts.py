@@ -13,9 +13,9 @@ from pathlib import Path
 import pytest
 import yaml
 
+from factorywager.migration.starting.edits import Edit, find_edits
 from factorywager.migration.starting.files import composed
-from factorywager.migration.starting.shell_lines import started
-from factorywager.migration.starts import Start, starts
+from factorywager.migration.starts import find_start_command
 from formats.compose import PROGRAM as COMPOSE
 from harness.command_line import CommandLine, Done
 from harness.parts import require
@@ -40,73 +40,53 @@ def _shell(command: CommandLine, line: str) -> Done:
     return Done(done.returncode, done.stdout, done.stderr.decode())
 
 
-# --- where a program begins in a line -----------------------------------------------------------
+# --- the start command --------------------------------------------------------------------------
 
-LINES = {
-    "node server.js": "| node server.js",
-    "NODE_ENV=production node -r dotenv/config server.js": "NODE_ENV=production | node -r dotenv/config server.js",
-    "tsc && node dist/server.js | pino-pretty": "tsc && | node dist/server.js | pino-pretty",
-    "cross-env A=b nodemon server.js": "cross-env A=b | nodemon server.js",
-    "npx next dev": "| npx next dev",  # npx would fetch a package named factorywager
-    "yarn node server.js": "| yarn node server.js",
-    "bun run src/index.ts": "| bun run src/index.ts",
-    "pipenv run python manage.py runserver": "pipenv run | python manage.py runserver",
-    "uv run --env-file .env python app.py": "uv run --env-file .env | python app.py",
-    ".venv/bin/python3.11 -m flask run": "| .venv/bin/python3.11 -m flask run",
-    "$(PYTHON) manage.py migrate": "| $(PYTHON) manage.py migrate",
-    "exec gunicorn shop.wsgi --bind 0.0.0.0:$PORT": "exec | gunicorn shop.wsgi --bind 0.0.0.0:$PORT",
-    "npx prisma migrate dev": "| npx prisma migrate dev",
-    "drizzle-kit push": "| drizzle-kit push",
-    "strapi develop": "| strapi develop",
-    "knex migrate:latest": "| knex migrate:latest",
-    "sequelize-cli db:migrate": "| sequelize-cli db:migrate",
-    "prisma generate && wrangler dev": "prisma generate && | wrangler dev",
-    "turbo dev --filter web": "| turbo dev --filter web",
-    "docker compose -f dev.yml up -d": "| docker compose -f dev.yml up -d",
-    "docker run --rm --env-file .env shop": "| docker run --rm --env-file .env shop",
-    **dict.fromkeys(
-        (
-            "npm run dev", "eslint .", "tsc", "rm -rf dist", "bun install", "bun run dev", "uv pip install flask",
-            "python -m pip install flask", "node --version", "next lint", "docker build .", "docker run shop",
-            f"{RUN} node a.js", "turbo run lint", "turbo login", "drizzle-kit generate", "strapi build",
-            "cd server && node index.js", "node 'unclosed", "", "# node server.js", "echo node server.js", '"',
-        ),
-        None,
-    ),
-}  # fmt: skip
+BOTH = '{"scripts": {"start": "next start", "dev": "next dev"}}'
+FASTAPI = "from fastapi import FastAPI\napi = FastAPI()\n"
+
+# The files of app/, and of the repository around it.
+PROJECTS = {
+    "npm run dev": {"package.json": BOTH, "compose.yaml": "", "Makefile": "dev:\n"},
+    "npm start": {"package.json": '{"scripts": {"start": "node ."}}', "../../yarn.lock": ""},
+    "npm run start:dev": {"package.json": '{"scripts": {"start": "nest start", "start:dev": "nest start --watch"}}'},
+    "pnpm dev": {"package.json": BOTH, "../pnpm-lock.yaml": ""},
+    "yarn dev": {"package.json": BOTH, "../package.json": '{"packageManager": "yarn@4.1.0"}'},
+    "bun run dev": {"package.json": BOTH, "bun.lock": "", "../yarn.lock": ""},
+    "deno task dev": {"deno.json": '{"tasks": {"dev": "deno run main.ts"}}'},
+    "python manage.py runserver": {"manage.py": "", "package.json": BOTH},
+    "uv run python manage.py runserver": {"manage.py": "", "../uv.lock": ""},
+    "php artisan serve --no-reload": {"artisan": "", "package.json": BOTH},
+    "bin/dev": {"bin/dev": "", "bin/rails": ""},
+    "bin/rails server": {"bin/rails": "", "compose.yaml": ""},
+    "flask run": {".flaskenv": "", "Procfile": "web: flask db upgrade; gunicorn app:app\n"},
+    "poetry run flask run": {"app.py": "app = Flask(__name__)\n", "poetry.lock": ""},
+    "fastapi dev": {"app/main.py": FASTAPI, "requirements.txt": "fastapi[standard]\nuvicorn\n"},
+    "uvicorn app.main:api --reload": {"app/main.py": FASTAPI, "requirements.txt": "fastapi\nuvicorn[standard]\n"},
+    "go run .": {"go.mod": "", "main.go": "package main\n"},
+    "go run ./cmd/api": {"go.mod": "", "cmd/api/main.go": "", "cmd/admin/main.go": ""},
+    "cargo run": {"Cargo.toml": "", "src/main.rs": ""},
+    "make dev": {"Makefile": "dev: build\n", "Cargo.toml": "", "src/main.rs": ""},
+    "just dev": {"justfile": "dev:\n    air\n"},
+    "docker compose up": {"docker-compose.yml": "", "package.json": '{"scripts": 1}'},
+    None: {"compose.example.yml": "", "Makefile": "dev := 1\n", "Cargo.toml": "", "package.json": "[" * 9000},
+}
 
 
-@pytest.mark.parametrize("line", LINES)
-def test_where_run_belongs(line: str) -> None:
-    program = started(line)
-    assert (program and f"{line[: program.at]}| {line[program.at :]}") == LINES[line]
+@pytest.mark.parametrize("expected", PROJECTS)
+def test_the_start_command_is_the_one_for_development(tmp_path: Path, expected: str | None) -> None:
+    folder = tmp_path / "repository/app"
+    folder.mkdir(parents=True)
+    (folder.parent / ".git").mkdir()
+    for name, text in PROJECTS[expected].items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_text(text)
+    assert find_start_command(str(folder)) == expected
 
 
 # --- each kind of file --------------------------------------------------------------------------
 
 FILES = {
-    "package.json": (
-        '\ufeff{\r\n "scripts": {"lint": "eslint .", "test": "jest", "start": "node server.js"}\r\n}\r\n',
-        ['"start": "factorywager run -- node server.js"', '"test": "factorywager run -- jest"'],
-    ),
-    "Procfile": ("web: gunicorn a\nrelease: ./release.sh\n", ["web: factorywager run -- gunicorn a"]),
-    "Makefile": (
-        "run:\n\t@echo it runs\n\t-A=1 flask \\\n\t\trun\n",
-        ["-A=1 factorywager run -- flask \\"],
-    ),
-    "Procfile.dev": (
-        "web: php artisan serve --port=80\nb: php artisan serve --no-reload\n",
-        [
-            "web: factorywager run -- php artisan serve --no-reload --port=80",
-            "b: factorywager run -- php artisan serve --no-reload",
-        ],
-    ),
-    "justfile": ("run:\n    @uv run manage.py runserver\n", ["@uv run factorywager run -- manage.py runserver"]),
-    "Taskfile.yml": ("tasks:\n  run:\n    cmds:\n      - node a.js\n", ["- factorywager run -- node a.js"]),
-    "pyproject.toml": (
-        '[tool.poe.tasks]\nserve = "flask run" # here\nfmt = "ruff ."\n[tool.pdm.scripts]\nweb.cmd = "flask run"\n',
-        ['serve = "factorywager run -- flask run" # here', 'web.cmd = "factorywager run -- flask run"'],
-    ),
     ".vscode/launch.json": (
         '{// debugging\n"configurations": [{"type": "node", "request": "launch", "name": "Shop", '
         '"program": "${workspaceFolder}/a.js", "envFile": "${workspaceFolder}/.env",},\n{"type": "chrome"},]}',
@@ -126,7 +106,7 @@ def test_the_whole_line_is_shown_as_its_file_has_it(tmp_path: Path, file: str) -
     text, lines = FILES[file]
     (tmp_path / file).parent.mkdir(exist_ok=True)
     (tmp_path / file).write_text(text, newline="")
-    assert [each.line for each in starts(str(tmp_path / ".env"), ["API_TOKEN"], RUN).lines] == lines
+    assert [each.line for each in find_edits(str(tmp_path / ".env"), ["API_TOKEN"], RUN)] == lines
 
 
 @pytest.mark.parametrize(
@@ -148,7 +128,7 @@ def test_debuggers_of_other_languages_read_a_served_file(tmp_path: Path) -> None
     said = [{"type": name, "name": name, "request": "launch", "envFile": file} for name, file in files.items()]
     (tmp_path / ".vscode").mkdir()
     (tmp_path / ".vscode/launch.json").write_text(json.dumps({"configurations": said}))
-    found = [(each.within, each.line) for each in starts(str(tmp_path / ".env"), ["API_TOKEN"], RUN).lines]
+    found = [(each.within, each.line) for each in find_edits(str(tmp_path / ".env"), ["API_TOKEN"], RUN)]
     assert found == [(name, '"envFile": "${workspaceFolder}/.env.served"') for name in ("Go", "C#")]
 
 
@@ -170,16 +150,11 @@ PASSED = {
 }
 
 
-def test_laravels_server_gets_the_values_with_an_option(tmp_path: Path) -> None:
-    (tmp_path / "artisan").touch()
-    assert starts(str(tmp_path / ".env"), ["API_TOKEN"], RUN).commands == ["php artisan serve --no-reload"]
-
-
 @pytest.mark.parametrize(("file", "text"), PASSED)
 def test_a_tool_that_passes_on_few_variables_has_to_name_them(tmp_path: Path, file: str, text: str) -> None:
     def shown() -> list[str]:
         return [
-            each.line for each in starts(str(tmp_path / ".env"), ["API_TOKEN"], RUN).lines if each.file.endswith(file)
+            each.line for each in find_edits(str(tmp_path / ".env"), ["API_TOKEN"], RUN) if each.file.endswith(file)
         ]
 
     (tmp_path / file).write_text(text)
@@ -209,42 +184,21 @@ def test_a_tool_that_passes_on_few_variables_has_to_name_them(tmp_path: Path, fi
 def test_a_damaged_file_has_no_lines(tmp_path: Path, file: str, text: str) -> None:
     (tmp_path / file).parent.mkdir(exist_ok=True)
     (tmp_path / file).write_text(text)
-    assert starts(str(tmp_path / ".env"), ["API_TOKEN"], RUN).lines == []
+    assert find_edits(str(tmp_path / ".env"), ["API_TOKEN"], RUN) == []
     (tmp_path / file).write_bytes(text.encode("utf-16"))
-    assert starts(str(tmp_path / ".env"), ["API_TOKEN"], RUN).lines == []
+    assert find_edits(str(tmp_path / ".env"), ["API_TOKEN"], RUN) == []
     (tmp_path / file).unlink()
     (tmp_path / file).mkdir()
-    assert starts(str(tmp_path / ".env"), ["API_TOKEN"], RUN).lines == []
-
-
-def test_a_program_that_reads_no_variable_stays_as_it_is(tmp_path: Path) -> None:
-    (tmp_path / "package.json").write_text('{"scripts": {"clean": "node clean.js", "start": "node server.js"}}')
-    (tmp_path / "clean.js").write_text('require("fs").rmSync("dist", { recursive: true })')
-    (tmp_path / "server.js").write_text('import app from "./app.js"\napp.listen(3000)')
-    assert [each.line for each in starts(str(tmp_path / ".env"), [], RUN).lines] == [f'"start": "{RUN} node server.js"']
-    assert starts(str(tmp_path / "prod.env"), [], RUN) == ([], [])  # only programs that are told read that one
+    assert find_edits(str(tmp_path / ".env"), ["API_TOKEN"], RUN) == []
 
 
 def test_a_secret_in_a_line_is_not_shown(tmp_path: Path) -> None:
-    line = f"A_KEY=sk_live_MadeUpMadeUpMadeUp12aZ node a.js --password=hunter2 https://me:{TOKEN}@db.local"
-    (tmp_path / "Procfile").write_text(f"web: {line}\n")
-    (found,) = starts(str(tmp_path / ".env"), [], RUN).lines
-    assert found.line == f"web: A_KEY=… {RUN} node a.js --password=… …"
-
-
-def test_the_first_line_of_each_file_comes_first(tmp_path: Path) -> None:
-    (tmp_path / "package.json").write_text('{"scripts": {"start": "node a.js", "dev": "node b.js"}}')
-    (tmp_path / "Procfile").write_text("web: node a.js\nworker: node b.js\n")
-    found = starts(str(tmp_path / ".env"), [], RUN)
-    assert [os.path.basename(each.file) for each in found.lines] == ["package.json", "Procfile"] * 2
-    assert found.commands == ["npm start"]
-
-
-def test_a_container_gets_the_names_of_its_variables(tmp_path: Path) -> None:
-    """`docker run -e NAME` takes the value from the environment (docs.docker.com, "docker container run")."""
-    (tmp_path / "package.json").write_text('{"scripts": {"start": "docker run --rm --env-file .env shop"}}')
-    (line,) = starts(str(tmp_path / ".env"), ["API_TOKEN", "KEY"], RUN).lines
-    assert line.line == f'"start": "{RUN} docker run --rm -e API_TOKEN -e KEY --env-file .env shop"'
+    said = {"type": "node", "request": "launch", "envFile": ".env", "runtimeArgs": [f"https://me:{TOKEN}@db.local"]}
+    (tmp_path / ".vscode").mkdir()
+    (tmp_path / ".vscode/launch.json").write_text(json.dumps({"configurations": [said]}))
+    (found,) = find_edits(str(tmp_path / ".env"), [], RUN)
+    assert found.line.startswith('"runtimeExecutable"')
+    assert TOKEN not in found.line
 
 
 # --- compose files ------------------------------------------------------------------------------
@@ -293,14 +247,14 @@ def test_a_compose_file_is_read_as_yaml() -> None:
 
 def test_what_a_service_has_is_not_asked_for_again(tmp_path: Path) -> None:
     (tmp_path / "compose.yaml").write_text(COMPOSE_FILE)
-    found = starts(str(tmp_path / ".env"), ["API_TOKEN"], RUN)
-    assert [each[1:] for each in found.lines] == [
+    found = find_edits(str(tmp_path / ".env"), ["API_TOKEN"], RUN)
+    assert [each[1:] for each in found] == [
         ("web", "under environment: API_TOKEN:"),
         ("db", "under environment: - API_TOKEN"),
     ]
     (tmp_path / "compose.yaml").write_text("services:\n  ? web\n  : env_file: .env\n")
-    assert starts(str(tmp_path / ".env"), ["A"], RUN).lines == [
-        Start(
+    assert find_edits(str(tmp_path / ".env"), ["A"], RUN) == [
+        Edit(
             os.path.relpath(tmp_path / "compose.yaml"),
             None,
             "list A under environment: of each service that reads .env",
@@ -326,25 +280,14 @@ def test_a_container_gets_the_values_once_its_names_are_listed(command: CommandL
 
 
 @pytest.mark.long
-def test_npm_start_works_as_before_with_the_line_that_was_shown(command: CommandLine) -> None:
-    if shutil.which("npm") is None:
-        pytest.skip("needs npm")
-    (command.directory / "server.js").write_text("console.log(process.env.API_TOKEN)\n")
-    package = '{"scripts": {"start": "node --env-file=.env server.js"}}'
-    (line,) = _migrate(command, **{"package.json": package})
-    (command.directory / "package.json").write_text(f'{{"scripts": {{{line["line"]}}}}}')
-    done = _shell(command, "npm start --silent")
-    assert done.out.decode() == f"{TOKEN}\n", done.err
-
-
-@pytest.mark.long
-def test_make_works_as_before_with_the_line_that_was_shown(command: CommandLine) -> None:
-    if shutil.which("make") is None:
-        pytest.skip("needs make")
-    (command.directory / "app.py").write_text("import os\nprint(os.environ['API_TOKEN'])\n")
-    (line,) = _migrate(command, Makefile=f"run:\n\t@{sys.executable} app.py\n")
-    (command.directory / "Makefile").write_text(f"run:\n\t{line['line']}\n")
-    assert _shell(command, "make run").out.decode() == f"{TOKEN}\n"
+def test_the_named_command_serves_chained_scripts_without_an_edit(command: CommandLine) -> None:
+    require("npm")
+    (command.directory / ".env").write_text(f"API_TOKEN={TOKEN}\n")
+    (command.directory / "a.js").write_text("console.log(process.env.API_TOKEN)\n")
+    (command.directory / "package.json").write_text('{"scripts": {"start": "false", "dev": "node a.js; node a.js"}}')
+    (named,) = re.findall("`([^`]*)` gives a program the values", command("migrate", "--replace", "--declare").err)
+    done = _shell(command, f"{named} --silent")
+    assert done.out.decode() == f"{TOKEN}\n" * 2, done.err
 
 
 @pytest.mark.parametrize("line", ["include .env", "-include config.mk ./.env # variables"])
@@ -352,29 +295,37 @@ def test_a_makefile_that_includes_the_file_gets_its_variables_from_run(line: str
     if shutil.which("make") is None:
         pytest.skip("needs make")
     (command.directory / "config.mk").touch()
-    (command.directory / "Makefile").write_text(f"{line}\nshow:\n\t@echo $(API_TOKEN)\n")
+    (command.directory / "Makefile").write_text(f"{line}\ndev:\n\t@echo $(API_TOKEN)\n")
     (command.directory / ".env").write_text(f"API_TOKEN={TOKEN}\n")
-    assert f"`{RUN} make` gives a program the values" in command("import").err
-    assert _shell(command, "make show").out == b"\n"
-    assert _shell(command, f"{RUN} make show").out.decode() == f"{TOKEN}\n"
+    assert f"`{RUN} make dev` gives a program the values" in command("migrate", "--replace", "--declare").err
+    assert _shell(command, "make dev").out == b"\n"
+    assert _shell(command, f"{RUN} make dev").out.decode() == f"{TOKEN}\n"
 
 
-def test_the_report_names_the_command_and_the_lines(command: CommandLine) -> None:
+def test_scripts_are_never_to_be_edited(command: CommandLine) -> None:
+    files = {"package.json": BOTH, "Procfile": "web: flask db upgrade; gunicorn a\n", "Makefile": "run:\n\tnode a.js\n"}
+    assert _migrate(command, **files) == []
+
+
+def test_the_report_shows_the_first_edit_of_each_file_and_counts_the_rest(command: CommandLine) -> None:
     (command.directory / ".env").write_text(f"API_TOKEN={TOKEN}\n")
-    scripts = {f"s{number}": "node a.js" for number in range(8)} | {"start": "node server.js"}
-    (command.directory / "package.json").write_text(json.dumps({"scripts": scripts}))
-    said = command("migrate", "--replace", "--declare").err
-    assert f"`{RUN} npm start` gives a program the values" in said
-    assert f'  package.json: "start": "{RUN} node server.js"\n' in said
-    assert "  and 4 more in the same way" in said
-    assert len(re.findall("package.json:", said)) == 5
+    (command.directory / ".envrc").write_text("dotenv\n")
+    said = [{"type": "python", "request": "launch", "name": f"n{number}"} for number in range(8)]
+    (command.directory / ".vscode").mkdir()
+    (command.directory / ".vscode/launch.json").write_text(json.dumps({"configurations": said}))
+    report = command("migrate", "--replace", "--declare").err
+    assert re.findall(r"(?m)^  ([^\s:]+)", report) == [
+        ".vscode/launch.json",
+        ".envrc",
+        *[".vscode/launch.json"] * 3,
+        "and",
+    ]
+    assert "  and 4 more in the same way" in report
 
 
 def test_without_a_project_run_is_told_the_file(command: CommandLine) -> None:
     (command.directory / ".env").write_text(f"API_TOKEN={TOKEN}\n")
-    (command.directory / "Procfile").write_text("web: node a.js\n")
     said = command("migrate", "--replace").err
     assert "`factorywager run --env-file .env -- COMMAND` gives a program the values" in said
-    assert "  Procfile: web: factorywager run --env-file .env -- node a.js\n" in said
     assert command("migrate", "--undo").status == 0
     assert f"after `factorywager init`, `{RUN} COMMAND` gives a program the values" in command("migrate", "--blank").err

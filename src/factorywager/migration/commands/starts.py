@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Iterator, Sequence
 from shlex import quote
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -11,8 +12,9 @@ from ...errors import FactoryWagerError, NotFoundError
 from ...project import current
 from ...project.needs.declaration_drafts import profile_of
 from ..plan import Treatment
+from ..starting.edits import Edit, find_edits
 from ..starting.files import SERVED
-from ..starts import Starts, starts
+from ..starts import find_start_command
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -21,6 +23,7 @@ if TYPE_CHECKING:
     from .documents import StartToChange
 
 _ALONE: Final = ".dev.vars"  # see `project.needs.wrangler`
+_USUAL: Final = re.compile(r"\.env(?:\.local|\.development(?:\.local)?)?")  # the files that programs read by default
 _MOST: Final = 5  # lines that are shown; --json has all of them
 
 
@@ -30,7 +33,8 @@ class Starting(NamedTuple):
     Attributes:
         folder: the folder in which to type the command, from here; empty for this one.
         run: the words before a command that is typed there.
-        found: the lines and commands that start programs in the file's folder.
+        start: the command that starts the project in the file's folder; ``None`` if it is not known.
+        edits: the lines to change in tools that `run` cannot reach.
         undeclared: variables that the manifest does not declare, so that `run` does not give them; ``None`` if there is
             no project.
         alone: the file, if its programs read nothing else while it is there.
@@ -38,7 +42,8 @@ class Starting(NamedTuple):
 
     folder: str
     run: str
-    found: Starts
+    start: str | None
+    edits: Sequence[Edit]
     undeclared: Sequence[str] | None
     alone: str | None = None
 
@@ -55,11 +60,14 @@ class Starting(NamedTuple):
         elif undeclared is None and plan.treatment is Treatment.REPLACE:
             words.append("--env-file {}")
         before = " ".join([*words, "--"])
-        found = starts(path, variables, before.replace("{}", quote(file)))
+        edits = find_edits(path, variables, before.replace("{}", quote(file)))
+        start = find_start_command(folder) if _USUAL.fullmatch(file) else None
         is_here = undeclared is None or undeclared == _undeclared(session, None, variables)
         where = "" if is_here else os.path.relpath(folder)
+        if undeclared is None and os.path.realpath(folder) != os.path.realpath(os.curdir):
+            start = None  # the command is typed here, and that one works only there
         alone = source.given if file.startswith(_ALONE) else None
-        return cls(where, before.replace("{}", quote(source.given or "")), found, undeclared, alone)
+        return cls(where, before.replace("{}", quote(source.given or "")), start, edits, undeclared, alone)
 
     @property
     def has_project(self) -> bool:
@@ -68,20 +76,20 @@ class Starting(NamedTuple):
 
     def command(self) -> str:
         """The command that gives a program the values, as a clause."""
-        commands = " or ".join(f"`{self.run} {each}`" for each in self.found.commands or ("COMMAND",))
-        return f"{f'in {self.folder}, ' if self.folder else ''}{commands} gives a program the values"
+        where = f"in {self.folder}, " if self.folder else ""
+        return f"{where}`{self.run} {self.start or 'COMMAND'}` gives a program the values"
 
     def notes(self) -> Iterator[str]:
-        """The lines to change, so that the commands that the user types can stay the same."""
+        """The lines to change in tools that `run` cannot reach."""
         if self.alone:
             other = self.alone.replace(_ALONE, ".env")
             yield (
                 f"move what is left in {self.alone} to {other}, and remove it: "
                 "`wrangler dev` reads nothing else beside it"
             )
-        lines = self.found.lines
+        lines = self.edits
         if lines:
-            yield "to start them as you do now, change these lines:"
+            yield "these tools need an edit to get the values:"
         for each in lines[:_MOST]:
             yield f"  {each.file}{f' ({each.within})' if each.within else ''}: {each.line}"
         if len(lines) > _MOST:
@@ -93,7 +101,7 @@ class Starting(NamedTuple):
             yield f"the project's file does not declare {names}: `factorywager add {self.undeclared[0]}` does it"
 
     def document(self) -> list[StartToChange]:
-        return [{"file": each.file, "within": each.within, "line": each.line} for each in self.found.lines]
+        return [{"file": each.file, "within": each.within, "line": each.line} for each in self.edits]
 
 
 def _undeclared(session: Session, folder: str | None, variables: Sequence[str]) -> list[str] | None:

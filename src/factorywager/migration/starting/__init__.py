@@ -1,8 +1,9 @@
-"""Find the places at which a project's files start its programs, where `factorywager run` has to stand.  No I/O.
+"""Find the tools of a project that need an edit once values have left its `.env` file.
 
 ::
 
-    shell_lines.py   the place in a line of a shell
-    files.py         the lines of package.json, Procfile, Makefile, launch.json and the like, and compose services
-    passing.py       the variables that turbo.json and tox.ini have to name
+    folder.py    read a project's files, ignoring damaged ones
+    edits.py     collect the edits of a folder
+    files.py     compose services, dev containers and debugger configurations
+    passing.py   the variables that turbo.json and tox.ini have to list
 """

@@ -1,0 +1,122 @@
+"""`find_edits`: the lines to change in tools that `fw run` cannot reach once values have left a `.env` file.
+
+Scripts (package.json, Procfile, Makefile) are never among them: `fw run --` in front of the command serves every
+program that a script starts, and scripts also run on servers that have no `fw`.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from itertools import zip_longest
+from shlex import split
+from typing import Final, NamedTuple
+
+from ...project.needs.env_reads.languages import is_compose
+from ..unparsed import without_secrets
+from . import files, passing
+from .folder import TASK_FILES, ProjectFolder
+
+_DIRENV: Final = re.compile(
+    r"(?m)^[ \t]*(?:dotenv(?:_if_exists)?|source_env|source|\.)(?:[ \t]+(?P<path>[^\s#;]+))?[ \t]*(?:#.*)?$"
+)
+_DIRENV_EDITED: Final = re.compile(r"factorywager|\bfw\s+export\b")
+
+
+class Edit(NamedTuple):
+    """A line to change.
+
+    Attributes:
+        file: its path from the current directory.
+        within: the service or the configuration that it belongs to; ``None`` if there is none.
+        line: the whole line, as it has to be, with ``…`` in the place of each secret.
+    """
+
+    file: str
+    within: str | None
+    line: str
+
+
+def find_edits(path: str, variables: Sequence[str], before: str) -> list[Edit]:
+    """Look through the folder of a dotenv file.  Files that cannot be read are ignored.
+
+    Args:
+        path: the file's, absolute.
+        variables: those whose values have left it.
+        before: the words that give a program the values: ``fw run --``.
+    """
+    directory, file = os.path.split(path)
+    folder = ProjectFolder(directory)
+    edits = [
+        *_edit_compose(folder, file, variables),
+        *_edit_devcontainer(folder, file, variables),
+        *_edit_debuggers(folder, file, before),
+        *_edit_task_runners(folder, variables),
+        *_edit_direnv(folder, file, before),
+    ]
+    by_file: dict[str, list[Edit]] = {}
+    for name, within, line in dict.fromkeys(edits):
+        shown = os.path.relpath(os.path.join(directory, name))
+        by_file.setdefault(name, []).append(Edit(shown, within, without_secrets(line.strip())))
+    # the first of each file before the second of any, as users may see only a few
+    return [each for several in zip_longest(*by_file.values()) for each in several if each is not None]
+
+
+def _edit_compose(folder: ProjectFolder, file: str, variables: Sequence[str]) -> Iterator[Edit]:
+    for name in filter(is_compose, folder.list_names()):
+        text = folder.read_text(name)
+        services: dict[tuple[tuple[str, ...], bool | None], list[str]] = {}
+        try:
+            for service in files.composed(text):
+                if any(os.path.normpath(each) == file for each in service.files):
+                    missing = tuple(each for each in variables if each not in service.environment)
+                    services.setdefault((missing, service.is_list), []).append(service.name)
+        except (ValueError, RecursionError):
+            if "env_file" in text and file in text:
+                yield Edit(
+                    name, None, f"list {', '.join(variables)} under environment: of each service that reads {file}"
+                )
+        for (missing, is_list), names in services.items():
+            if missing:
+                yield Edit(name, ", ".join(names), _format_environment(missing, is_list))
+
+
+def _format_environment(missing: Sequence[str], is_list: bool | None) -> str:
+    if is_list is None:
+        return f"environment: [{', '.join(missing)}]"
+    return f"under environment: {', '.join(f'- {each}' if is_list else f'{each}:' for each in missing)}"
+
+
+def _edit_devcontainer(folder: ProjectFolder, file: str, variables: Sequence[str]) -> Iterator[Edit]:
+    for name in (os.path.join(".devcontainer", "devcontainer.json"), ".devcontainer.json"):
+        if (line := files.contained(folder.read_json(name), file, variables)) is not None:
+            yield Edit(name, None, line)
+
+
+def _edit_debuggers(folder: ProjectFolder, file: str, before: str) -> Iterator[Edit]:
+    name = os.path.join(".vscode", "launch.json")
+    for within, line in files.launched(folder.read_json(name), file, split(before)):
+        yield Edit(name, within, line)
+
+
+def _edit_direnv(folder: ProjectFolder, file: str, before: str) -> Iterator[Edit]:
+    text = folder.read_text(".envrc")
+    paths = [os.path.normpath((found["path"] or ".env").strip("\"'")) for found in _DIRENV.finditer(text)]
+    if file in paths and not _DIRENV_EDITED.search(text) and "--env-file" not in before:
+        export = before.replace(" run", " export --secrets", 1).removesuffix(" --")
+        yield Edit(".envrc", None, f'eval "$({export})"')
+
+
+def _edit_task_runners(folder: ProjectFolder, variables: Sequence[str]) -> Iterator[Edit]:
+    """Turborepo and tox pass on only the variables that they list.  Their files count if a script starts them."""
+    commands = [str(script) for script in folder.read_scripts().values()]
+    commands += [line for name in TASK_FILES if name != "package.json" for line in folder.read_text(name).splitlines()]
+    strict = "\n".join(each for each in commands if "env-mode" not in each)
+    for name, tool in passing.FILES.items():
+        text = folder.read_text(name)
+        if text and re.search(rf"(?<![\w.-]){tool}(?![\w.-])", strict):
+            with suppress(ValueError, RecursionError):
+                if (needed := passing.passing(name, text, variables)) is not None:
+                    yield Edit(name, needed.section, needed.line)
