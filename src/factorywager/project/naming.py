@@ -116,11 +116,21 @@ def _own(session: Session, name: str) -> Sequence[Ref]:
     declaration = declared(session, name)
     if declaration is None:
         names = dict.fromkeys((name, entry_name(name) if session.in_project and is_variable(name) else name))
+        if not (session.in_project or session.has_named_service):
+            names[_find_migrated_name(name)] = None
         return [Ref.of(service, each) for service in session.own for each in names]
     keeper = current.resolver(session).destination(declaration)
     if keeper is None or declaration.kept_as is not None or keeper.operations.name != session.store:
         return ()
     return keeper.refs(declaration)
+
+
+def _find_migrated_name(name: str) -> str:
+    """The entry in which `migrate` stores a variable outside a project: ``db-host`` for ``DATABASE_HOST``."""
+    from ..model.standard_names import NAME_OF_VARIABLE
+
+    usual = entry_name(name) if is_variable(name) else name
+    return next((entry for variable, entry in NAME_OF_VARIABLE.items() if entry_name(variable) == usual), usual)
 
 
 def _warn_of_shared(session: Session, ref: Ref) -> None:

@@ -27,6 +27,7 @@ class MigrateChoice(NamedTuple):
         references: variables whose values refer to entries already.
         limited: whether the options named the values, so that other likely secrets stay on purpose.
         answered: whether the user was shown the values, and chose among them.
+        selection: the options, or the user's answer.
     """
 
     chosen: Sequence[ChosenValue]
@@ -36,6 +37,7 @@ class MigrateChoice(NamedTuple):
     references: Sequence[str]
     limited: bool
     answered: bool
+    selection: Selection = Selection()
 
 
 def choose(
@@ -60,8 +62,7 @@ def choose(
         _declared(session, destination),
         references=options.declare,
     )
-    service, answered = destination.service, False
-    chosen = select(read, selection, service)
+    chosen = select(read, selection, destination.service)
     decided = options.all or options.secrets or options.map or options.only or options.from_env
     if not decided and not options.dry_run and not options.json and session.at_terminal:
         offered = [one for one in propose(read, []) if not one.fixed and one.found.key not in options.without]
@@ -69,8 +70,28 @@ def choose(
         if offered and marked:
             before()
             taken = _ask(session, offered, marked) | {one.found.key for one in chosen} - marked
-            answered = True
-            chosen = select(read, selection._replace(only=tuple(taken)), service)
+            selection = selection._replace(only=tuple(taken))
+            return apply_selection(session, options, read, destination, selection, answered=True)
+    return apply_selection(session, options, read, destination, selection, answered=False, chosen=chosen)
+
+
+def apply_selection(
+    session: Session,
+    options: Options,
+    read: Sequence[ValueFile],
+    destination: Destination,
+    selection: Selection,
+    *,
+    answered: bool,
+    chosen: Sequence[ChosenValue] | None = None,
+) -> MigrateChoice:
+    """Name the selected values' entries in a destination, without asking.
+
+    Args:
+        chosen: the result of `select`, if the caller has it.
+    """
+    service = destination.service
+    chosen = select(read, selection, service) if chosen is None else chosen
     chosen = session.run(settled(session.operations, service, chosen, {*selection.names, *selection.entries}))
     if chosen and destination.former is not None:
         session.output.warning(
@@ -88,6 +109,7 @@ def choose(
         list(dict.fromkeys(found.key for source in read for found in source.found if is_reference(found.value))),
         limited=bool(options.only) or options.from_env,
         answered=answered,
+        selection=selection,
     )
 
 

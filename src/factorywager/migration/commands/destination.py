@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ...errors import ArgumentValueError, NotFoundError
 from ...formats import dotenv
-from ...project import current
+from ...project import current, folders
 from ...project.location import may_have_project
 from ...project.manifest_file import manifest_in
 from ...project.needs.declaration_drafts import Drafts, profile_of
@@ -17,7 +17,7 @@ from ...project.needs.initial import part_of
 from ...project.outcome import wipe
 from ..project import ProjectServices, folder_of
 from ..selection import service_of
-from ..starting.files import FILES
+from ..starting.folder import TASK_FILES
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -39,6 +39,7 @@ class Destination(NamedTuple):
         former: the service of earlier values of the folder, if it is a different one.
         advice: the hint for a conflict with other values; ``None`` if they may be another project's.
         apart: a service that would keep this project's values apart from those.
+        fallback: the folder's own service, if this is the shared one, for values that would overwrite others there.
     """
 
     service: str
@@ -48,12 +49,15 @@ class Destination(NamedTuple):
     former: str | None = None
     advice: str | None = None
     apart: str | None = None
+    fallback: Destination | None = None
 
 
 def destination_of(
     session: Session, options: Options, read: Sequence[ValueFile], journals: Sequence[Journal[FileNote]]
 ) -> Destination:
     """The destination of these files' values: the service that the user has named, else that of their project.
+
+    Outside a project it is the shared service, where programs that call ``Bun.secrets`` look for them.
 
     Args:
         journals: the earlier migrations.
@@ -88,8 +92,13 @@ def destination_of(
         drafts = Drafts(folder)
         for source in read:
             drafts.read(source, example=False)
-        # where references in the files lead already: `init` chooses it, too
-        base, former = drafts.service() or services.proposed or shared, None
+        referred = drafts.service()  # where references in the files lead already: `init` chooses it, too
+        is_loose = {referred, services.earlier} <= {None, shared} and folders.service_of(folder) is None
+        if is_loose and not options.declare and services.own is not None:
+            advice = _advice(folder, here, is_new=services.earlier is None)
+            own_service = Destination(services.own, services.own, folder, None, referred or services.earlier, advice)
+            return Destination(shared, shared, folder, advice=advice, apart=services.own, fallback=own_service)
+        base, former = referred or services.proposed or shared, None
         if options.declare and base in (services.own, shared):  # others get the file, and share other things
             part = None if above is None else part_of(above, folder)
             base = part or services.own or shared
@@ -152,4 +161,4 @@ def _is_part(
 
 
 def _has_programs(folder: str) -> bool:
-    return any(os.path.lexists(os.path.join(folder, name)) for name in ("manage.py", *FILES))
+    return any(os.path.lexists(os.path.join(folder, name)) for name in ("manage.py", *TASK_FILES))

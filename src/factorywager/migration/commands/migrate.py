@@ -5,6 +5,9 @@ By default it takes the values that look like secrets, and the variables of `sto
 choose others.  It never overwrites an entry that holds another value, unless you give `--force`.  The files stay as
 they are unless you give `--blank` or `--replace`, and they change only after every value is in the store.
 
+Outside a project the values go to the shared service, `com.factorywager.cli`.  If that would overwrite a value from
+elsewhere, they go to a service of the folder's own, also with `--force`.
+
 `--resume`, `--undo` and `--forget` apply to the latest migration of FILES, or of files in this folder.  `--list`
 shows the migrations of every folder, and `--run` selects one.
 """
@@ -36,14 +39,15 @@ from ...stores.provider import AUTO
 from .. import runs
 from ..leftovers import unknown_drafts
 from ..migrations import Job, Migrations, refuse_interrupted
+from ..ownership import find_foreign
 from ..plan import Treatment
 from ..runs import Which
 from ..selection import of_service
-from .choice import choose
+from .choice import MigrateChoice, apply_selection, choose
 from .declare import declare_the_rest, in_project, nameable
 from .destination import Destination, destination_of
 from .readers import offer, warn_of_readers
-from .report import MigrateReport
+from .report import MigrateReport, list_names
 from .runs import ask_which, forgotten, interrupted, listed, reverted
 
 if TYPE_CHECKING:
@@ -196,6 +200,9 @@ def _migrate(
     read = [of_service(source, place.service) for source in read]
     told = [source for source in read if not (options.declare and source.format and source.format.name == "dotenv")]
     choice = choose(session, options, read, place, lambda: warn_of_readers(session.output, told, options.treatment))
+    if place.fallback is not None and _would_overwrite(session, options, migrations, choice, place.fallback):
+        place = place.fallback
+        choice = apply_selection(session, options, read, place, choice.selection, answered=choice.answered)
     chosen = choice.chosen
     given = None if options.from_env else options.files or (".env",)
     report = MigrateReport(session, given, options.treatment, choice, dry_run=options.dry_run)
@@ -233,6 +240,23 @@ def _migrate(
             raise
         return report.result(error)  # Ctrl-C too: the report must say what was written
     return report.result()
+
+
+def _would_overwrite(
+    session: Session, options: Options, migrations: Migrations, choice: MigrateChoice, fallback: Destination
+) -> bool:
+    """Whether the shared service has other values under these names that are not this folder's; warns if so."""
+    if not choice.chosen:
+        return False
+    if options.force and not options.dry_run:
+        session.run(migrations.hold())  # or another folder's migration could write between this check and ours
+    foreign = session.run(find_foreign(session.operations, migrations, choice.service, choice.chosen))
+    if foreign:
+        session.output.warning(
+            f"{choice.service} already has a different value for {list_names(foreign)}, so this folder uses its own "
+            f"service, {fallback.service} (to overwrite instead, add `--service {choice.service} --force`)"
+        )
+    return bool(foreign)
 
 
 def _agreed(session: Session, options: Options, migrations: Migrations, job: Job) -> Job:

@@ -82,7 +82,7 @@ class MigrateReport:
             for remark in step.found.remarks:
                 remarked.setdefault(remark, []).append(f"{step.found.key}{line}")
         for remark, keys in remarked.items():
-            output.warning(f"{_some(keys)}: {remark}")
+            output.warning(f"{list_names(keys)}: {remark}")
         for state, one, many in (("empty", "is empty", "are empty"), ("reference", *_REFERENCES)):
             skipped = list(dict.fromkeys(step.found.key for step in plan.steps if step.state == state))
             if skipped:
@@ -336,7 +336,7 @@ def _kind(step: MigrationStep) -> str:
     return looks_like(step.source, step.found) or "configuration"
 
 
-def _some(keys: Sequence[str]) -> str:
+def list_names(keys: Sequence[str]) -> str:
     """Names for a sentence: all of them if they are few, else the first, and how many more there are."""
     if len(keys) <= _MOST:
         return ", ".join(keys)
@@ -344,4 +344,4 @@ def _some(keys: Sequence[str]) -> str:
 
 
 def _several(keys: Sequence[str], one: str, many: str) -> str:
-    return f"{_some(keys)} {one if len(keys) == 1 else many}"
+    return f"{list_names(keys)} {one if len(keys) == 1 else many}"

@@ -20,6 +20,7 @@ from ...cli.session import Session
 from ...cli.terminal.progress import of_a_scan
 from ...errors import FactoryWagerError, StoreError
 from ...flow import Deadline
+from ...model.settings import DEFAULT_SERVICE
 from .. import current
 from ..manifest_file import ManifestChange
 from ..needs.declaration_drafts import profile_of
@@ -48,6 +49,11 @@ def run(session: Session, options: Options) -> Result[Initialized]:
     made = drafted(session, options, here, options.files)
     above = current.manifest(session)
     ManifestChange(made.path, None, made.text.encode()).write(rehearse=options.dry_run)
+    if made.service == DEFAULT_SERVICE and not session.has_named_service:
+        session.output.warning(
+            f"`migrate` stored this folder's secrets in {DEFAULT_SERVICE}, which other folders can change too; to give "
+            "the project its own, delete factorywager.toml and run `fw migrate --undo`, then `fw import`"
+        )
     return _report(made, options, [] if above is None else [*(above.declarations.keys() - made.declarations.keys())])
 
 

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ...errors import ConflictError
 from ...model.named_tuple import NamedTuple
+from ...model.settings import DEFAULT_SERVICE
 from ...stores.team.file import FILE as TEAM_FILE
 from ..location import NAME, PYPROJECT
 from ..manifest.team_source import with_team
@@ -123,7 +124,7 @@ def initial(directory: str, drafts: Drafts, service: str | None, *, above: Seque
         above: the variables that manifests above declare; ``None`` if there are no such manifests.
     """
     path = os.path.join(directory, NAME)
-    last = (service or "").rpartition("/")[2].rpartition(".")[2]
+    last = "" if service == DEFAULT_SERVICE else (service or "").rpartition("/")[2].rpartition(".")[2]
     name = _ODD.sub("-", last or os.path.basename(directory)).strip("-") or "project"
     sources = staying("" if above is None else f"{name}-")
     declarations = drafts.declarations(service or name, above=above or (), staying=sources)

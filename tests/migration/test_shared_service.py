@@ -1,0 +1,120 @@
+"""Outside a project `migrate` stores in the shared service, and never over a value from elsewhere."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from harness.command_line import CommandLine
+
+SHARED = "com.factorywager.cli"
+
+
+def _folder(command: CommandLine, name: str, password: str) -> CommandLine:
+    folder = command.directory / name
+    folder.mkdir(exist_ok=True)
+    (folder / ".env").write_text(f"DATABASE_PASSWORD={password}\nTIER_API_TOKEN=made-up-token\n")
+    return CommandLine(folder)
+
+
+def _migrate(folder: CommandLine, *options: str) -> str:
+    """The service that was used."""
+    done = folder("migrate", "--json", *options)
+    assert done.status == 0, done.err
+    return json.loads(done.out)["service"]
+
+
+def _shared_password(command: CommandLine) -> str:
+    return command("get", "db-password", "--service", SHARED, "--no-newline").out.decode()
+
+
+@pytest.mark.parametrize("treatment", ["--keep", "--blank", "--replace"])
+def test_a_clone_with_a_package_is_not_a_project_yet(command: CommandLine, treatment: str) -> None:
+    shop = _folder(command, "shop", "made-up-1")
+    (shop.directory / "package.json").write_text('{"name": "shop"}')
+    (shop.directory / ".git").mkdir()
+    (shop.directory / ".git/config").write_text('[remote "origin"]\n\turl = https://example.com/acme/shop.git\n')
+    assert _migrate(shop, treatment) == SHARED
+    assert command("get-token").out == b"made-up-token\n"
+    for name in ("db-password", "DATABASE_PASSWORD", "database-password"):
+        assert shop("get", name).out == b"made-up-1\n"
+    assert shop("migrate", "--undo").status == 0
+    assert json.loads(command("list", "--all", "--json").out) == []
+
+
+@pytest.mark.parametrize("options", [(), ("--force",), ("--force", "--replace")])
+def test_a_second_folder_with_another_value_gets_its_own_service(
+    command: CommandLine, options: tuple[str, ...]
+) -> None:
+    assert _migrate(_folder(command, "shop", "made-up-1"), "--blank") == SHARED
+    blog = _folder(command, "blog", "made-up-2")
+    assert _migrate(blog, "--dry-run", *options) == "local.blog"
+    assert blog("get", "DATABASE_PASSWORD").out == b"made-up-1\n"  # the dry run recorded nothing
+    done = blog("migrate", *options)
+    assert done.status == 0
+    assert f"{SHARED} already has a different value for DATABASE_PASSWORD" in done.err
+    assert "its own service, local.blog" in done.err
+    assert blog("get", "DATABASE_PASSWORD").out == b"made-up-2\n"
+    assert _shared_password(command) == "made-up-1"
+    assert blog("migrate", "--forget").status == 0
+    assert _migrate(_folder(command, "blog", "made-up-1"), "--force") == "local.blog"
+
+
+def test_a_value_that_was_set_by_hand_is_kept_unless_the_service_is_named(command: CommandLine) -> None:
+    command("set", "db-password", stdin=b"made-up-0")
+    shop = _folder(command, "shop", "made-up-1")
+    assert _migrate(shop, "--force") == "local.shop"
+    assert _shared_password(command) == "made-up-0"
+    assert _migrate(shop, "--force", "--service", SHARED) == SHARED
+    assert _shared_password(command) == "made-up-1"
+
+
+def test_a_folder_replaces_its_own_value_with_force(command: CommandLine) -> None:
+    assert _migrate(_folder(command, "shop", "made-up-1")) == SHARED
+    assert _migrate(_folder(command, "shop", "made-up-1"), "--blank") == SHARED
+    shop = _folder(command, "shop", "made-up-2")
+    refused = shop("migrate")
+    assert refused.status != 0
+    assert "--force" in refused.err
+    assert _shared_password(command) == "made-up-1"
+    assert _migrate(shop, "--force") == SHARED
+    assert _shared_password(command) == "made-up-2"
+
+
+@pytest.mark.parametrize("changed", ["shop", "blog"])
+def test_equal_values_are_shared_until_one_folder_changes_its_own(command: CommandLine, changed: str) -> None:
+    for name in ("shop", "blog"):
+        assert _migrate(_folder(command, name, "made-up-1"), "--blank") == SHARED
+    done = _folder(command, changed, "made-up-2")("migrate", "--force")
+    assert f"its own service, local.{changed}" in done.err
+    assert f"earlier values of this folder are in the service {SHARED}" in done.err
+    assert _shared_password(command) == "made-up-1"
+
+
+@pytest.mark.parametrize("since", [("migrate", "--forget"), ("set", "db-password")])
+def test_a_value_that_cannot_be_shown_to_be_the_folders_is_kept(command: CommandLine, since: tuple[str, ...]) -> None:
+    shop = _folder(command, "shop", "made-up-1")
+    assert _migrate(shop) == SHARED
+    assert shop(*since, stdin=b"made-up-0").status == 0
+    before = _shared_password(command)
+    assert _migrate(_folder(command, "shop", "made-up-2"), "--force") == "local.shop"
+    assert _shared_password(command) == before
+
+
+def test_a_later_import_makes_a_project_with_its_own_service(command: CommandLine) -> None:
+    shop = _folder(command, "shop", "made-up-1")
+    assert _migrate(shop) == SHARED
+    assert shop("import").status == 0
+    assert shop("set", "DATABASE_PASSWORD", stdin=b"made-up-2").status == 0
+    assert shop("run", "--", "printenv", "DATABASE_PASSWORD").out == b"made-up-2\n"
+    assert _shared_password(command) == "made-up-1"
+
+
+def test_a_later_init_finds_the_values_and_says_that_they_are_shared(command: CommandLine) -> None:
+    shop = _folder(command, "shop", "made-up-1")
+    assert _migrate(shop, "--blank") == SHARED
+    done = shop("init", "--json")
+    assert json.loads(done.out)["project"] == "shop"
+    assert "which other folders can change too" in done.err
+    assert shop("run", "--", "printenv", "DATABASE_PASSWORD").out == b"made-up-1\n"
