@@ -82,7 +82,12 @@ def test_scripts_install_nothing_without_hashes() -> None:
 
 @pytest.mark.parametrize(
     ("folder", "lock"),
-    [("tests/harness/peers", "bun.lock"), ("tests/tools", "bun.lock"), ("benchmarks", "package-lock.json")],
+    [
+        ("tests/harness/peers", "bun.lock"),
+        ("tests/harness/peers/loaders", "bun.lock"),
+        ("tests/tools", "bun.lock"),
+        ("benchmarks", "package-lock.json"),
+    ],
 )
 def test_javascript_packages_are_locked(folder: str, lock: str) -> None:
     wanted = json.loads((ROOT / folder / "package.json").read_text())["dependencies"]

@@ -1,0 +1,197 @@
+"""The value that a loader reads from the text after ``NAME=``.  No I/O.
+
+Each syntax has a rule for every kind of quote.  A rule accepts only what all common versions of the loader read alike.
+tests/loaders compares the rules with the real loaders.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+if TYPE_CHECKING:
+    from ...project.dotenv.loaders import Loader
+
+
+class _Rule(NamedTuple):
+    """How a loader reads the text between one kind of quotes.
+
+    Attributes:
+        unsafe: a pattern for text that it drops, expands or rejects.  It is searched with the escapes masked.
+        escapes: the two-character sequences that it replaces.
+    """
+
+    unsafe: str
+    escapes: Mapping[str, str] = {}
+
+
+def _list_escapes(characters: str) -> dict[str, str]:
+    """A backslash before each of these characters, and the character that the pair stands for."""
+    controls = dict(zip("abfnrtv", "\a\b\f\n\r\t\v", strict=True))
+    return {"\\" + each: controls.get(each, each) for each in characters}
+
+
+_BARE: Final = ""
+# What stands for an escape while a rule's pattern is searched.
+_MASKS: Final = {"$": "\x00", "\n": "\x01"}
+_OTHER_MASK: Final = "\x02"
+_PAIR: Final = re.compile(r"\\.|\$\$", re.DOTALL)
+# Control characters, and what only some loaders take for white space or a newline.
+_UNCERTAIN: Final = re.compile("[\0-\b\v-\x1f\x7f-\xa0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000\ufeff]")
+_UNCERTAIN_BARE: Final = re.compile(r"\A[\s#]|\s\Z|\s#|\n")
+
+_DOLLAR: Final = _list_escapes("$")
+_NODE_DOUBLE: Final = r"\\[\\r]"  # Node's own parser leaves \r alone
+# dotenv-expand 1000 and dotenvx also run $(commands), even escaped ones, and decrypt values.
+_EXPANDED: Final = r"\$[\w.{($]|\x00\(|\\\\|\Aencrypted:"
+_BUN: Final = r"\$(?!\Z)|\\\\|\x00\Z"
+_DOTENVY: Final = _list_escapes("\\'\"$ n")
+_SYMFONY: Final = r"\$[\w{(:}]|\\"
+_RUBY: Final = r"\$[\w{(]|\\|\x00\(|\A\x00"
+_GO: Final = r"\$[A-Z0-9_{(]|\\"
+_COMPOSE: Final = r"\$|\\"
+
+_RULES: Final[Mapping[str, Mapping[str, _Rule]]] = {
+    "node": {_BARE: _Rule("#"), "'": _Rule(""), "`": _Rule(""), '"': _Rule(_NODE_DOUBLE, _list_escapes("n"))},
+    "env-cmd": {
+        _BARE: _Rule(r"#|\\\\|['\"]\Z", _list_escapes("n")),
+        "'": _Rule(r"\n|\\\\", _list_escapes("n")),
+        '"': _Rule(r"\n|\\\\", _list_escapes("n")),
+    },
+    "expand": {
+        _BARE: _Rule(f"#|{_EXPANDED}", _DOLLAR),
+        "'": _Rule(_EXPANDED, _DOLLAR),
+        "`": _Rule(_EXPANDED, _DOLLAR),
+        '"': _Rule(f"{_NODE_DOUBLE}|{_EXPANDED}", _list_escapes("n$")),
+    },
+    # No $: dotenv-cli 11 expands the whole environment, and Wrangler expands .env but not .dev.vars.
+    "dotenv-cli": {
+        _BARE: _Rule(r"[#$]"),
+        "'": _Rule(r"\$"),
+        "`": _Rule(r"\$"),
+        '"': _Rule(rf"\$|{_NODE_DOUBLE}", _list_escapes("n")),
+    },
+    "dotenvx": {
+        _BARE: _Rule(f"#|{_EXPANDED}", _DOLLAR),
+        "'": _Rule(r"\\\$|\Aencrypted:"),
+        "`": _Rule(_EXPANDED, _DOLLAR),
+        '"': _Rule(_EXPANDED, _list_escapes("nrt$")),
+    },
+    "bun": {
+        _BARE: _Rule(f"#|{_BUN}", _DOLLAR),
+        "'": _Rule(_BUN, _DOLLAR),
+        "`": _Rule(_BUN, _DOLLAR),
+        '"': _Rule(_BUN, _list_escapes("nr$")),
+    },
+    "python": {
+        _BARE: _Rule(r"\$\{"),
+        "'": _Rule(r"\$\{", _list_escapes("\\'")),
+        '"': _Rule(r"\$\{", _list_escapes("\\'\"abfnrtv")),
+    },
+    "django-environ": {
+        _BARE: _Rule(""),
+        "'": _Rule(r'\n|\A"'),
+        '"': _Rule(r"\n|\\[^rnt]", _list_escapes("\\'\"$")),
+    },
+    "decouple": {
+        _BARE: _Rule(r"['\"]\Z"),  # older versions of Starlette strip every quote from both ends
+        "'": _Rule(r'\n|\A"|"\Z'),
+        '"': _Rule(r"\n|\A'|'\Z"),
+    },
+    "dotenvy": {_BARE: _Rule(r"[\s'\"$\\]", _DOLLAR), "'": _Rule(""), '"': _Rule(r"[$\\]", _DOTENVY)},
+    "phpdotenv": {
+        _BARE: _Rule(r"[\s#]|\$\{|=\""),
+        "'": _Rule(r'\n|="'),
+        '"': _Rule(r"\$\{|\\", _list_escapes('\\"$fnrtv')),
+    },
+    "symfony": {
+        _BARE: _Rule(rf"[\s'\"]|\x00\(|{_SYMFONY}", _DOLLAR),
+        "'": _Rule(""),
+        '"': _Rule(_SYMFONY, _list_escapes('"$nr')),
+    },
+    # Versions 2 and 3 disagree about \n, and the oldest have no multi-line values.
+    "ruby": {_BARE: _Rule(f"#|{_RUBY}", _DOLLAR), "'": _Rule(r"\n"), '"': _Rule(rf"\n|{_RUBY}", _list_escapes('"$'))},
+    "foreman": {_BARE: _Rule(""), "'": _Rule(r"\n"), '"': _Rule(r"\n|\\", _list_escapes('"$n'))},
+    # Older versions of Viper have no multi-line values, and split a value that has both \n and =.
+    "gotenv": {
+        _BARE: _Rule(f"#|{_GO}", _DOLLAR),
+        "'": _Rule(r"\n|\\\$"),
+        '"': _Rule(rf"\n|\x01.*=|=.*\x01|{_GO}", _list_escapes('"$n')),
+    },
+    "godotenv": {_BARE: _Rule(_GO, _DOLLAR), "'": _Rule(""), '"': _Rule(rf"\x02\Z|{_GO}", _list_escapes('"$nr'))},
+    "compose": {
+        _BARE: _Rule(r"\$", {"$$": "$"}),
+        "'": _Rule(""),
+        '"': _Rule(_COMPOSE, {"$$": "$", **_list_escapes('"$nrt')}),
+    },
+    "docker": {_BARE: _Rule("")},
+    "shell": {
+        _BARE: _Rule(r"[^\w\x00!#%*+,./:=?@^-]", _DOLLAR),
+        "'": _Rule(""),
+        '"': _Rule(r"[$`]|\\\n", _list_escapes('\\"$`')),
+    },
+    "make": {_BARE: _Rule(r"[#$]|\\\Z")},
+}
+
+# The syntaxes that reject a line, or read another name or value, if it has `export`, spaces around `=`, or a comment.
+_WITHOUT_EXPORT: Final = frozenset({"decouple", "docker", "env-cmd", "foreman"})
+_WITHOUT_SPACES: Final = frozenset({"django-environ", "docker", "foreman", "shell", "symfony"})
+_WITHOUT_COMMENTS: Final = frozenset({"decouple", "django-environ", "docker", "env-cmd", "foreman", "make"})
+_WITHOUT_PADDING: Final = frozenset({"django-environ", "docker", "foreman", "make"})
+_WITH_COLON: Final = frozenset({"compose", "godotenv", "gotenv", "ruby"})
+_WITH_GREEDY_QUOTES: Final = frozenset({"gotenv", "ruby"})  # a quote in the comment can extend the value
+_ASSIGNMENT: Final = re.compile(r"(?P<indent>[ \t]*)(?P<export>export )?\w+(?P<sign>[ \t]*=[ \t]*|: )")
+
+
+def reads_line(loader: Loader, before: str, after: str) -> bool:
+    """Whether a loader takes a line as an assignment of just the value that `read_spelling` gets.
+
+    Args:
+        before: the line up to the value, such as ``export NAME=``.
+        after: the rest of the line, without the newline: white space and a comment.
+    """
+    found = _ASSIGNMENT.fullmatch(before)
+    if found is None:
+        return False
+    syntax = loader.syntax
+    return not (
+        (found["export"] and syntax in _WITHOUT_EXPORT)
+        or (found["sign"] == ": " and syntax not in _WITH_COLON)
+        or (found["sign"] != "=" and syntax in _WITHOUT_SPACES)
+        or (after.strip() and (syntax in _WITHOUT_COMMENTS or not after.startswith(" ")))
+        or (syntax in _WITH_GREEDY_QUOTES and ("'" in after or '"' in after))
+        or ((found["indent"] or after) and syntax in _WITHOUT_PADDING)
+    )
+
+
+def read_spelling(loader: Loader, written: str) -> str | None:
+    """The value that a loader reads.
+
+    Args:
+        written: the value as the file has it, with its quotes, and without a comment that follows white space.
+
+    Returns:
+        ``None`` if that is not certain, or if the loader drops a part of the text: it expands ``$word``, ends the value
+        at ``#``, or rejects the line.
+    """
+    if _UNCERTAIN.search(written):
+        return None
+    rules = _RULES[loader.syntax]
+    quote = written[:1] if written[:1] in rules else _BARE
+    rule = rules[quote]
+    if quote and (len(written) < 2 or written[-1] != quote):
+        return None
+    text = written[1:-1] if quote else written
+    masked = _PAIR.sub(lambda pair: _mask_escape(pair[0], rule), text)
+    if quote and (quote in masked or text.endswith("\\")):  # the loader may see the closing quote elsewhere
+        return None
+    if not quote and _UNCERTAIN_BARE.search(text):
+        return None
+    if rule.unsafe and re.search(rule.unsafe, masked, re.DOTALL):
+        return None
+    return _PAIR.sub(lambda pair: rule.escapes.get(pair[0], pair[0]), text)
+
+
+def _mask_escape(pair: str, rule: _Rule) -> str:
+    return _MASKS.get(rule.escapes[pair], _OTHER_MASK) if pair in rule.escapes else pair

@@ -1,0 +1,124 @@
+"""The programs that load dotenv files, and how each one treats the environment.
+
+tests/loaders checks the rows against the real programs.  Those of Wrangler, dotenvy (which uv uses) and
+``docker --env-file`` come from their source, as does `skips_local` for Ruby, which is a rule of dotenv-rails.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Final
+
+from ...model.named_tuple import NamedTuple
+
+
+class Loader(NamedTuple):
+    """One loader.
+
+    Attributes:
+        name: its name in the manifest.
+        title: its name in messages.
+        syntax: the dialect in which it reads values; see `migration.importing.spelling`.
+        expands: whether it replaces ``${NAME}`` with that variable of the environment.
+        preloadable: whether it runs in Node, where the preload can expand references for it.
+        file_only: whether it ignores the environment: a value has to come through the file.
+        overrides: whether the file wins over the caller's variable.
+        keeps_unset: whether ``${NAME}`` stays as literal text if the variable is not set.
+        skips_local: whether it leaves out ``.env.local`` in test mode.
+        reexpands: whether it expands ``$`` again in a value that it got from the environment.
+    """
+
+    name: str
+    title: str
+    syntax: str
+    expands: bool = True
+    preloadable: bool = False
+    file_only: bool = False
+    overrides: bool = False
+    keeps_unset: bool = False
+    skips_local: bool = False
+    reexpands: bool = False
+
+
+TURBO: Final = "turbo"
+TOX: Final = "tox"
+RUNNERS: Final = (TURBO, TOX)
+"""Task runners that filter the environment.  The manifest lists them among the loaders, though they load no file."""
+
+UNKNOWN: Final = "unknown"
+
+LOADERS: Final[Mapping[str, Loader]] = {
+    each.name: each
+    for each in (
+        # Node and Bun
+        Loader("dotenv", "Node's dotenv", "node", expands=False, preloadable=True),
+        Loader("dotenv-override", "dotenv with override", "node", expands=False, preloadable=True, overrides=True),
+        Loader("dotenv-parse", "dotenv.parse", "node", expands=False, preloadable=True, file_only=True),
+        Loader("dotenv-flow", "dotenv-flow", "node", expands=False, preloadable=True, skips_local=True),
+        Loader("env-cmd", "env-cmd", "env-cmd", expands=False, preloadable=True, overrides=True),
+        Loader("node", "node --env-file", "node", expands=False, preloadable=True),
+        Loader("wrangler", "Wrangler", "dotenv-cli", expands=False, preloadable=True, file_only=True),
+        Loader("dotenv-expand", "dotenv-expand", "expand", reexpands=True),
+        Loader("dotenv-cli", "dotenv-cli", "dotenv-cli", reexpands=True),
+        Loader("dotenvx", "dotenvx", "dotenvx", reexpands=True),
+        Loader("next", "Next.js", "expand", skips_local=True, reexpands=True),
+        Loader("vite", "Vite", "expand", reexpands=True),
+        Loader("bun", "Bun", "bun", skips_local=True),
+        # Python
+        Loader("python-dotenv", "python-dotenv", "python"),
+        Loader("python-dotenv-override", "python-dotenv with override", "python", overrides=True),
+        Loader("dotenv-values", "dotenv_values", "python", file_only=True),
+        Loader("pydantic-settings", "pydantic-settings", "python"),
+        Loader("django-environ", "django-environ", "django-environ", expands=False),
+        Loader("python-decouple", "python-decouple", "decouple", expands=False),
+        Loader("starlette", "Starlette's Config", "decouple", expands=False),
+        Loader("uv", "uv --env-file", "dotenvy"),
+        # PHP, Ruby, Go, Rust
+        Loader("phpdotenv", "phpdotenv", "phpdotenv", keeps_unset=True),
+        Loader("symfony", "Symfony", "symfony", skips_local=True),
+        Loader("ruby-dotenv", "Ruby's dotenv", "ruby", skips_local=True),
+        Loader("foreman", "foreman", "foreman", expands=False, overrides=True),
+        Loader("viper", "Viper", "gotenv", file_only=True),
+        Loader("viper-env", "Viper with AutomaticEnv", "gotenv"),
+        Loader("godotenv", "godotenv", "godotenv", expands=False),
+        Loader("dotenvy", "dotenvy", "dotenvy"),
+        # Containers and shells
+        Loader("compose", "Docker Compose", "compose"),
+        Loader("compose-env-file", "Compose's env_file", "compose", file_only=True),
+        Loader("docker-env-file", "docker --env-file", "docker", expands=False, file_only=True),
+        Loader("shell", "a shell that sources it", "shell", overrides=True),
+        Loader("make", "make", "make", overrides=True, reexpands=True),
+        Loader(UNKNOWN, "an unknown loader", "python", expands=False),
+    )
+}
+
+
+# Text that a loader alters in the value of a reference, however it is escaped.  dotenv-expand and dotenvx pass the
+# value to JavaScript's String.replace, which has patterns of its own.  Ruby's dotenv would run $(...) as a command.
+_JAVASCRIPT: Final = ("$&", "$`", "$'", "$(", "\\$")
+_ALTERED: Final[Mapping[str, tuple[str, ...]]] = {
+    "expand": _JAVASCRIPT,
+    "dotenvx": _JAVASCRIPT,
+    "dotenv-cli": ("$",),  # expands once or twice, depending on its version
+    "make": ("$",),
+    "ruby": ("$(",),
+    "symfony": ("\\\\",),
+}
+
+
+def protect_value(value: str, loaders: Iterable[Loader]) -> str | None:
+    """The text that a reference's variable must hold so that each of these loaders yields the value.
+
+    Returns ``None`` if no text does that.
+    """
+    texts = {_protect_for_loader(value, each) for each in loaders} or {value}
+    return texts.pop() if len(texts) == 1 else None
+
+
+def _protect_for_loader(value: str, loader: Loader) -> str | None:
+    if any(text in value for text in _ALTERED.get(loader.syntax, ())):
+        return None
+    if loader.syntax == "gotenv" and "=" in value and ("\n" in value or "\r" in value):
+        return None  # older versions of Viper read the rest as more assignments
+    # Every $, even one that starts no name: in a line that is built from this value, it would end the expansion.
+    return value.replace("$", "\\$") if loader.reexpands else value

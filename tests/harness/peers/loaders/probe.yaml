@@ -1,0 +1,4 @@
+services:
+  app:
+    image: none
+    env_file: .env

@@ -1,0 +1,120 @@
+"""`read_spelling` and `protect_value` against the real loaders, with many values in one file."""
+
+from __future__ import annotations
+
+import itertools
+import random
+from pathlib import Path
+
+import pytest
+
+from factorywager.migration.importing.spelling import read_spelling, reads_line
+from factorywager.project.dotenv.loaders import LOADERS, protect_value
+from harness.loaders import PROBES
+
+# Harmless if a faulty rule lets a shell see them: no piece names a program or redirects output.
+PIECES = (
+    *("q", "Zq", "n", "r", "t", "9", "_", "é", "=", "/", "+", "-", ".", ":", "@", "%", "!", "*", "^", "~", ",", "?"),
+    *(" ", "\t", "\n", "#", " #", "&", ";", "(", ")", "{", "}", "[", "'", '"', "`", "\\"),
+    *("$", "$", "$$", "${Zq}", "$Zq", "\\$", "\\$", "\\n", "\\n", "\\r", "\\t", "\\\\", '\\"', "\\'"),
+)
+QUOTES = ("", "", "'", "'", '"', '"', '"', "`")
+COUNT = 1200
+PEM = "-----BEGIN KEY-----\nTWFkZSB1cA+/\nZm9yIHRlc3Rz==\n-----END KEY-----\n"
+JSON = '{"type": "account", "key": "one\\ntwo"}'
+BCRYPT = "$2b$10$Nq9o8uLOickgx2ZMRZoMye/IjZAgcfl7p92ld.GxaD68LJZdL17lh"
+DJANGO = "django-insecure-k#3v$x(2m!q&=z)8^w@+_%f*7"
+
+ALL = {each.syntax for each in LOADERS.values()}
+QUOTING = ALL - {"docker", "make"}
+REEXPANDING = {"expand", "dotenv-cli", "bun"}  # also between single quotes
+ONE_LINE = {"env-cmd", "django-environ", "decouple", "ruby", "foreman", "gotenv"}
+# What people write, its value, and the syntaxes that must be able to read it.
+COMMON = [
+    ("sk_test-4eC39/Hq+Ly==", "sk_test-4eC39/Hq+Ly==", ALL),
+    ("postgres://app:pw@localhost:5432/app?ssl=true", "postgres://app:pw@localhost:5432/app?ssl=true", ALL),
+    ("", "", ALL),
+    ("'two words # three'", "two words # three", QUOTING),
+    ('"two words # three"', "two words # three", QUOTING),
+    ('"it\'s"', "it's", QUOTING),
+    ('`it\'s "so"`', 'it\'s "so"', {"node", "expand", "dotenvx", "bun"}),
+    ('"pa\\$word"', "pa$word", QUOTING - {"node", "dotenv-cli", "env-cmd", "python", "decouple"}),
+    ("pa\\$word", "pa$word", {"expand", "dotenvx", "bun", "dotenvy", "symfony", "ruby", "gotenv", "shell"}),
+    ("pa$word", "pa$word", {"node", "python", "django-environ", "decouple", "phpdotenv", "docker"}),
+    (f'"{PEM}"', PEM, QUOTING - ONE_LINE),
+    ('"' + PEM.replace("\n", "\\n") + '"', PEM, QUOTING - {"django-environ", "decouple", "ruby", "gotenv", "shell"}),
+    (f"'{JSON}'", JSON, QUOTING - {"env-cmd"}),
+    (f"'{BCRYPT}'", BCRYPT, QUOTING - REEXPANDING),
+    (BCRYPT.replace("$", "\\$"), BCRYPT, {"expand", "dotenvx", "bun"}),
+    (f"'{DJANGO}'", DJANGO, QUOTING - REEXPANDING),
+    (DJANGO, DJANGO, {"python", "django-environ", "decouple", "docker"}),
+]
+
+
+def _draw_texts(count: int) -> list[str]:
+    return ["".join(random.choices(PIECES, k=random.randint(1, 6))) for _ in range(count)]
+
+
+def _list_probes(*, expanding: bool = False) -> list[object]:
+    return [
+        pytest.param(name, marks=() if name in ("dotenv", "next", "python-dotenv") else pytest.mark.long)
+        for name, probe in PROBES.items()
+        if LOADERS[probe.row].expands or not expanding
+    ]
+
+
+@pytest.mark.parametrize("syntax", sorted(ALL))
+def test_common_spellings_are_read(syntax: str) -> None:
+    loader = next(each for each in LOADERS.values() if each.syntax == syntax)
+    wanted = {written: value for written, value, syntaxes in COMMON if syntax in syntaxes}
+    assert {written: read_spelling(loader, written) for written in wanted} == wanted
+
+
+@pytest.mark.parametrize("name", _list_probes())
+def test_a_spelling_is_read_as_the_loader_reads_it(name: str, tmp_path: Path) -> None:
+    probe = PROBES[name]
+    drawn = [quote + text + quote for text in _draw_texts(COUNT) for quote in [random.choice(QUOTES)]]
+    claims = {text: read_spelling(LOADERS[probe.row], text) for text in [*(each[0] for each in COMMON), *drawn]}
+    lines = {f"V{at}": text for at, text in enumerate(claims) if claims[text] is not None}
+    assert len(lines) > COUNT / 10
+    (tmp_path / ".env").write_text("".join(f"{variable}={text}\n" for variable, text in lines.items()))
+    got = probe.read(tmp_path, lines)
+    assert {text: (claims[text], got[key]) for key, text in lines.items() if got[key] != claims[text]} == {}
+
+
+@pytest.mark.parametrize("name", _list_probes())
+def test_a_line_is_read_as_the_loader_reads_it(name: str, tmp_path: Path) -> None:
+    probe = PROBES[name]
+    loader = LOADERS[probe.row]
+    starts = ("{}=", "export {}=", "  {}=", "{} = ", "{}= ", "{}: ")
+    shapes = itertools.product(starts, ("q", "'q'", '"q"'), ("", "  ", " # note", "\t# note", ' # it\'s "so"'))
+    read = [shape for shape in shapes if reads_line(loader, shape[0].format("V"), shape[2])]
+    lines = {f"V{at}": shape for at, shape in enumerate(read)}
+    assert ("{}=", "q", "") in read
+    (tmp_path / ".env").write_text("".join("".join(shape).format(key) + "\n" for key, shape in lines.items()))
+    got = probe.read(tmp_path, lines)
+    assert {shape: got[key] for key, shape in lines.items() if got[key] != read_spelling(loader, shape[1])} == {}
+
+
+@pytest.mark.parametrize("name", _list_probes(expanding=True))
+def test_a_reference_delivers_a_protected_value_unchanged(name: str, tmp_path: Path) -> None:
+    """As under `run`, the plain variable is set too if the value needs no escapes; here only for every other one."""
+    probe = PROBES[name]
+    loader = LOADERS[probe.row]
+    plain = [" two  words ", '"quoted"', "'quoted'", "`x`", "a #b#c", "a\\nb\\", "one\ntwo\r\n", JSON, "encrypted:q"]
+    dollars = [] if loader.name in ("dotenv-cli", "make") else ["pa$word9", "a$$b$", "${HOME}", BCRYPT, DJANGO]
+    texts = {value: protect_value(value, [loader]) for value in [*plain, *dollars, PEM, *_draw_texts(COUNT // 4)]}
+    assert [value for value in plain + dollars if texts[value] is None] == []
+    values = {f"V{at}": value for at, value in enumerate(texts) if texts[value] is not None}
+    (tmp_path / ".env").write_text("".join(f"{key}=${{FW_{key}_7F3A9C1E}}\n" for key in values))
+    env = {f"FW_{key}_7F3A9C1E": texts[value] for key, value in values.items()}
+    env |= {key: value for key, value in list(values.items())[1::2] if texts[value] == value}
+    got = probe.read(tmp_path, values, env)
+    assert {value: got[key] for key, value in values.items() if got[key] != value} == {}
+
+
+def test_loaders_that_need_different_texts_have_none_in_common() -> None:
+    assert protect_value("pa$word", [LOADERS["next"], LOADERS["vite"]]) == "pa\\$word"
+    assert protect_value("pa$word", [LOADERS["next"], LOADERS["compose"]]) is None
+    assert protect_value("password", [LOADERS["next"], LOADERS["compose"]]) == "password"
+    assert protect_value("pa$word", []) == "pa$word"

@@ -1,0 +1,39 @@
+"""Each flag of each row in `LOADERS`, as the real loader shows it."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from factorywager.project.dotenv.loaders import LOADERS, UNKNOWN
+from harness.loaders import PROBES, build_environment
+
+FILE = "REFERENCE=${FW_SET}\nUNSET=${FW_UNSET}\nDOLLAR=${FW_DOLLAR}\nBOTH=file\n"
+CALLER = {"FW_SET": "value", "FW_DOLLAR": "a${FW_SET}", "BOTH": "caller", "OUTSIDE": "caller"}
+NAMES = ("REFERENCE", "UNSET", "DOLLAR", "BOTH", "OUTSIDE", "LOCAL")
+
+
+def test_every_row_has_a_real_loader_or_is_known_to_have_none() -> None:
+    unprobed = LOADERS.keys() - {probe.row for probe in PROBES.values()}
+    assert unprobed == {"wrangler", "dotenvy", "docker-env-file", UNKNOWN}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", PROBES)
+def test_a_row_describes_its_loader(name: str, tmp_path: Path) -> None:
+    probe = PROBES[name]
+    row = LOADERS[probe.row]
+    (tmp_path / ".env").write_text(FILE)
+    (tmp_path / ".env.local").write_text("LOCAL=local\n")
+    got = probe.read(tmp_path, NAMES, CALLER)
+    expands, file_only = got["REFERENCE"] == "value", got["OUTSIDE"] is None
+    skips_local = bool(got["LOCAL"]) and not probe.read(tmp_path, NAMES, build_environment("test"))["LOCAL"]
+    assert row == row._replace(
+        expands=expands,
+        file_only=file_only,
+        overrides=got["BOTH"] == "file" and not file_only,
+        keeps_unset=expands and got["UNSET"] == "${FW_UNSET}",
+        skips_local=skips_local,
+        reexpands=expands and got["DOLLAR"] != CALLER["FW_DOLLAR"],
+    )
