@@ -7,6 +7,7 @@ from itertools import count
 import pytest
 
 from factorywager.errors import ConflictError
+from factorywager.migration.merging_edits import revert_edit
 from factorywager.migration.plan import Treatment
 from harness.forks import fork, status_of
 from migration.workshop import Workshop, die_at
@@ -63,3 +64,36 @@ def test_an_undoing_that_is_killed_goes_on(on_vault: Workshop) -> None:
         if status == 0:
             break
     assert moment > 3
+
+
+_A, _B = "# A=fw://shop/a", "B=${FW_B_0123ABCD}"
+_ORIGINAL = "# ours\nA='made-up\nin two lines' # note\nPORT=80\nB=made-up-b\n"
+_IMPORTED = f"# ours\n{_A} # note\nPORT=80\n{_B}\n"
+
+
+@pytest.mark.parametrize(
+    ("now", "expected"),
+    [
+        pytest.param(f"NEW=1\n{_IMPORTED}# last", f"NEW=1\n{_ORIGINAL}# last", id="added lines"),
+        pytest.param(f"{_B}\n{_A} # note", "B=made-up-b\nA='made-up\nin two lines' # note", id="reordered"),
+        pytest.param(_IMPORTED.replace("# note", "# mine"), _ORIGINAL.replace("# note", "# mine"), id="own comment"),
+        pytest.param(_IMPORTED.replace(f"{_B}\n", "Z=1"), f"{_ORIGINAL}Z=1", id="deleted"),
+        pytest.param(_IMPORTED.replace(_B, "B=made-up-b"), _ORIGINAL, id="pasted back"),
+        pytest.param(
+            f"A=newer\n{_IMPORTED}",
+            "A=newer\n# ours\n# A='made-up\n# in two lines' # note\nPORT=80\nB=made-up-b\n",
+            id="assigned again",
+        ),
+        pytest.param(f"\ufeff{_A} # note\r\n{_B}\r\n", "\ufeffA='made-up\nin two lines' # note\r\nB=made-up-b\r\n"),
+    ],
+)
+def test_an_import_is_reverted_line_by_line(now: str, expected: str) -> None:
+    assert revert_edit(_ORIGINAL.encode(), _IMPORTED.encode(), now.encode()).decode() == expected
+
+
+@pytest.mark.parametrize("first", [_B, f"# {_B}", "# B=fw://shop/b"])
+def test_both_assignments_of_a_variable_come_back(first: str) -> None:
+    before, after = "B=made-up-1\nPORT=80\nB=made-up-2\n", f"{first}\nPORT=80\n{_B}\n"
+    merged = revert_edit(before.encode(), after.encode(), f"{after}Z=1\n".encode()).decode()
+    assert [line for line in merged.splitlines() if line.startswith("B")] == ["B=made-up-1", "B=made-up-2"]
+    assert sorted(merged.splitlines()) == sorted([*before.splitlines(), "Z=1"])

@@ -14,19 +14,20 @@ import pytest
 from factorywager.errors import AccessDeniedError, ArgumentValueError, ConflictError, NotFoundError
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
-from factorywager.flow.progress import Progress
+from factorywager.flow.progress import OnProgress, Progress
+from factorywager.formats.found import Found
 from factorywager.migration.leftovers import remaining_drafts
 from factorywager.migration.migrations import Job
-from factorywager.migration.plan import Treatment
+from factorywager.migration.plan import Edit, Treatment
 from factorywager.migration.runs import Which
-from factorywager.migration.selection import Selection, select
+from factorywager.migration.selection import ChosenValue, Selection, select
 from factorywager.migration.transaction import Phase, Tally
 from factorywager.model import Ref, Secret
 from factorywager.project import value_files as source
 from factorywager.stores.store import Options
 from factorywager.transports.files import exchange
 from harness.forks import fork, status_of
-from migration.workshop import Workshop
+from migration.workshop import Workshop, die_at
 
 
 def beside(workshop: Workshop, folder: str, text: str) -> Workshop:
@@ -418,3 +419,33 @@ def test_a_dry_run_refuses_a_folder_that_cannot_be_written_to(on_vault: Workshop
     finally:
         file.unlink()
         place.rmdir()
+
+
+# --- edits --------------------------------------------------------------------------------------
+
+
+def _apply_edit(workshop: Workshop, progress: OnProgress) -> None:
+    """Values that the file does not spell, one of which replaces an entry."""
+    read = run(source.read(str(workshop.file), None, Deadline(60)))
+    chosen = [ChosenValue(read, Found("A", "made-up-ä\n"), "a"), ChosenValue(read, Found("A", "made-up-0"), "a.base")]
+    edit = Edit("batch", {read.path or "": b"A=${FW_A_0123ABCD}\n"}, frozenset({"a"}))
+    job = Job(workshop.service, chosen, Treatment.REPLACE, edit=edit)
+    with workshop.migrations() as migrations:
+        run(migrations.migrate(job, Tally(), progress=progress))
+
+
+@pytest.mark.long
+def test_an_edit_killed_at_each_step_is_resumed_and_undone(on_vault: Workshop) -> None:
+    on_vault.file.write_text("A=made-up-0\n")
+    on_vault.migrate(Treatment.KEEP)
+    on_vault.forget()
+    for moment in itertools.count(1):
+        status = status_of(fork(lambda moment=moment: _apply_edit(on_vault, die_at(moment))))
+        on_vault.resume()
+        assert on_vault.held() == {"A": "made-up-ä\n", "A.BASE": "made-up-0"}
+        assert on_vault.file.read_text() == "A=${FW_A_0123ABCD}\n"
+        on_vault.undo()
+        assert (on_vault.file.read_text(), on_vault.held()) == ("A=made-up-0\n", {"A": "made-up-0"})
+        if status == 0:
+            break
+    assert moment > 5

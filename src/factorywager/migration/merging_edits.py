@@ -65,8 +65,9 @@ def revert_edit(before: bytes, after: bytes, now: bytes) -> bytes:
     names = removed.keys() - {None}
     untouched = {one.text for one in new if one.has_value}
     assigned = {_name(one) for one in present if one.has_value and one.text not in untouched}
+    texts = {one.text for one in present}
     for name in names & assigned:
-        removed[name] = [_comment_out(one) for one in removed[name]]
+        removed[name] = [_comment_out(one) for one in removed[name] if one.text not in texts]
     left = Counter(_name(one) for one in present if one.line is not None and not one.has_value)
     kept = Counter(one.text for one in old if one.line is not None and not one.has_value)
     kept &= Counter(one.text for one in new)
@@ -77,10 +78,10 @@ def revert_edit(before: bytes, after: bytes, now: bytes) -> bytes:
         name = _name(one)
         if extra[one.text] > 0:
             extra[one.text] -= 1
-        elif name in names and not one.has_value and removed[name] and (left[name] == 1 or not kept[one.text]):
+        elif name in names and not one.has_value and (left[name] == 1 or not kept[one.text]):
             count = len(removed[name]) if left[name] == 1 else 1
             back, removed[name] = removed[name][:count], removed[name][count:]
-            made.append([*back[:-1], _replace_line(one, back[-1], added.get(name, ()))])
+            made.append([*back[:-1], *(_replace_line(one, last, added.get(name, ())) for last in back[-1:])])
         else:
             made.append([one])
         left[name] -= not one.has_value

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable, Sequence
 from typing import Final, NamedTuple, TypeAlias
 
@@ -18,13 +17,15 @@ from ..project.manifest_file import ManifestChange
 from ..stores.abilities import Lasting
 from . import notes, resuming, transaction
 from . import plan as plans
+from .kept import complete_journals
 from .leftovers import remaining_drafts, settle
 from .notes import FileNote
 from .plan import Edit, MigrationPlan, Treatment
 from .runs import ANY, Which, places
 from .selection import ChosenValue
 from .transaction import MigrationContext, Tally
-from .undo import UndoneItem, rehearse, undo
+from .undo import rehearse, undo
+from .undo_entries import Prospect, UndoneItem
 
 OnPlan: TypeAlias = Callable[[MigrationPlan], None]
 
@@ -93,7 +94,7 @@ class Migrations:
     def journals(self) -> Flow[list[Journal[FileNote]]]:
         """The migrations that can be undone or are interrupted, the earliest first."""
         records = yield from self._look()
-        return [] if records is None else (yield from _with_folders(records, (yield from records.journals())))
+        return [] if records is None else (yield from complete_journals(records, (yield from records.journals())))
 
     def rehearse(self, job: Job, tally: Tally, *, planned: OnPlan | None = None) -> Flow[None]:
         """Plan the job, and raise the errors that `migrate` would raise.
@@ -112,19 +113,24 @@ class Migrations:
         yield from transaction.rehearse(self._context(ignore, tally), plan)
 
     def rehearse_undo(
-        self, which: Which = ANY, *, force: bool = False
+        self, which: Which = ANY, *, force: bool = False, prospect: Prospect | None = None
     ) -> Flow[tuple[Journal[FileNote], list[UndoneItem]]]:
-        """The result that `undo` would have; raises the errors that it would raise."""
-        journals = yield from self.journals()
+        """The result that `undo` would have; raises the errors that it would raise.
+
+        Args:
+            prospect: the effects of the rehearsals before this one; it gets those of this one.
+        """
+        prospect = prospect or Prospect()
+        journals = which.locate([one for one in (yield from self.journals()) if one.identity not in prospect.undone])
         journal = which.require(journals, _NOTHING_TO_UNDO)[-1]
-        return journal, (yield from self._rehearse_undo(journal, journals, force=force))
+        return journal, (yield from self._rehearse_undo(journal, journals, prospect, force=force))
 
     def rehearse_resume(self, which: Which = ANY) -> Flow[tuple[Journal[FileNote], list[UndoneItem]]]:
         """The migration that `resume` would continue; raises its errors, as far as they can be known."""
         journals = yield from self.journals()
         journal = _interrupted(journals, which)
         if journal.stage is Stage.UNDOING:
-            return journal, (yield from self._rehearse_undo(journal, journals, force=False))
+            return journal, (yield from self._rehearse_undo(journal, journals, Prospect(), force=False))
         assert self._records is not None  # it has a journal
         prints = yield from self._records.fingerprints()
         yield from resuming.rehearse(self._context(ignore, Tally()), prints or Fingerprints(), journal)
@@ -200,7 +206,7 @@ class Migrations:
             NotFoundError: there is none.
             ConflictError: see `undo.undo`.
         """
-        journals = yield from self.hold()
+        journals = which.locate((yield from self.hold()))
         journal = which.require(journals, _NOTHING_TO_UNDO)[-1]
         assert self._ledger is not None  # it has a journal
         context = self._context(progress, Tally())
@@ -234,7 +240,7 @@ class Migrations:
             return []
         if self._ledger is None:
             self._ledger = yield from records.hold()
-        return (yield from _with_folders(records, (yield from self._ledger.sweep(self._now))))
+        return (yield from complete_journals(records, (yield from self._ledger.sweep(self._now))))
 
     def close(self) -> None:
         """Let other processes migrate."""
@@ -316,12 +322,12 @@ class Migrations:
         return found
 
     def _rehearse_undo(
-        self, journal: Journal[FileNote], journals: Sequence[Journal[FileNote]], *, force: bool
+        self, journal: Journal[FileNote], journals: Sequence[Journal[FileNote]], prospect: Prospect, *, force: bool
     ) -> Flow[list[UndoneItem]]:
         assert self._records is not None  # it has a journal
-        prints = yield from self._records.fingerprints()
+        prints = (yield from self._records.fingerprints()) or Fingerprints()
         context = self._context(ignore, Tally())
-        return (yield from rehearse(context, self._records, prints or Fingerprints(), journal, journals, force=force))
+        return (yield from rehearse(context, self._records, prints, journal, journals, prospect, force=force))
 
     def _context(self, progress: OnProgress, tally: Tally) -> MigrationContext:
         assert self._fresh is not None  # `hold` came first
@@ -336,27 +342,13 @@ def _taking_over(
     steps = [
         step._replace(state="new") if step.state == "unchanged" and step.name in made else step for step in plan.steps
     ]
-    files = {file.path: file for file in plan.beside}
-    for one in taken:
-        for file in (yield from notes.side_files(ledger.records, one)):
-            files.setdefault(file.path, file)
-    return plan._replace(steps=steps, beside=list(files.values()))
-
-
-def _with_folders(records: Records[FileNote], journals: Sequence[Journal[FileNote]]) -> Flow[list[Journal[FileNote]]]:
-    """The same journals, with `FileNote.folder` and `FileNote.batch`."""
-    made = []
-    for journal in journals:
-        if (batch := (yield from notes.read_kept(records, journal, notes.BATCH_NAME))) is not None:
-            journal = journal._replace(items=tuple(file._replace(batch=batch.decode()) for file in journal.items))  # noqa: PLW2901
-        folder = None if notes.show_folder(journal.items) else (yield from records.kept(journal, notes.FOLDER_NAME))
-        if folder is not None:
-            way = yield from records.moving(journal)
-            with folder.lease() as view:
-                text = way(os.fsdecode(bytes(view)))
-            journal = journal._replace(items=tuple(file._replace(folder=text) for file in journal.items))  # noqa: PLW2901
-        made.append(journal)
-    return made
+    files = list(plan.beside)
+    for one in reversed(taken):
+        for file in reversed((yield from notes.side_files(ledger.records, one))):
+            following = next((each for each in files if each.path == file.path), None)
+            if following is None or following.before == file.after:
+                files.insert(0, file)
+    return plan._replace(steps=steps, beside=files)
 
 
 def refuse_interrupted(journal: Journal[FileNote]) -> None:

@@ -58,9 +58,12 @@ class FileNote(NamedTuple):
             ``None`` if that is not known, because version 1.3.8 did not record it.
         owner: its owner and group, by number.
         provider: as `MigrationPlan.provider`.
-        folder: the one in which the migration was begun, if the file's name does not show it.  It is kept beside the
-            journal, in which earlier versions know no such field.
-        batch: `Edit.batch`, if the migration is part of an import.  It is kept beside the journal too.
+        folder: the one in which the migration was begun, if the file's name does not show it.
+        batch: `Edit.batch`, if the migration is part of an import.
+        manifests: the paths of those that the migration wrote.
+        moved: the old and new paths of the migration's files, if their folder has moved.
+
+    The fields from ``folder`` on are kept beside the journal; see `kept`.
     """
 
     given: str | None
@@ -77,6 +80,8 @@ class FileNote(NamedTuple):
     provider: str | None = None
     folder: str | None = None
     batch: str | None = None
+    manifests: tuple[str, ...] = ()
+    moved: tuple[tuple[str, str], ...] = ()
 
     @property
     def access(self) -> Permissions:
@@ -91,7 +96,7 @@ class FileNote(NamedTuple):
 
 def _encode(note: FileNote) -> dict[str, Any]:
     document = note._asdict() | {"entries": [entry._asdict() for entry in note.entries]}
-    del document["folder"], document["batch"]
+    del document["folder"], document["batch"], document["manifests"], document["moved"]
     return document
 
 
@@ -198,14 +203,6 @@ DECLARED_NAME: Final = "declared"
 """The name under which a journal keeps `MigrationPlan.declared`, with spaces between the variables."""
 
 
-BATCH_NAME: Final = "batch"
-"""The name under which a journal keeps `FileNote.batch`."""
-
-
-VALUES_NAME: Final = "values"
-"""The name under which a journal keeps the values of an `Edit`, which its files need not have: JSON, by entry."""
-
-
 def read_kept(records: Records[FileNote], journal: Journal[FileNote], name: str) -> Flow[bytes | None]:
     """The bytes that a journal keeps under a name."""
     kept = yield from records.kept(journal, name)
@@ -215,18 +212,6 @@ def read_kept(records: Records[FileNote], journal: Journal[FileNote], name: str)
         raw = bytes(view)
     kept.wipe()
     return raw
-
-
-def encode_edit(plan: MigrationPlan, files: Sequence[FileNote]) -> dict[str, bytes]:
-    """What a journal keeps of the plan's `Edit`, by name."""
-    if plan.edit is None:
-        return {}
-    numbers = {file.path: number for number, file in enumerate(files)}
-    return {
-        BATCH_NAME: plan.edit.batch.encode(),
-        VALUES_NAME: json.dumps({name: step.found.value for name, step in plan.moves.items()}).encode(),
-        **{edited_name(numbers[rewrite.path]): rewrite.after for rewrite in plan.rewrites},
-    }
 
 
 def declared(records: Records[FileNote], journal: Journal[FileNote]) -> Flow[frozenset[str]]:
@@ -244,8 +229,9 @@ def side_files(records: Records[FileNote], journal: Journal[FileNote]) -> Flow[l
     if kept is None:
         return []
     way = yield from records.moving(journal)
+    moved = dict(journal.items[0].moved)
     with kept.lease() as view:
-        return [file._replace(path=way(file.path)) for file in decoded(bytes(view))]
+        return [file._replace(path=moved.get(path := way(file.path), path)) for file in decoded(bytes(view))]
 
 
 def encoded(files: Sequence[ManifestChange]) -> bytes:

@@ -142,6 +142,11 @@ class MigrationPlan(NamedTuple):
         return [name for name in self.overwrites if self.edit is None or name not in self.edit.replaces]
 
     @property
+    def last_beside(self) -> list[ManifestChange]:
+        """The last change of each file in `beside`; earlier ones are written already, and only there for undoing."""
+        return list({file.path: file for file in self.beside}.values())
+
+    @property
     def changes_something(self) -> bool:
         """Whether carrying it out writes an entry or a file."""
         return bool(self.writes or self.rewrites or self.beside)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterable, Mapping, Sequence
 from functools import partial
 from typing import Literal
@@ -19,6 +18,7 @@ from ..operations import Operations
 from ..project import value_files
 from ..project.value_files import ValueFile
 from . import drafts, notes
+from .kept import keep_move, read_values
 from .leftovers import matches, pair, settle
 from .notes import FileNote
 from .plan import Edit, MigrationStep, Rewrite, planned, value_of
@@ -33,6 +33,7 @@ def resume(context: MigrationContext, ledger: Ledger[FileNote], journal: Journal
         NotFoundError: its values came from where they cannot be read again, and not all of them were stored.
     """
     prints = ledger.fingerprints
+    yield from keep_move(ledger, journal)
     journal = yield from settle(context, ledger, journal)
     left: dict[int, ValueFile] = {}
     for number, file in enumerate(journal.items):
@@ -127,8 +128,7 @@ def _steps(
     names = list(dict.fromkeys(note.name for file in journal.items for note in file.entries))
     held = yield from operations.get_readable(service, names)
     lost = {name for name, error in held.unreadable.items() if isinstance(error, CorruptError)}  # it is lost anyway
-    kept = yield from notes.read_kept(ledger.records, journal, notes.VALUES_NAME)
-    given: dict[str, str] | None = None if kept is None else json.loads(kept)
+    given = yield from read_values(ledger.records, journal)
     steps: list[MigrationStep] = []
     for number, file in enumerate(journal.items):
         if number not in left:

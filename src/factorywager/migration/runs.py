@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from ..errors import ArgumentValueError, NotFoundError
 from ..ledger.journal import Journal
 from . import notes
+from .kept import apply_move
 from .notes import FileNote
 
 _SHORTEST = 4  # characters that may abbreviate an id
@@ -23,6 +24,8 @@ class Which(NamedTuple):
         folder: if no file is given: the migrations of files in this folder, or named from it; if there are none,
             those that were begun in it.  ``None`` for every folder.
         service: only those into this service; ``None`` for any.
+        moves: by identity, the new paths of migrations whose folder has moved; see `moves.find_moves`.
+        around: the identities of the project's migrations, for a folder that has none itself.
 
     .. versionadded:: 1.4
     """
@@ -31,6 +34,12 @@ class Which(NamedTuple):
     files: Sequence[str] = ()
     folder: str | None = None
     service: str | None = None
+    moves: Mapping[str, Mapping[str, str]] | None = None
+    around: frozenset[str] = frozenset()
+
+    def locate(self, journals: Sequence[Journal[FileNote]]) -> list[Journal[FileNote]]:
+        """All these journals, with their files where they are now."""
+        return [apply_move(one, (self.moves or {}).get(one.identity, {})) for one in journals]
 
     def of(self, journals: Sequence[Journal[FileNote]]) -> list[Journal[FileNote]]:
         """Those of these journals, in the same order.
@@ -39,14 +48,15 @@ class Which(NamedTuple):
             NotFoundError: there is no migration with this id, or of a file that was named.
             ArgumentValueError: the id fits several.
         """
-        found = [one for one in journals if self.service in (None, one.items[0].service)]
+        found = [one for one in self.locate(journals) if self.service in (None, one.items[0].service)]
         if self.run is not None:
             return [self._by_id(self.run, found)]
         if not self.files:
             if self.folder is None:
                 return found
             own = [one for one in found if is_of(one, self.folder)]
-            return own or [one for one in found if one.items[0].folder == self.folder]
+            own = own or [one for one in found if one.items[0].folder == self.folder]
+            return own or [one for one in found if one.identity in self.around]
         paths = {os.path.realpath(file): file for file in self.files}
         absent = [file for path, file in paths.items() if not any(path in places(one) for one in found)]
         if absent:

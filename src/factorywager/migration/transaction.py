@@ -32,6 +32,7 @@ from ..model import Ref, Secret
 from ..operations import Operations, checked
 from ..stores.abilities import CreatesMany, WritesEach
 from . import drafts, notes
+from .kept import encode_plan
 from .notes import FileNote
 from .plan import MigrationPlan, MigrationStep, Rewrite
 from .runs import here
@@ -181,7 +182,7 @@ def store_values(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
 
 def write_beside(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
     """Write the files beside those that lose their values, which programs need from then on."""
-    for file in plan.beside:
+    for file in plan.last_beside:
         yield context.work(file.write)
 
 
@@ -209,7 +210,7 @@ def unchanged(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
 def _begin(context: MigrationContext, ledger: Ledger[FileNote], plan: MigrationPlan) -> Flow[Journal[FileNote]]:
     operations = context.operations
     yield from unchanged(context, plan)
-    for file in plan.beside:
+    for file in plan.last_beside:
         yield context.work(partial(file.write, rehearse=True))
     accesses = yield Work(lambda: notes.accesses(plan), operations.terms().deadline)
     files = notes.notes(plan, accesses)
@@ -219,7 +220,7 @@ def _begin(context: MigrationContext, ledger: Ledger[FileNote], plan: MigrationP
         for number, file in enumerate(files)
         if file.path is not None
     }
-    kept |= {name: Secret(raw) for name, raw in notes.encode_edit(plan, files).items()}
+    kept |= {name: Secret(raw) for name, raw in encode_plan(plan, files).items()}
     if plan.overwrites:
         former = yield from operations.get_many(plan.service, plan.overwrites)
         kept |= {notes.former_name(name): value for name, value in former.items()}

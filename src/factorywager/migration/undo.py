@@ -17,7 +17,7 @@ from __future__ import annotations
 import os
 from collections.abc import Sequence
 from functools import partial
-from typing import Literal, NamedTuple
+from typing import NamedTuple
 
 from ..errors import ConflictError, FactoryWagerError, NotFoundError
 from ..flow import Flow, Work
@@ -29,23 +29,13 @@ from ..ledger.ledger import Ledger
 from ..ledger.records import Records
 from ..model import Secret
 from . import drafts, notes
+from .checkout import find_shared
+from .kept import is_copy, keep_move
 from .leftovers import matches, pair, settle
 from .notes import FileNote
 from .transaction import MigrationContext, Phase
-from .undo_entries import judge, take_back
-
-
-class UndoneItem(NamedTuple):
-    """The outcome for one file or entry.
-
-    Attributes:
-        outcome: ``restored``; ``removed``; ``kept`` (it holds another value by now, or a file relies on it);
-            ``untouched`` (there was nothing to take back).
-    """
-
-    what: Literal["file", "entry"]
-    name: str
-    outcome: Literal["restored", "removed", "kept", "untouched"]
+from .undo_entries import EntryVerdict, Prospect, UndoneItem, judge, take_back
+from .undo_manifests import take_back_manifests
 
 
 class _Return(NamedTuple):
@@ -72,7 +62,13 @@ class _Look(NamedTuple):
     only_copies: set[str]
 
     def undone(self) -> list[UndoneItem]:
-        return [UndoneItem("file", one.file.given or one.path, "restored") for one in self.returns]
+        return [UndoneItem("file", _show_file(one), "restored") for one in self.returns]
+
+
+def _show_file(one: _Return) -> str:
+    """The file as it was named, unless that name means another file in the current folder."""
+    given = one.file.given
+    return given if given and os.path.realpath(given) == one.path else os.path.relpath(one.path)
 
 
 def undo(
@@ -93,7 +89,8 @@ def undo(
         ConflictError: a file was changed or removed since, or cannot be looked at; nothing was undone.
     """
     journal = yield from settle(context, ledger, journal)
-    look = yield from _examine(context, ledger.records, ledger.fingerprints, journal, force)
+    look = yield from _examine(context, ledger.records, ledger.fingerprints, journal, Prospect(), force=force)
+    yield from keep_move(ledger, journal)
     for one in look.returns:
         if one.merged is not None:
             journal = yield from _adopt(ledger, journal, one, one.merged)
@@ -102,12 +99,13 @@ def undo(
     for number, one in enumerate(look.returns, 1):
         yield from _restore(context, ledger, journal, one)
         context.progress(Progress(Phase.RESTORING, number, len(look.returns)))
-    own = yield from _beside(context, ledger.records, journal, journals, rehearse=False)
+    own = yield from take_back_manifests(context, ledger.records, journal, journals, ledger)
     verdicts = yield from judge(context, ledger.records, ledger.fingerprints, journal, journals, look.only_copies)
+    verdicts = yield from _spare_shared(context, ledger.records, journal, verdicts)
     yield from take_back(context, ledger, journal, verdicts)
     yield from ledger.drop(journal)
     context.progress(Progress(Phase.FINISHING, 1, 1))
-    return [*look.undone(), *own, *(UndoneItem("entry", one.name, one.outcome) for one in verdicts)]
+    return [*look.undone(), *own, *(one.item for one in verdicts)]
 
 
 def rehearse(
@@ -116,43 +114,43 @@ def rehearse(
     prints: Fingerprints,
     journal: Journal[FileNote],
     journals: Sequence[Journal[FileNote]],
+    prospect: Prospect,
     *,
     force: bool,
 ) -> Flow[list[UndoneItem]]:
     """The result that `undo` would have; raises the errors that it would raise, and changes nothing."""
-    look = yield from _examine(context, records, prints, journal, force)
-    own = yield from _beside(context, records, journal, journals, rehearse=True)
-    verdicts = yield from judge(context, records, prints, journal, journals, look.only_copies)
-    return [*look.undone(), *own, *(UndoneItem("entry", one.name, one.outcome) for one in verdicts)]
+    look = yield from _examine(context, records, prints, journal, prospect, force=force)
+    own = yield from take_back_manifests(context, records, journal, journals, prospect)
+    verdicts = yield from judge(context, records, prints, journal, journals, look.only_copies, prospect)
+    verdicts = yield from _spare_shared(context, records, journal, verdicts)
+    yield from prospect.add_verdicts(records, journal, verdicts)
+    return [*look.undone(), *own, *(one.item for one in verdicts)]
 
 
-def _beside(
-    context: MigrationContext,
-    records: Records[FileNote],
-    journal: Journal[FileNote],
-    journals: Sequence[Journal[FileNote]],
-    *,
-    rehearse: bool,
-) -> Flow[list[UndoneItem]]:
-    """Take back the files that the migration wrote beside its own.
-
-    The record of the folder's service stays for as long as another migration has values there.
-    """
-    services = {one.items[0].service for one in journals if one.identity != journal.identity}
-    made = []
-    for file in (yield from notes.side_files(records, journal)):
-        if file.private and journal.items[0].service in services:
-            continue
-        outcome = yield Work(partial(file.take_back, rehearse=rehearse), context.operations.terms().deadline)
-        if not file.private:
-            made.append(UndoneItem("file", os.path.relpath(file.path), outcome))
-    return made
+def _spare_shared(
+    context: MigrationContext, records: Records[FileNote], journal: Journal[FileNote], verdicts: Sequence[EntryVerdict]
+) -> Flow[list[EntryVerdict]]:
+    """The same verdicts, but no entry is removed that another checkout of the project is known to need."""
+    shared: dict[str, str] = yield Work(partial(find_shared, journal), context.operations.terms().deadline)
+    copied = yield from is_copy(records, journal)
+    return [
+        one._replace(outcome="kept", reason="needed", needed_by=shared.get(one.name))
+        if one.outcome == "removed" and (copied or one.name in shared)
+        else one
+        for one in verdicts
+    ]
 
 
 def _examine(
-    context: MigrationContext, records: Records[FileNote], prints: Fingerprints, journal: Journal[FileNote], force: bool
+    context: MigrationContext,
+    records: Records[FileNote],
+    prints: Fingerprints,
+    journal: Journal[FileNote],
+    prospect: Prospect,
+    *,
+    force: bool,
 ) -> Flow[_Look]:
-    """The files that are to be put back, once it is certain that all of them may be."""
+    """The files that are to be put back, once it is certain that all of them may be; the prospect gets them too."""
     look = _Look([], set())
     for number, file in enumerate(journal.items):
         if file.path is None:
@@ -163,7 +161,7 @@ def _examine(
                 )
             continue
         one: _Return | None = yield Work(
-            partial(_to_return, prints, journal, number, look.only_copies, force=force),
+            partial(_to_return, prints, journal, number, look.only_copies, prospect, force=force),
             context.operations.terms().deadline,
         )
         if one is None:
@@ -174,11 +172,18 @@ def _examine(
             one = one._replace(merged=raw)
         yield context.work(partial(_permitted, journal, one, raw))
         look.returns.append(one)
+        prospect.files[one.path] = raw
     return look
 
 
 def _to_return(
-    prints: Fingerprints, journal: Journal[FileNote], number: int, only_copies: set[str], *, force: bool
+    prints: Fingerprints,
+    journal: Journal[FileNote],
+    number: int,
+    only_copies: set[str],
+    prospect: Prospect,
+    *,
+    force: bool,
 ) -> _Return | None:
     """A file that has to be put back; ``None`` if it stays.
 
@@ -194,6 +199,7 @@ def _to_return(
     new, old = pair(journal, number)
     begun = file.begun is not False and not new.waits(after)
     now = new.prospect(before, after) if new.waits(lambda _: True) else old.prospect(after, before)
+    now = prospect.files.get(old.path, now)
     if now is not None and before(now):
         return None
     if now is None and not force:

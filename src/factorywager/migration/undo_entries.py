@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from datetime import datetime
-from typing import Literal, NamedTuple
+from typing import Literal, NamedTuple, TypeAlias
 
 from ..flow import Flow
 from ..flow.progress import Progress
@@ -15,10 +15,61 @@ from ..ledger.records import Records
 from ..model import Ref, Secret
 from ..stores.store import Options
 from . import notes
+from .kept import keep_move
 from .notes import EntryNote, FileNote
 from .transaction import MigrationContext, Phase
 
 _AT_ONCE = 250  # entries; other writers of the vault wait for less than a tenth of a second
+
+
+_Reason: TypeAlias = Literal["changed", "needed"]
+
+
+class UndoneItem(NamedTuple):
+    """The outcome for one file or entry.
+
+    Attributes:
+        outcome: ``restored``; ``removed``; ``kept``; ``untouched`` (there was nothing to take back).
+        reason: why it stays: it was ``changed`` since, or it is ``needed`` by other files.
+        needed_by: such a file, or its checkout, if that is known.
+    """
+
+    what: Literal["file", "entry"]
+    name: str
+    outcome: Literal["restored", "removed", "kept", "untouched"]
+    reason: _Reason | None = None
+    needed_by: str | None = None
+
+
+class Prospect:
+    """The state that rehearsed undoings would leave, so that the next rehearsal starts from there.
+
+    Attributes:
+        undone: the identities of their migrations.
+        files: contents by path; ``None`` for a file that would be removed.
+        entries: values by entry; ``None`` for one that would be removed.
+    """
+
+    def __init__(self) -> None:
+        self.undone: set[str] = set()
+        self.files: dict[str, bytes | None] = {}
+        self.entries: dict[Ref, Secret | None] = {}
+
+    def add_verdicts(
+        self, records: Records[FileNote], journal: Journal[FileNote], verdicts: Sequence[EntryVerdict]
+    ) -> Flow[None]:
+        """Add the effects of `take_back`."""
+        formers = yield from _formers(records, journal, entries_of(journal))
+        self.undone.add(journal.identity)
+        for one in verdicts:
+            if one.outcome in ("restored", "removed"):
+                self.entries[Ref(journal.items[0].service, one.name)] = formers.get(one.name)
+
+    def wipe(self) -> None:
+        """Zero the values."""
+        for value in self.entries.values():
+            if value is not None:
+                value.wipe()
 
 
 class _Claim(NamedTuple):
@@ -39,7 +90,7 @@ class EntryVerdict(NamedTuple):
     """The decision on one entry.
 
     Attributes:
-        outcome: as `UndoneItem.outcome`.
+        outcome, reason, needed_by: as in `UndoneItem`.
         heirs: other migrations' claims that take over the entry's former value, so that undoing them restores it: their
             files rely on the value of this migration, or they have overwritten it.
     """
@@ -47,6 +98,12 @@ class EntryVerdict(NamedTuple):
     name: str
     outcome: Literal["restored", "removed", "kept", "untouched"]
     heirs: Sequence[_Claim] = ()
+    reason: _Reason | None = None
+    needed_by: str | None = None
+
+    @property
+    def item(self) -> UndoneItem:
+        return UndoneItem("entry", self.name, self.outcome, self.reason, self.needed_by)
 
 
 def entries_of(journal: Journal[FileNote]) -> dict[str, EntryNote]:
@@ -61,6 +118,7 @@ def judge(
     journal: Journal[FileNote],
     journals: Sequence[Journal[FileNote]],
     only_copies: set[str],
+    prospect: Prospect | None = None,
 ) -> Flow[list[EntryVerdict]]:
     """Decide on each entry; changes nothing.
 
@@ -79,12 +137,13 @@ def judge(
     overwriting = yield from _overwriting(records, prints, journal, claims)
     made: list[EntryVerdict] = []
     for name, note in entries.items():
-        now = held.get(name)
+        now = held.get(name) if prospect is None else prospect.entries.get(Ref(service, name), held.get(name))
+        is_changed = now is not None and not prints.fit_value(note.hash, now)
         if name in held.unreadable or (name in only_copies and now is not None):
-            made.append(EntryVerdict(name, "kept"))
+            made.append(EntryVerdict(name, "kept", reason="needed"))
             continue
         if note.state == "unchanged" or name in only_copies:
-            made.append(EntryVerdict(name, "untouched"))
+            made.append(EntryVerdict(name, "untouched", reason="changed" if is_changed else None))
             continue
         referring = [one for one in claims.get(name, ()) if one.refers]
         relying = [one for one in referring if _is_same(prints, one.note, note, now)]
@@ -93,8 +152,12 @@ def judge(
         if now is None:
             is_lost = name in formers and not heirs
             made.append(EntryVerdict(name, "restored" if is_lost else "untouched", heirs))
-        elif relying or not prints.fit_value(note.hash, now) or (referring and name not in formers):
-            made.append(EntryVerdict(name, "kept", heirs))
+        elif is_changed:
+            # an interrupted migration may never have overwritten it, or its undoing has restored it already
+            made.append(EntryVerdict(name, "kept", heirs, None if formers.get(name) == now else "changed"))
+        elif relying or (referring and name not in formers):
+            user = (relying or referring)[0]
+            made.append(EntryVerdict(name, "kept", heirs, "needed", user.journal.items[user.number].path))
         else:
             made.append(EntryVerdict(name, "restored" if name in formers else "removed", heirs))
     for secret in (*held.values(), *formers.values()):
@@ -115,14 +178,16 @@ def take_back(
     """Carry these verdicts out."""
     service, entries = journal.items[0].service, entries_of(journal)
     formers = yield from _formers(ledger.records, journal, entries)
-    inheriting: dict[str, Journal[FileNote]] = {}  # by identity, as they last advanced
+    inherited: dict[tuple[str, int], tuple[_Claim, dict[str, EntryNote]]] = {}  # by the heir's file
+    for verdict in verdicts:
+        for heir in verdict.heirs:
+            _, own = inherited.setdefault((heir.journal.identity, heir.number), (heir, {}))
+            own[verdict.name] = entries[verdict.name]
+    for heir, own in inherited.values():
+        yield from _inherit(ledger, heir, own, formers)
     done = 0
     for verdict in verdicts:
         former = formers.get(verdict.name)
-        for heir in verdict.heirs:
-            other = inheriting.get(heir.journal.identity, heir.journal)
-            latest = heir._replace(journal=other)
-            inheriting[other.identity] = yield from _inherit(ledger, latest, entries[verdict.name], former)
         if verdict.outcome == "restored" and former is not None:
             expires = entries[verdict.name].expires
             options = Options(None if expires is None else datetime.fromisoformat(expires))
@@ -189,13 +254,18 @@ def _formers(
     return {names[kept]: value for kept, value in found.items()}
 
 
-def _inherit(ledger: Ledger[FileNote], heir: _Claim, note: EntryNote, former: Secret | None) -> Flow[Journal[FileNote]]:
-    """Hand an entry on to another migration: undoing that one then restores what was there before both."""
-    if former is not None:
-        yield from ledger.keep(heir.journal, notes.former_name(note.name), former)
+def _inherit(
+    ledger: Ledger[FileNote], heir: _Claim, own: Mapping[str, EntryNote], formers: Mapping[str, Secret]
+) -> Flow[None]:
+    """Hand entries on to a file of another migration: undoing that one then restores what was there before both."""
+    for name in own.keys() & formers.keys():
+        yield from ledger.keep(heir.journal, notes.former_name(name), formers[name])
     file = heir.journal.items[heir.number]
-    state = "new" if former is None else "conflict"
     entries = tuple(
-        one._replace(state=state, expires=note.expires) if one.name == note.name else one for one in file.entries
+        one._replace(state="conflict" if one.name in formers else "new", expires=own[one.name].expires)
+        if one.name in own
+        else one
+        for one in file.entries
     )
-    return (yield from ledger.advance(heir.journal, heir.number, file._replace(entries=entries)))
+    yield from keep_move(ledger, heir.journal)
+    yield from ledger.advance(heir.journal, heir.number, file._replace(entries=entries))

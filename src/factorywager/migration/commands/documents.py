@@ -76,6 +76,11 @@ class RevertedPart(TypedDict):
     what: Literal["file", "entry"]
     name: str
     outcome: Literal["restored", "removed", "kept", "untouched"]
+    reason: Annotated[
+        Literal["changed", "needed"] | None,
+        Schema(description="why it stays: it was changed since, or other files need it"),
+    ]
+    needed_by: Annotated[str | None, Schema(description="such a file or checkout, if it is known")]
 
 
 class Reverted(TypedDict):
@@ -88,6 +93,31 @@ class Reverted(TypedDict):
     outcome: Literal["resumed", "undone", "would-be-resumed", "would-be-undone"]
     files: list[str | None]
     undone: list[RevertedPart]
+
+
+class RemainingSecret(TypedDict):
+    """A secret that is not back in a file."""
+
+    file: Annotated[str | None, Schema(description="the file whose line refers to it; null if there is no line")]
+    name: Annotated[str, Schema(description="the variable; without a line, the entry")]
+    service: str | None
+    problem: Annotated[str | None, Schema(description="why --all could not write it")]
+
+
+class UndoneImport(TypedDict):
+    """import --undo."""
+
+    service: str
+    store: str
+    run: Annotated[str | None, Schema(description="the id of the latest migration; null if no record was left")]
+    runs: Annotated[list[str], Schema(description="the ids of all migrations that were undone, the latest first")]
+    dry_run: bool
+    outcome: Literal["undone", "would-be-undone"]
+    files: list[str | None]
+    undone: list[RevertedPart]
+    written: Annotated[list[str], Schema(description="the variables that --all wrote back from the store")]
+    earlier: Annotated[int, Schema(description="the number of imports that can still be undone")]
+    remaining: list[RemainingSecret]
 
 
 class Forgotten(TypedDict):

@@ -48,7 +48,7 @@ from .declare import declare_the_rest, in_project, nameable
 from .destination import Destination, destination_of
 from .readers import offer, warn_of_readers
 from .report import MigrateReport, list_names
-from .runs import ask_which, forgotten, interrupted, listed, reverted
+from .runs import ask_which, forgotten, interrupted, listed, locate_runs, reverted
 
 if TYPE_CHECKING:
     from ...ledger.journal import Journal
@@ -334,7 +334,9 @@ def _forget(
 def _which(session: Session, options: Options, journals: Sequence[Journal[FileNote]]) -> Which:
     """The migrations to act on; at a terminal the user is asked if this folder has none."""
     folder = None if options.files or options.run else runs.here()
-    which = Which(options.run, options.files, folder, options.service)
+    which = locate_runs(Which(options.run, options.files, folder, options.service), journals)
+    if options.verb is MigrateVerb.FORGET:
+        which = which._replace(around=frozenset())
     if folder is None or which.of(journals) or not session.at_terminal or options.json:
         return which
     others = which._replace(folder=None).of(journals)

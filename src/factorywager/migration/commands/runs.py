@@ -9,18 +9,19 @@ from ...cli.results import Result, Table
 from ...cli.spans import iso_of
 from ...errors import NotFoundError
 from ...ledger.journal import Stage
+from ..checkout import find_checkout
 from ..leftovers import remaining_drafts
+from ..moves import find_moves, select_own
+from ..runs import Which, here
 
 if TYPE_CHECKING:
     from ...cli.session import Session
     from ...ledger.journal import Journal
     from ..notes import FileNote
-    from ..undo import UndoneItem
+    from ..undo_entries import UndoneItem
     from .documents import Forgotten, MigrationRun, MigrationRuns, Reverted
 
 _STATES: Final = {Stage.DONE: "done", Stage.ACTING: "interrupted", Stage.UNDOING: "undoing interrupted"}
-
-_KEPT: Final = {"entry": "it holds another value now, or a file relies on it", "file": "it was changed since"}
 
 
 def short(journal: Journal[FileNote]) -> str:
@@ -36,6 +37,17 @@ def listed(session: Session, journals: Sequence[Journal[FileNote]]) -> Result[An
         lambda: cast("MigrationRuns", document),
         table=_table(journals) if journals else None,
         note=() if journals else "there is no migration that can be undone",
+    )
+
+
+def locate_runs(which: Which, journals: Sequence[Journal[FileNote]]) -> Which:
+    """The same selection, which also finds the migrations of the project around this folder, wherever it was then."""
+    if not journals:
+        return which
+    checkout = find_checkout(here())
+    which = which._replace(moves=find_moves(journals, checkout))
+    return which._replace(
+        around=frozenset(one.identity for one in select_own(which.locate(journals), checkout, here()))
     )
 
 
@@ -79,9 +91,19 @@ def reverted(
             if dry_run
             else f"{count} values are in the store; the files are complete"
         ]
-    notes += [f"{one.name} is kept: {_KEPT[one.what]}" for one in undone if one.outcome == "kept"]
+    notes += [_explain_kept(one) for one in undone if one.reason is not None]
+    if journal.items[0].moved and any(one.what == "entry" and one.outcome == "removed" for one in undone):
+        notes.append("other checkouts of this project share these entries, and lose them too")
     table = Table(("WHAT", "NAME", "OUTCOME"), [(one.what, one.name, one.outcome) for one in undone])
     return Result(lambda: cast("Reverted", document), table=table if undone else None, note=notes)
+
+
+def _explain_kept(item: UndoneItem) -> str:
+    if item.reason == "needed":
+        return f"{item.name} is kept: {item.needed_by or 'another file or checkout'} relies on it"
+    if item.what == "file":
+        return f"{item.name} is kept: it was changed since"
+    return f"{item.name} is kept: it holds another value now, and the file has the old one"
 
 
 def forgotten(session: Session, journals: Sequence[Journal[FileNote]], *, dry_run: bool) -> Result[Any]:

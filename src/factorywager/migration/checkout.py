@@ -1,0 +1,134 @@
+"""`Checkout`: the project around a folder, with its monorepo's apps; and the git worktrees that share its secrets."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from typing import TYPE_CHECKING, NamedTuple
+
+from ..errors import FactoryWagerError
+from ..model.home import user_home
+from ..project.dotenv.lines import index_lines
+from ..project.location import NAME
+from ..project.manifest_file import manifest_in
+from ..transports.repositories import repository_of, top_of
+from . import drafts
+
+if TYPE_CHECKING:
+    from ..ledger.journal import Journal
+    from ..project.project import Project
+    from .notes import FileNote
+
+
+class Checkout(NamedTuple):
+    """The projects around a folder.  All paths are absolute and free of links.
+
+    Attributes:
+        folder: that of the nearest project or app; without one, the folder itself.
+        projects: by folder, that project, those above it, and their apps; ``None`` if a manifest cannot be loaded.
+    """
+
+    folder: str
+    projects: Mapping[str, Project | None]
+
+    @property
+    def own(self) -> list[str]:
+        """`folder`, and those of its apps."""
+        found = [self.folder]
+        for folder in found:
+            found += [each for each in _list_members(self.projects.get(folder)) if each not in found]
+        return found
+
+    def find_home(self, service: str) -> str | None:
+        """The folder whose project has this service, in any profile."""
+        services = {one.manifest.services[0]: folder for folder, one in self.projects.items() if one is not None}
+        fitting = [each for each in services if f"{service}/".startswith(f"{each}/")]
+        return services[max(fitting, key=len)] if fitting else None
+
+
+def find_checkout(start: str) -> Checkout:
+    """The projects around a folder.  An invalid manifest is no error: it must not stand in the way of undoing."""
+    above = list_above(start)
+    projects: dict[str, Project | None] = {}
+    waiting = [folder for folder in above if _has_manifest(folder)]
+    for folder in waiting:
+        projects[folder] = load_project(folder) if _has_manifest(folder) else None
+        waiting += [each for each in _list_members(projects[folder]) if each not in waiting]
+    return Checkout(next((folder for folder in above if folder in projects), start), projects)
+
+
+def list_above(start: str) -> list[str]:
+    """A folder and those above it, up to its repository's root or the home directory."""
+    if not start:
+        return []
+    found, last = [start], top_of(start) or user_home()
+    while found[-1] not in (last, os.path.dirname(found[-1])):
+        found.append(os.path.dirname(found[-1]))
+    return found
+
+
+def load_project(folder: str, profiles: Sequence[str] = ()) -> Project | None:
+    """A folder's project; ``None`` if it has none, an invalid one, or no such profile."""
+    from .. import __version__
+    from ..project.project import load
+
+    try:
+        return load(folder, profiles, os.environ, __version__)
+    except FactoryWagerError:
+        return None
+
+
+def is_below(path: str, folder: str) -> bool:
+    """Whether a path is a folder, or in it."""
+    return os.path.join(path, "").startswith(os.path.join(folder, ""))
+
+
+def find_shared(journal: Journal[FileNote]) -> dict[str, str]:
+    """The entries of a migration that another git worktree takes from the store, each with that worktree."""
+    shared: dict[str, str] = {}
+    for file in journal.items:
+        top = None if file.path is None or file.after is None else top_of(os.path.dirname(file.path))
+        if file.path is None or top is None:
+            continue
+        for worktree in _list_worktrees(top):
+            path = os.path.join(worktree, os.path.relpath(file.path, top))
+            declares = any(map(_has_manifest, list_above(os.path.dirname(path))))
+            with suppress(FactoryWagerError):
+                lines = index_lines((drafts.read(path) or b"").decode("utf-8-sig", "replace"))
+                for entry in file.entries:
+                    line = lines.get(entry.key)
+                    if declares if line is None else line.form != "value" or "fw://" in line.text:
+                        shared.setdefault(entry.name, worktree)
+    return shared
+
+
+def _list_worktrees(top: str) -> Iterator[str]:
+    """The other worktrees of a repository (gitrepository-layout(5))."""
+    link = os.path.join(top, ".git")
+    links = []
+    with suppress(OSError):
+        common = link if os.path.isdir(link) else repository_of(link)
+        if common is None:
+            return
+        links += [common] if os.path.basename(common) == ".git" else []
+        for name in sorted(os.listdir(os.path.join(common, "worktrees"))):
+            own = os.path.join(common, "worktrees", name)
+            with suppress(OSError):
+                raw = drafts.read(os.path.join(own, "gitdir")) or b""
+                links.append(os.path.join(own, os.fsdecode(raw).rstrip("\n")))
+    for each in links:
+        worktree = os.path.realpath(os.path.dirname(each))
+        if worktree != top and os.path.lexists(os.path.join(worktree, ".git")):
+            yield worktree
+
+
+def _list_members(project: Project | None) -> list[str]:
+    return [] if project is None else [os.path.realpath(each) for each in project.manifest.members]
+
+
+def _has_manifest(folder: str) -> bool:
+    try:
+        return manifest_in(folder) is not None
+    except FactoryWagerError:
+        return os.path.lexists(os.path.join(folder, NAME))

@@ -1,0 +1,244 @@
+"""`import --undo`: undo the latest import of a project, or all of them, and find out what remains in the store."""
+
+from __future__ import annotations
+
+import os
+import time
+from collections.abc import Iterable, Sequence
+from contextlib import closing
+from functools import cache
+from typing import TYPE_CHECKING, Protocol
+
+from ...cli.terminal import progress as line
+from ...errors import FactoryWagerError, NotFoundError
+from ...model import Ref, Secret
+from ...model.ref import entry_name
+from ...operations.follow import check_reachable
+from ...project.dotenv.layout import is_dotenv_name
+from ...transports.repositories import top_of
+from .. import notes
+from ..checkout import Checkout, find_checkout
+from ..migrations import Migrations
+from ..moves import find_moves, select_own
+from ..runs import Which, here, is_of, places
+from ..undo_entries import Prospect
+from ..write_back import DotenvFile, Place, WriteBack, plan_write_back, read_dotenvs
+from .runs import ask_which
+from .undo_report import UndoReport
+
+if TYPE_CHECKING:
+    from ...cli.results import Result
+    from ...cli.session import Session
+    from ...ledger.journal import Journal
+    from ..importing.readers import Survey
+    from ..notes import FileNote
+    from .documents import UndoneImport
+
+
+class UndoOptions(Protocol):
+    """The options of `import` that apply to ``--undo``."""
+
+    files: tuple[str, ...]
+    all: bool
+    force: bool
+    dry_run: bool
+    json: bool
+    service: str | None
+
+
+def undo_import(session: Session, options: UndoOptions) -> Result[UndoneImport]:
+    """Undo the latest import of this folder's project, or with ``--all`` each one.  All is rehearsed before any change.
+
+    Raises:
+        NotFoundError: there is nothing to undo, or only ``--all`` can do it.
+        ConflictError: a file cannot be restored; nothing was changed.
+    """
+    prospect = Prospect()
+    with closing(Migrations(session.operations, session.another, int(time.time()))) as migrations:
+        try:
+            return _undo(session, options, migrations, prospect)
+        finally:
+            prospect.wipe()
+
+
+def _undo(session: Session, options: UndoOptions, migrations: Migrations, prospect: Prospect) -> Result[UndoneImport]:
+    start = os.path.dirname(os.path.realpath(options.files[0])) if options.files else here()
+    checkout = find_checkout(start)
+    journals = session.run(migrations.journals() if options.dry_run else migrations.hold())
+    which = Which(service=options.service, moves=find_moves(journals, checkout))
+    journals = which.of(journals)
+    own = select_own(journals, checkout, start)
+    chosen = _choose_journals(options, journals, own, start)
+    if not chosen:
+        marked = [file for file in read_dotenvs(checkout, options.files, {}) if file.marks]
+        if not (marked and options.all):
+            chosen = [_ask_or_fail(session, options, journals, marked)]
+    report = UndoReport(session, chosen, dry_run=options.dry_run)
+    for journal in chosen:
+        one = which._replace(run=journal.identity)
+        report.add_undone(*session.run(migrations.rehearse_undo(one, force=options.force, prospect=prospect)))
+    known = [path for journal in (*own, *chosen) for path in notes.paths(journal)]
+    files = read_dotenvs(checkout, (), prospect.files, [each for each in known if _is_dotenv(each)])
+    writes = []
+    if options.all:
+        named = read_dotenvs(checkout, options.files, prospect.files) if options.files else files
+        writes = _plan_writes(session, options, named, prospect)
+    removed = {ref for ref, value in prospect.entries.items() if value is None}
+    report.add_remaining(files, writes, removed, [one for one in own if one.identity not in prospect.undone])
+    report.add_unlisted(_find_unlisted(session, checkout, chosen, files, prospect))
+    report.manifests = [folder for folder in checkout.own if checkout.projects.get(folder) is not None]
+    writes = [write for write in writes if write.written]
+    for write in writes:
+        write.rehearse()
+    if options.dry_run:
+        report.writes = writes
+        return report.result()
+    report.undone.clear()
+    try:
+        # these come first, as their references mean nothing once the manifest is removed
+        _write_files([write for write in writes if write.file.path not in prospect.files], report)
+        with line.of_steps(session.output) as progress:
+            for journal in chosen:
+                one = which._replace(run=journal.identity)
+                report.add_undone(*session.run(migrations.undo(one, force=options.force, progress=progress)))
+        _write_files([write for write in writes if write.file.path in prospect.files], report)
+    except BaseException as error:  # Ctrl-C too: the report must say what was changed
+        if not (report.undone or report.writes):
+            raise
+        return report.result(error)
+    return report.result()
+
+
+def _write_files(writes: Sequence[WriteBack], report: UndoReport) -> None:
+    for write in writes:
+        write.write()
+        report.writes.append(write)
+
+
+def _is_dotenv(path: str) -> bool:
+    return is_dotenv_name(os.path.basename(path))
+
+
+def _choose_journals(
+    options: UndoOptions, journals: Sequence[Journal[FileNote]], own: Sequence[Journal[FileNote]], start: str
+) -> list[Journal[FileNote]]:
+    """The migrations to undo, the latest first."""
+    if options.files:
+        paths = {os.path.realpath(file) for file in options.files}
+        own = [one for one in journals if not paths.isdisjoint(places(one))]
+        if own and not options.all:
+            Which(files=options.files).of(journals)  # each file must have one
+    elif not options.all:
+        near = [one for one in journals if is_of(one, start)]
+        begun_here = [one for one in journals if one.items[0].folder == start]
+        is_project = any(os.path.dirname(path) == start for one in own for path in one.items[0].manifests)
+        own = own if own and is_project else near or begun_here or own
+    if options.all or not own:
+        return [*reversed(own)]
+    batch = own[-1].items[0].batch
+    return [one for one in reversed(own) if one is own[-1] or (batch and one.items[0].batch == batch)]
+
+
+def _ask_or_fail(
+    session: Session, options: UndoOptions, journals: Sequence[Journal[FileNote]], marked: Sequence[DotenvFile]
+) -> Journal[FileNote]:
+    """The migration of another folder that the user picks at a terminal, as this one has none.
+
+    Raises:
+        NotFoundError: none was picked.
+    """
+    if marked:
+        services = {place.ref.service for file in marked for mark in file.marks for place in mark.places}
+        others = [path for one in journals if one.items[0].service in services for path in sorted(notes.paths(one))]
+        elsewhere = f" (the import of {others[-1]} belongs to another checkout)" if others else ""
+        raise NotFoundError(
+            f"no record of an import of {os.path.relpath(marked[0].path)} in this folder{elsewhere}",
+            hint="run `fw import --undo --all` to write the stored values back into the file",
+        )
+    if options.files:
+        Which(files=options.files).of(journals)
+    if journals and session.at_terminal and not (options.json or options.all):
+        return Which(run=ask_which(session, journals)).of(journals)[0]
+    raise NotFoundError(
+        "no import to undo in this project",
+        hint="`fw migrate --list` shows the imports of all folders; records are kept for 30 days, in the store used",
+    )
+
+
+def _plan_writes(
+    session: Session, options: UndoOptions, files: Sequence[DotenvFile], prospect: Prospect
+) -> list[WriteBack]:
+    """The files with the values that the store has after the rehearsed undoings, or had before they removed them."""
+    if options.service is not None:
+        files = [_limit_marks(file, options.service) for file in files]
+    wanted = {place for file in files for mark in file.marks if not mark.is_foreign for place in mark.places}
+    values = _read_values(session, wanted)
+    restored = {
+        place: value
+        for place in wanted
+        if place.store in (None, session.store) and (value := prospect.entries.get(place.ref)) is not None
+    }
+
+    @cache
+    def survey(top: str) -> Survey:
+        from ..importing.readers import Survey
+
+        return Survey(top)
+
+    def find_loaders(path: str) -> list[str]:
+        folder = os.path.dirname(path)
+        return [reader.loader for reader in survey(top_of(folder) or folder).find_readers(path)]
+
+    try:
+        return [plan_write_back(file, values | restored, find_loaders) for file in files if file.marks]
+    finally:
+        for value in values.values():
+            value.wipe()
+
+
+def _limit_marks(file: DotenvFile, service: str) -> DotenvFile:
+    """The file with only the marks of a service that the user has named."""
+    marks = [mark for mark in file.marks if any(one.ref.service == service for one in mark.places)]
+    return file._replace(marks=[mark._replace(is_foreign=False) for mark in marks])
+
+
+def _read_values(session: Session, wanted: Iterable[Place]) -> dict[Place, Secret]:
+    names: dict[tuple[str | None, str], list[str]] = {}
+    for store, ref in wanted:
+        names.setdefault((store, ref.service), []).append(ref.name)
+    values: dict[Place, Secret] = {}
+    for (store, service), own in names.items():
+        check_reachable(session.operations, service)
+        if store is None:
+            found = session.run(session.operations.get_many(service, own))
+        else:
+            with closing(session.another(store)) as operations:
+                found = session.run(operations.get_many(service, own))
+        values |= {Place(store, Ref(service, name)): value for name, value in found.items()}
+    return values
+
+
+def _find_unlisted(
+    session: Session,
+    checkout: Checkout,
+    undone: Sequence[Journal[FileNote]],
+    files: Sequence[DotenvFile],
+    prospect: Prospect,
+) -> list[Ref]:
+    """The project's entries for which no file has a line: nothing can put them back, so the store has the only copy."""
+    manifests = [one.manifest for folder in checkout.own if (one := checkout.projects.get(folder)) is not None]
+    listed = {place.ref for file in files for mark in file.marks for place in mark.places}
+    listed |= {Ref(file.service, each.name) for one in undone for file in one.items for each in file.entries}
+    assigned = {one.line.name for file in files for one in file.statements if one.line and one.has_value}
+    entries = {entry_name(name) for name in assigned} | assigned
+    entries |= {one.entry for each in manifests for name, one in each.declarations.items() if name in assigned}
+    services = {each.services[0] for each in manifests} | {ref.service for ref in listed}
+    found = []
+    for service in sorted(services - {session.settings.service}):  # all projects share that one
+        try:
+            infos = session.run(session.operations.list(service))
+        except FactoryWagerError:  # a store that cannot list must not prevent the undoing
+            session.output.warning(f"could not check {service} for secrets that are only in the store")
+            continue
+        found += [Ref(service, info.name) for info in infos if info.name not in entries]
+    return [ref for ref in found if ref not in listed and ref not in prospect.entries]

@@ -1,0 +1,226 @@
+"""`UndoReport`: what `import --undo` has restored, and what remains."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Container, Iterable, Iterator, Sequence
+from functools import cached_property
+from shlex import quote
+from typing import TYPE_CHECKING, Final, cast
+
+from ...cli.output import STDOUT, fitted, shown
+from ...cli.results import Result
+from ...project.location import NAME
+
+if TYPE_CHECKING:
+    from ...cli.session import Session
+    from ...ledger.journal import Journal
+    from ...model import Ref
+    from ..notes import FileNote
+    from ..undo_entries import UndoneItem
+    from ..write_back import DotenvFile, WriteBack
+    from .documents import RemainingSecret, RevertedPart, UndoneImport
+
+_INCOMPLETE: Final = 20  # as when `import` leaves a secret in its file
+_LISTED: Final = 6  # names in one sentence; the others are counted
+
+
+class UndoReport:
+    """The outcome of undoing these migrations, the latest first.
+
+    Attributes:
+        undone: the migrations that are undone so far, with their files and entries.
+        writes: the files into which stored values were written so far.
+        manifests: the folders that had a manifest before.
+    """
+
+    def __init__(self, session: Session, chosen: Sequence[Journal[FileNote]], *, dry_run: bool) -> None:
+        self.undone: list[tuple[Journal[FileNote], Sequence[UndoneItem]]] = []
+        self.writes: list[WriteBack] = []
+        self.manifests: Sequence[str] = ()
+        self._session = session
+        self._service = chosen[0].items[0].service if chosen else None
+        self._dry_run = dry_run
+        self._remaining: list[RemainingSecret] = []
+        self._dangling: dict[str, list[str]] = {}  # by file, the variables whose entries are removed
+        self._earlier = 0
+
+    def add_undone(self, journal: Journal[FileNote], items: Sequence[UndoneItem]) -> None:
+        self.undone.append((journal, items))
+
+    def add_remaining(
+        self,
+        files: Sequence[DotenvFile],
+        writes: Sequence[WriteBack],
+        removed: Container[Ref],
+        earlier: Sequence[Journal[FileNote]],
+    ) -> None:
+        """Note the lines that still stand for stored values after these writes, and the imports that stay."""
+        self._earlier = _count_imports(earlier)
+        planned = {write.file.path: write for write in writes}
+        for file in {each.path: each for each in (*files, *(write.file for write in writes))}.values():
+            write, path = planned.get(file.path), os.path.relpath(file.path)
+            written, problems = (set(), {}) if write is None else (set(write.written), write.problems)
+            for name, mark in {mark.variable: mark for mark in file.marks}.items():
+                service = mark.places[0].ref.service if mark.places else None
+                self._service = self._service or service
+                if name in written and name not in problems:
+                    continue
+                if mark.places and mark.places[0].ref in removed:
+                    self._dangling.setdefault(path, []).append(name)
+                if name in problems or not (mark.places and mark.places[0].ref in removed):
+                    self._remaining.append(
+                        {"file": path, "name": name, "service": service, "problem": problems.get(name)}
+                    )
+
+    def add_unlisted(self, refs: Sequence[Ref]) -> None:
+        """Note the entries for which no file has a line."""
+        self._remaining += [{"file": None, "name": ref.name, "service": ref.service, "problem": None} for ref in refs]
+
+    def result(self, failure: BaseException | None = None) -> Result[UndoneImport]:
+        """The command's result.
+
+        Args:
+            failure: the error that stopped it halfway.
+        """
+        lines = [*self._say_done(), *self._say_kept()]
+        lines += self._say_remaining() if failure is None else ["Stopped early. Run the same command to continue."]
+        if self._dry_run:
+            lines.append("Dry run: nothing was changed.")
+        text = "\n".join(fitted(shown(line), 2, STDOUT) for line in lines)
+        status = _INCOMPLETE if any(one["problem"] for one in self._remaining) else 0
+        return Result(self._document, text=text, status=status, failure=failure)
+
+    def _document(self) -> UndoneImport:
+        runs = [journal.identity for journal, _ in self.undone]
+        written = [os.path.relpath(write.file.path) for write in self.writes]
+        parts = [cast("RevertedPart", item._asdict()) for _, items in self.undone for item in items]
+        parts += [
+            {"what": "file", "name": path, "outcome": "restored", "reason": None, "needed_by": None} for path in written
+        ]
+        given = [file.given for journal, _ in self.undone for file in journal.items]
+        return {
+            "service": self._service or self._session.settings.service,
+            "store": self._session.store,
+            "run": runs[0] if runs else None,
+            "runs": runs,
+            "dry_run": self._dry_run,
+            "outcome": "would-be-undone" if self._dry_run else "undone",
+            "files": [*dict.fromkeys([*given, *written])],
+            "undone": parts,
+            "written": [name for write in self.writes for name in write.written],
+            "earlier": self._earlier,
+            "remaining": self._remaining,
+        }
+
+    def _list_items(self, what: str) -> list[tuple[str, UndoneItem]]:
+        """The last outcome for each file or entry, under the name that the user knows."""
+        last: dict[tuple[str, str], tuple[str, UndoneItem]] = {}
+        for journal, items in self.undone:
+            variables = {each.name: each.key for file in journal.items for each in file.entries}
+            for item in items:
+                key = (journal.items[0].service if what == "entry" else "", item.name)
+                if item.what == what and (item.outcome != "untouched" or key not in last):
+                    last[key] = variables[item.name] if what == "entry" else item.name, item
+        return list(last.values())
+
+    def _choose(self, done: str, planned: str) -> str:
+        return planned if self._dry_run else done
+
+    def _say_done(self) -> Iterator[str]:
+        files, entries = self._list_items("file"), self._list_items("entry")
+        if self.undone:
+            count = _count_imports(journal for journal, _ in self.undone)
+            acts = [
+                f"{verb} {_join(names)}"
+                for outcome, verb in (("restored", "restore"), ("removed", "remove"))
+                if (names := [name for name, item in files if item.outcome == outcome])
+                for verb in [self._choose(outcome, verb)]
+            ]
+            what = "the import" if count == 1 else f"{count} imports"
+            yield f"{self._choose('Undid', 'Would undo')} {what}: {'; '.join(acts) or 'no file to restore'}."
+        if removed := sum(item.outcome == "removed" for _, item in entries):
+            yield (
+                f"{self._choose('Removed', 'Would remove')} {_count(removed)} from the store; "
+                f"other checkouts of this project can no longer read {'it' if removed == 1 else 'them'}."
+            )
+        if restored := [name for name, item in entries if item.outcome == "restored"]:
+            yield f"{self._choose('Restored', 'Would restore')} the previous stored value of {_join(restored)}."
+        if written := sum(len(write.written) for write in self.writes):
+            paths = _join([os.path.relpath(write.file.path) for write in self.writes])
+            wrote = self._choose("Wrote", "Would write")
+            yield f"{wrote} {_count(written)} back into {paths}. The store keeps its copy."
+
+    def _say_kept(self) -> Iterator[str]:
+        files, entries = self._list_items("file"), self._list_items("entry")
+        kept = self._choose("Kept", "Would keep")
+        if edited := [name for name, item in files if item.reason == "changed"]:
+            yield f"{kept} {_join(edited)}, which was edited after the import. Delete it if you no longer need it."
+        if needed := [name for name, item in files if item.reason == "needed"]:
+            yield f"{kept} {_join(needed)} for the rest of the import. To undo that too, run the command in its folder."
+        reported = {name for name, _ in files}
+        left = [os.path.relpath(os.path.join(folder, NAME)) for folder in self.manifests]
+        if self.writes and (left := [path for path in left if path not in reported and os.path.exists(path)]):
+            yield f"{kept} {_join(left)}. Delete it once nobody uses `fw run` in this project."
+        for journal, items in self.undone:
+            changed = [item.name for item in items if item.what == "entry" and item.reason == "changed"]
+            last = {item.name: name for name, item in entries if item.reason == "changed"}
+            if changed := [name for name in changed if name in last]:
+                yield (
+                    f"{_join([last[name] for name in changed])} changed after the import: the file "
+                    f"{self._choose('got', 'would get')} the OLD value. "
+                    f"The store keeps the new one: {self._make_get(changed, journal.items[0].service)}"
+                )
+        if needed := [name for name, item in entries if item.reason == "needed"]:
+            users = [item.needed_by for _, item in entries if item.needed_by] or ["another file or checkout"]
+            yield f"{kept} {_join(needed)} in the store: still needed by {_join(users)}."
+        if before := [name for name, item in entries if item.outcome == "untouched" and self._was_stored(item)]:
+            yield f"{kept} {_join(before)} in the store, as before the import."
+
+    def _was_stored(self, item: UndoneItem) -> bool:
+        return item.reason is None and item.name in self._stored_before
+
+    @cached_property
+    def _stored_before(self) -> set[str]:
+        notes = (each for journal, _ in self.undone for file in journal.items for each in file.entries)
+        return {each.name for each in notes if each.state == "unchanged"}
+
+    def _say_remaining(self) -> Iterator[str]:
+        problems: dict[tuple[str | None, str], list[str]] = {}
+        unlisted: dict[str, list[str]] = {}
+        for one in self._remaining:
+            if one["problem"] is not None:
+                problems.setdefault((one["file"], one["problem"]), []).append(one["name"])
+            elif one["file"] is None:
+                unlisted.setdefault(one["service"] or "", []).append(one["name"])
+        for (file, problem), names in problems.items():
+            yield f"Could not write {', '.join(names)} into {file}: {problem}."
+        if problems:
+            yield "Those lines are unchanged. Read a stored value with `fw get NAME`, and do not delete its entry."
+        for file, names in self._dangling.items():
+            yield f"{file} still refers to removed secrets: {_join(names)}. Copy their values from the restored file."
+        waiting = [one["name"] for one in self._remaining if one["file"] is not None and one["problem"] is None]
+        parts = [f"Still only in the store: {_join(waiting)}."] if waiting else []
+        if self._earlier:
+            parts.append(f"{_count(self._earlier, 'other import')} {'remains' if self._earlier == 1 else 'remain'}.")
+        if parts:
+            yield f"{' '.join(parts)} To undo everything: fw import --undo --all{self._session.store_option}"
+        for service, names in unlisted.items():
+            yield f"Only in the store, in no dotenv file: {_join(names)}. To read: {self._make_get(names, service)}"
+
+    def _make_get(self, entries: Sequence[str], service: str) -> str:
+        return f"fw get {quote(entries[0])} --service {quote(service)}{self._session.store_option}"
+
+
+def _count_imports(journals: Iterable[Journal[FileNote]]) -> int:
+    return len({journal.items[0].batch or journal.identity for journal in journals})
+
+
+def _count(number: int, noun: str = "secret") -> str:
+    return f"{number:,} {noun}{'' if number == 1 else 's'}"
+
+
+def _join(names: Sequence[str]) -> str:
+    names = [*dict.fromkeys(names)]
+    more = len(names) - _LISTED
+    return ", ".join(names) if more <= 1 else f"{', '.join(names[:_LISTED])} and {more:,} more"

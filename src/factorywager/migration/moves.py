@@ -1,0 +1,98 @@
+"""Find the migrations of a project from any of its folders, also after the project was moved or renamed.
+
+A record follows the project only if its files are gone from their old place.  Otherwise this folder is a copy, and the
+record belongs to the original.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import PurePath
+
+from ..errors import FactoryWagerError
+from ..ledger.journal import Journal
+from ..project.dotenv.lines import index_lines
+from . import drafts, notes
+from .checkout import Checkout, is_below, list_above
+from .notes import FileNote
+from .plan import Treatment
+from .runs import is_of
+
+
+def find_moves(journals: Sequence[Journal[FileNote]], checkout: Checkout) -> dict[str, Mapping[str, str]]:
+    """The migrations whose files have moved into this checkout: by identity, the new path of each old one."""
+    found: dict[str, Mapping[str, str]] = {}
+    for journal in journals:
+        home, paths = checkout.find_home(journal.items[0].service), notes.paths(journal)
+        if home is None or not paths or all(map(os.path.lexists, paths)):
+            continue
+        for old in _list_origins(journal):
+            if old == home:
+                break
+            move = _map_paths([*paths, *journal.items[0].manifests], old, home)
+            if _fits(journal, move):
+                found[journal.identity] = move
+                break
+    return found
+
+
+def select_own(journals: Sequence[Journal[FileNote]], checkout: Checkout, start: str) -> list[Journal[FileNote]]:
+    """The migrations of the project around a folder and of its apps, the earliest first."""
+    folders = checkout.own
+    if checkout.folder not in checkout.projects:  # the manifest was deleted, or is not written yet
+        written = {os.path.dirname(path) for one in journals for path in one.items[0].manifests}
+        folders = [next((folder for folder in list_above(start) if folder in written), start)]
+
+    def is_inside(journal: Journal[FileNote]) -> bool:
+        return any(is_below(path, folders[0]) for path in notes.paths(journal))
+
+    def is_own(journal: Journal[FileNote]) -> bool:
+        first = journal.items[0]
+        if any(is_of(journal, folder) for folder in folders):
+            return True
+        declared = any(os.path.dirname(path) in folders for path in first.manifests)
+        return is_inside(journal) and (declared or checkout.find_home(first.service) in folders)
+
+    own = {one.identity: one.items[0].batch for one in journals if is_own(one)}
+    batches = set(own.values()) - {None}
+    return [one for one in journals if one.identity in own or (one.items[0].batch in batches and is_inside(one))]
+
+
+def _list_origins(journal: Journal[FileNote]) -> Iterator[str]:
+    """The folders in which the project's manifest may have been, the likeliest first."""
+    yield from sorted((os.path.dirname(path) for path in journal.items[0].manifests), key=len, reverse=True)
+    for path in sorted(notes.paths(journal)):
+        yield from map(str, PurePath(path).parents)
+
+
+def _map_paths(paths: Sequence[str], old: str, new: str) -> dict[str, str]:
+    """The new paths.  A file outside of the folder has moved with it only if it is gone from its old place."""
+    move = {}
+    for path in paths:
+        try:
+            target = os.path.normpath(os.path.join(new, os.path.relpath(path, old)))
+        except ValueError:  # on another drive
+            continue
+        if is_below(path, old) or (os.path.lexists(target) and not os.path.lexists(path)):
+            move[path] = target
+    return move
+
+
+def _fits(journal: Journal[FileNote], move: Mapping[str, str]) -> bool:
+    """Whether the migration's files have left their old place, and look like its own at the new one."""
+    files = [file for file in journal.items if file.path in move]
+    if any(os.path.lexists(file.path or "") for file in files):
+        return False
+    return any(_has_marks(journal, file, move[file.path or ""]) for file in files)
+
+
+def _has_marks(journal: Journal[FileNote], file: FileNote, path: str) -> bool:
+    try:
+        raw = drafts.read(path)
+    except FactoryWagerError:
+        return False
+    if raw is None or journal.unfinished or file.after is None or file.treatment is not Treatment.REPLACE:
+        return raw is not None
+    lines = index_lines(raw.decode("utf-8-sig", "replace"))
+    return b"fw://" in raw or any(lines[each.key].form != "value" for each in file.entries if each.key in lines)

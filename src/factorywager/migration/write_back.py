@@ -1,0 +1,238 @@
+"""Write stored values back in place of the comments and references in a project's dotenv files, without any record."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from functools import cache, partial
+from typing import TYPE_CHECKING, Final, NamedTuple
+from zlib import crc32
+
+from ..errors import CorruptError, FactoryWagerError
+from ..model import Ref, Secret
+from ..model.reference import SCHEME, parse
+from ..project.dotenv.layout import is_dotenv_name
+from ..project.dotenv.lines import Line, index_lines, name_shadowed_entry
+from ..project.dotenv.loaders import LOADERS, UNKNOWN, Loader
+from ..project.needs.declaration_drafts import is_copy, profile_of
+from ..project.trust import Trust
+from . import drafts
+from .checkout import Checkout, load_project
+from .importing.spelling import read_spelling
+from .merging_edits import Statement, join_statements, split_statements
+
+if TYPE_CHECKING:
+    from ..project.project import Project
+    from ..transports.files.exchange import FileDraft
+
+_EXAMPLES: Final = frozenset({"example", "sample", "template", "tpl", "tmpl", "dist", "defaults", "schema"})
+
+
+class Place(NamedTuple):
+    """An entry, and its store if a reference names one."""
+
+    store: str | None
+    ref: Ref
+
+
+class Mark(NamedTuple):
+    """A line that stands for a stored value.
+
+    Attributes:
+        number: its index in `DotenvFile.statements`.
+        places: the entries that may have the value, the strongest first.
+        is_foreign: whether the line names another project's service, which `run` would not read either.
+    """
+
+    number: int
+    variable: str
+    places: Sequence[Place]
+    is_foreign: bool = False
+
+
+class DotenvFile(NamedTuple):
+    """A dotenv file of a project.
+
+    Attributes:
+        loaders: their names, as the manifest has them; ``None`` if it does not list the file.
+    """
+
+    path: str
+    raw: bytes
+    statements: Sequence[Statement]
+    marks: Sequence[Mark]
+    loaders: Sequence[str] | None
+
+    def __repr__(self) -> str:
+        return f"DotenvFile({self.path!r})"
+
+
+class WriteBack(NamedTuple):
+    """The new content of one file.
+
+    Attributes:
+        written: the variables that get their values.
+        problems: by variable, why the others do not.
+    """
+
+    file: DotenvFile
+    after: bytes
+    written: Sequence[str]
+    problems: Mapping[str, str]
+
+    def __repr__(self) -> str:
+        return f"WriteBack({self.file.path!r})"
+
+    def rehearse(self) -> None:
+        """Raise the errors that `write` would raise, as far as they can be known."""
+        drafts.rehearse(self._draft(), self.after)
+
+    def write(self) -> None:
+        """Change the file in one step, unless another program has changed it."""
+        draft = self._draft()
+        draft.remove()  # of a killed process
+        draft.write(self.after)
+        draft.swap(self.file.raw)
+
+    def _draft(self) -> FileDraft:
+        return drafts.draft(self.file.path, "0-0", crc32(os.fsencode(os.path.basename(self.file.path))), "old")
+
+
+def read_dotenvs(
+    checkout: Checkout, named: Sequence[str], contents: Mapping[str, bytes | None], known: Sequence[str] = ()
+) -> list[DotenvFile]:
+    """The dotenv files of a project and its apps.
+
+    Args:
+        named: the only files to read; empty for all.
+        contents: by path, the bytes to assume instead of a file's own.
+        known: more files of the project, absolute.
+    """
+    paths: dict[str, tuple[str, str, Sequence[str] | None]] = {}  # folder, name and loaders, by real path
+    for folder in checkout.own:
+        for path, loaders in _list_files(folder, checkout.projects.get(folder)):
+            paths.setdefault(os.path.realpath(path), (folder, os.path.basename(path), loaders))
+    for path in map(os.path.realpath, (*named, *known)):
+        paths.setdefault(path, (os.path.dirname(path), os.path.basename(path), None))
+    files = []
+    for path in dict.fromkeys(map(os.path.realpath, named)) or paths:
+        folder, name, loaders = paths[path]
+        raw = contents.get(path) or (drafts.read(path) if os.path.isfile(path) else None)
+        if raw is not None:
+            statements = split_statements(raw)
+            files.append(DotenvFile(path, raw, statements, _find_marks(statements, folder, name), loaders))
+    return files
+
+
+def plan_write_back(
+    file: DotenvFile, values: Mapping[Place, Secret], find_loaders: Callable[[str], Sequence[str]]
+) -> WriteBack:
+    """The file with these values in place of its marks, and every other byte unchanged.
+
+    Args:
+        find_loaders: returns the loaders of a file that the manifest does not list.
+    """
+    names = find_loaders(file.path) if file.loaders is None else file.loaders
+    loaders = [LOADERS[name] for name in names if name in LOADERS] or [LOADERS[UNKNOWN]]
+    statements, written, problems = list(file.statements), [], {}
+    for mark in file.marks:
+        if mark.is_foreign:
+            problems[mark.variable] = f"not this project's secret (to allow it: --service {mark.places[0].ref.service})"
+            continue
+        value = next((values[place] for place in mark.places if place in values), None)
+        text = None if value is None else _spell_value(value, loaders)
+        if text is not None:
+            statements[mark.number] = _assign_value(statements[mark.number], text)
+            written.append(mark.variable)
+        elif value is not None:
+            problems[mark.variable] = f"no quoting gives {' and '.join(each.title for each in loaders)} the exact value"
+        else:
+            problems[mark.variable] = "not found in the store" if mark.places else "no entry is known for the line"
+    return WriteBack(file, join_statements(statements, file.raw), [*dict.fromkeys(written)], problems)
+
+
+def _list_files(folder: str, project: Project | None) -> Iterator[tuple[str, Sequence[str] | None]]:
+    """The files that a folder's manifest lists, with their loaders; then those beside it, except for examples."""
+    for table in () if project is None else project.manifest.dotenvs:
+        if os.path.realpath(table.directory) == folder:
+            yield from ((os.path.join(folder, name), table.loaders) for name in table.files)
+    with suppress(OSError):
+        for name in sorted(os.listdir(folder)):
+            is_example = not _EXAMPLES.isdisjoint(name.lower().replace("-", ".").split("."))
+            if is_dotenv_name(name) and not is_example and not is_copy(name):
+                yield os.path.join(folder, name), None
+
+
+def _find_marks(statements: Sequence[Statement], folder: str, name: str) -> list[Mark]:
+    lines = [(number, one.line) for number, one in enumerate(statements) if one.line is not None]
+    assigned = {line.name for _, line in lines if line.form != "comment"}
+    project = None
+    if any(line.form == "reference" or SCHEME in line.text for _, line in lines):
+        profile = profile_of(name)
+        project = (load_project(folder, [profile]) if profile else None) or load_project(folder)
+    is_foreign = cache(partial(_is_foreign, project))
+    marks = []
+    for number, line in lines:
+        if line.form == "reference":
+            marks.append(Mark(number, line.name, _list_declared(line, project)))
+        elif (line.name not in assigned or line.form == "value") and line.text.lstrip("'\"").startswith(SCHEME):
+            places = _list_named(line)
+            marks.append(Mark(number, line.name, places, any(is_foreign(one.ref.service) for one in places)))
+    return marks
+
+
+def _is_foreign(project: Project | None, service: str) -> bool:
+    if project is None:
+        return False
+    own = [*project.manifest.services, *(each.get("service") for each in project.manifest.sources.values())]
+    return not (service in own or service.rpartition("/")[0] in own or Trust().is_allowed(project))
+
+
+def _list_named(line: Line) -> list[Place]:
+    try:
+        ref, store, field, version = parse(line.text.strip("'\""))
+    except CorruptError:
+        return []
+    return [Place(store, ref)] if field is None and version is None else []
+
+
+def _list_declared(line: Line, project: Project | None) -> list[Place]:
+    declaration = None if project is None else project.manifest.declarations.get(line.name)
+    if project is None or declaration is None:
+        return []
+    keeper = project.manifest.keeper(declaration)
+    source = {} if keeper is None else project.manifest.sources[keeper]
+    entry = declaration.named_in(keeper or "") or declaration.entry
+    entry = name_shadowed_entry(entry) if line.is_shadowed else entry
+    services = [source["service"]] if source.get("service") else project.manifest.services_of(line.name)
+    store = None if source.get("kind") in (None, "store") else source["kind"]
+    return [Place(store, Ref(service, entry)) for service in services]
+
+
+def _spell_value(value: Secret, loaders: Sequence[Loader]) -> str | None:
+    """The text after ``NAME=`` from which each loader reads exactly this value; ``None`` if there is none."""
+    try:
+        text = bytes(value.bytes).decode()
+    except (UnicodeDecodeError, FactoryWagerError):
+        return None
+    escaped = text.replace("\\", "\\\\").replace('"', '\\"')
+    one_line = escaped.replace("\n", "\\n").replace("\r", "\\r")
+    inner = [text, one_line, escaped, text.replace("\n", "\\n")]
+    inner += [each.replace("$", dollar) for dollar in ("\\$", "$$") for each in inner]
+    spellings = [text, f"'{text}'", *(f'"{each}"' for each in inner), f"`{text}`"]
+    spellings += [text.replace("$", "\\$"), "'" + text.replace("\\", "\\\\").replace("'", "\\'") + "'"]
+    for written in dict.fromkeys(spellings):
+        line = index_lines(f"A={written}").get("A")
+        if line is not None and line.text == written and all(read_spelling(each, written) == text for each in loaders):
+            return written
+    return None
+
+
+def _assign_value(statement: Statement, written: str) -> Statement:
+    line, text = statement.line, statement.text
+    assert line is not None  # it is a mark
+    begin, end = line.span
+    head = text[begin:end].removeprefix("#").lstrip(" \t")
+    head = head[: len(head) - len(head.partition(line.name)[2].lstrip(" \t=:"))]
+    return Statement(text[:begin] + head + written + text[end:], statement.end, None)
