@@ -15,6 +15,7 @@ from factorywager.detection.tokens import TOKENS, Token, known
 from factorywager.formats.classification import judge, passwords_in_commands, suspect
 
 LETTERS = (string.ascii_letters + string.digits) * 12
+HEX = "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b"
 
 
 @pytest.mark.parametrize("token", TOKENS, ids=lambda token: token.name)
@@ -109,6 +110,16 @@ def test_names_are_distinct_and_revocations_are_sentences() -> None:
         ("TEAMS", f"https://a.webhook.office.com/webhookb2/b@c/IncomingWebhook/{'0a1b2c3d' * 4}/d", "webhook"),
         ("MOT_DE_PASSE", "made-up", "name"),
         ("BLOB", '{"password": "made-up"}', "JSON with a secret"),
+        ("TWITTER_COOKIES", f'[{{"key":"auth_token","value":"{HEX}"}}]', "JSON with a secret"),
+        ("TWITTER_COOKIES", f'[{{\\"key\\":\\"ct0\\",\\"value\\":\\"{HEX}\\"}}]', "JSON with a secret"),
+        ("SITE_COOKIES", f"[{{'name': 'session_id', 'value': '{HEX}'}}]", "JSON with a secret"),
+        ("STATE", f'{{"jar":[{{"name":"user_id","value":"{HEX}","httpOnly":true}}]}}', "JSON with a secret"),
+        ("SITE_COOKIES", f'["auth_token={HEX}; Path=/"]', "JSON with a secret"),
+        ("TASK", '{"environment":[{"Name":"DB_PASSWORD","Value":"made-up"}]}', "JSON with a secret"),
+        ("HEADERS", '{"Authorization":"Bearer made-up-0123"}', "JSON with a secret"),
+        ("HEADERS", f'{{"x-honeycomb-team":"{HEX}"}}', "JSON with a secret"),
+        ("MAIL", '{"host":"mail","auth":{"user":"bob","pass":"made-up"}}', "JSON with a secret"),
+        ("CLIENTS", '{"tokens":["made-up"]}', "JSON with a secret"),
         ("NEXT_PUBLIC_KEY", f"sk_live_{LETTERS[:24]}", "Stripe secret key"),
         ("THING", "9f86d081884c7d659a2feaa0c55ad015", "random"),
         ("THING", "kX9v2LmQ8rTz4WbN7yPd", "random"),
@@ -124,6 +135,15 @@ def test_secrets_are_proposed(key: str, value: str, reason: str) -> None:
     ("key", "value"),
     [
         ("PORT", "5432"),
+        ("CORS_ORIGINS", '["http://localhost:3000","https://shop.example.com"]'),
+        ("FLAGS", '[{"key":"new-checkout-2024","value":"enabled"},{"name":"theme","value":"dark"}]'),
+        ("OPTIONS", '{"auth":"none","cookie":"session","signature":"Shop 24, Main Street","maxTokens":"4096"}'),
+        ("SITE_COOKIES", '[{"name":"lang","value":"en-US","domain":".example.com"}]'),
+        ("TWITTER_COOKIES", '[{"key":"auth_token","value":"<your-token>"},{"key":"ct0","value":""}]'),
+        ("ADMIN_IDS", f'["{HEX}"]'),
+        ("BUILD", f'{{"commit":"{HEX}"}}'),
+        ("JWKS", f'{{"keys":[{{"kty":"OKP","x":"{HEX}"}}]}}'),
+        ("PATTERN", "[a-z]{8}"),
         ("foreign_keys.owner", "users"),
         ("auth.database", "shop"),
         ("DATABASE_HOST", "db.internal.example.com"),

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import string
 from collections.abc import Iterator
+from itertools import islice
 from typing import TYPE_CHECKING, Final
 
 from ..detection.indirect_values import instruction, without_substitutions
@@ -145,6 +146,7 @@ _CONTAINER: Final = MarkedPattern(
     r"(?i)(.{0,500}(?:[a-z][_-]?keys|bearer|tokens?|passwords?|secrets?))(?:\.\"[^\"]+\"|\.[^.\"]+)\Z", "."
 )
 
+_MOST_FIELDS: Final = 2000  # that are judged in one JSON value
 _SPACE: Final = string.whitespace  # ASCII's, as in the patterns of `detection.tokens`
 _SWITCHES: Final = ("true", "false", "yes", "no", "on", "off")
 PLACEHOLDER: Final = "a placeholder"  # `Judgement.why_not` of one
@@ -264,7 +266,7 @@ def _suspicion(key: str, text: str, token: Token | None) -> Suspicion | None:
         return None
     reason = _inside(text)
     if reason is None and not public:
-        reason = _by_name_or_look(key, text)
+        reason = _by_name_or_look(key, text) or _find_in_json(key, text)
     return None if reason is None else Suspicion(reason)
 
 
@@ -275,6 +277,21 @@ def _by_name_or_look(key: str, text: str) -> str | None:
     if is_named:
         return None if is_setting(text) else "name"
     return "random" if is_named is None and _is_random(text) else None
+
+
+def _find_in_json(key: str, text: str) -> str | None:
+    if not text.startswith(("[", "{")):
+        return None
+    from .json_fields import list_fields
+
+    for name, value in islice(list_fields(key, text), _MOST_FIELDS):
+        suspicion = suspect(name, value)
+        # Names such as "auth" and "cookie" also hold settings: `{"auth": "none"}`.
+        is_word = len(value) < 12 or " " in value or is_plain(value) or not any(map(str.isdigit, value))
+        is_telling = any(mark in name.lower() for mark in ("pass", "secret", "token"))
+        if suspicion is not None and (suspicion.reason != "name" or is_telling or not is_word):
+            return "JSON with a secret"
+    return None
 
 
 def passwords_in_commands(text: str) -> Iterator[tuple[int, int]]:
