@@ -79,6 +79,10 @@ def test_what_is_missing_is_reported_and_nothing_is_made(project: CommandLine) -
     assert project("list", "--all", "--json").out == b"[]\n"
     assert "factorywager setup DB_PASSWORD PORT MADE" in done.err
     assert done.err.count("\n") == 2
+    assert done.err.startswith("error: p: 5 variables, 4 problems found\n")
+    assert done.out.decode().splitlines()[:2] == ["DB_PASSWORD is missing", "PORT is missing"]
+    assert b"MAYBE" not in done.out
+    assert re.search(rb"MAYBE +missing optional", project("check", "--verbose").out)
 
 
 def test_an_invalid_value_is_named_without_a_part_of_it(project: CommandLine) -> None:
@@ -93,7 +97,7 @@ def test_an_invalid_value_is_named_without_a_part_of_it(project: CommandLine) ->
     done = project("check")
     assert done.status == 0
     assert "made-up-1" not in done.out.decode() + done.err
-    assert "all values are there and valid: 5 declarations" in done.err
+    assert (done.out, done.err) == (b"", "p: 5 variables, no problems found\n")
 
 
 @pytest.mark.long
@@ -127,7 +131,7 @@ def test_a_locked_store_is_not_a_missing_value(project: CommandLine) -> None:
     assert project("vault", "init", "--mode", "passphrase", env=opened).status == 0
     done = project("check")
     assert done.status not in (0, 3, 14)
-    assert "failed" in done.out.decode()
+    assert "PORT could not be read" in done.out.decode()
     assert project("setup", "PORT", stdin=b"80").status == done.status
 
 
@@ -146,6 +150,23 @@ def test_code_that_reads_what_is_not_declared_is_wrong(project: CommandLine) -> 
     assert [each["name"] for each in document["unused"]] == ["MADE", "MAYBE"]  # DB_PASSWORD is in URL
     (project.directory / "app.js").write_text("process.env.PORT")
     assert project("check", "--code").status == 0
+
+
+def test_the_settings_of_an_imported_project_need_no_declaration(command: CommandLine) -> None:
+    files = {
+        "factorywager.toml": '[project]\nname = "p"\n[dotenv]\nfiles = [".env"]\n[secrets]\nAPI_KEY = {}\n',
+        ".env": "# API_KEY=fw://p/api-key\nIN_FILE=\n# DROPPED=fw://p/dropped\n",
+        ".env.example": "IN_EXAMPLE=1\nDROPPED=\n",
+        ".env.test": "IN_MODE=1\n",
+        "app.js": "\n".join(f"process.env.{name}" for name in ("API_KEY", "IN_FILE", "IN_EXAMPLE", "IN_MODE")),
+    }
+    for name, text in files.items():
+        (command.directory / name).write_text(text)
+    done = command("check", "--code", "--offline")
+    assert (done.status, done.out) == (0, b""), done
+    (command.directory / "more.js").write_text("process.env.NOWHERE; process.env.DROPPED")
+    done = command("check", "--code", "--offline", "--json")
+    assert (done.status, [each["name"] for each in json.loads(done.out)["undeclared"]]) == (2, ["DROPPED", "NOWHERE"])
 
 
 def test_the_search_of_programs_reports_each_file(tmp_path: Path) -> None:

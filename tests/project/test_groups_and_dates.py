@@ -135,7 +135,8 @@ def test_check_and_explain_say_when_a_value_is_due(command: CommandLine) -> None
         assert command("set", name, "--service", "com.example.shop", stdin=b"made-up").status == 0
     done = command("check")
     assert done.status == 0
-    assert "A is due on 20" in done.out.decode()
+    assert "A is due" not in done.out.decode()
+    assert "A is due on 20" in command("check", "--verbose").out.decode()
     assert "B has been due since 2020-01-31: it ends on 2020-01-31 (expires)" in done.out.decode()
     explained = command("explain", "B").out.decode()
     assert "It has been due since 2020-01-31" in explained

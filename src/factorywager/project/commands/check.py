@@ -1,14 +1,16 @@
 """Checks a project: its files, whether each value is there, and whether it is valid.
 
-It asks for no value, creates none and prints none.  `--offline` checks the files only.  `--code` also compares the
-declarations with the variables that the source code reads: a variable that is read but not declared is an error, and
-one that no code seems to read is a warning.  In GitHub Actions, each finding is also an annotation.
+It prints the problems and a summary; `--verbose` lists every variable and its source.  It asks for no value, creates
+none and prints none.  `--offline` checks the files only.  `--code` also compares the declarations with the variables
+that the source code reads: a variable that is read but not declared is an error, and one that no code seems to read is
+a warning.  In an imported project, settings in its dotenv and example files need no declaration.  In GitHub Actions,
+each finding is also an annotation.
 """
 
 from __future__ import annotations
 
 import os
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ...cli.options import ScopedOptions, flag
 from ...cli.output import shown
@@ -28,10 +30,20 @@ if TYPE_CHECKING:
     from ..outcome import ValueOutcome
     from .documents import Checked, VariableChecked
 
+# How each status that fails the check is worded.
+_PROBLEMS: Final = {
+    "missing_required": "is missing",
+    "would_generate": "is missing",
+    "invalid": "is invalid",
+    "failed": "could not be read",
+}
+_ABSENT: Final = ("has no such entry", "is not set", "is not there")  # reasons that add nothing to "is missing"
+
 
 class Options(ScopedOptions):
     code: bool = flag("--code", help="also compare the declarations with the variables that the source code reads")
     offline: bool = flag("--offline", help="check only the files; read no values")
+    verbose: bool = flag("--verbose", help="list every variable with its status and source")
 
 
 def run(session: Session, options: Options) -> Result[Checked]:
@@ -55,16 +67,16 @@ def run(session: Session, options: Options) -> Result[Checked]:
         failure = _failure(session, outcomes)
     usage = _usage(session) if options.code else None
     if usage is not None and usage.undeclared and failure is None:
-        failure = _undeclared(usage)
+        failure = ArgumentValueError("variables are not declared", hint=_advise_declaring(manifest))
     report = _Report(manifest, outcomes, due, groups, usage, "" if usage is None else _base(session))
-    count = len(manifest.declarations)
-    what = "one declaration" if count == 1 else f"{count} declarations"
-    well = f"the project's files are correct: {what}" if options.offline else f"all values are there and valid: {what}"
+    summary = report.summarize(len(names), failed=failure is not None)
+    if failure is not None:
+        failure.message = summary  # the lines above it have the details
     return Result(
         report.document,
-        table=report.table(),
-        text="\n".join(map(shown, report.lines())) or None,
-        note=() if failure is not None else well,
+        table=report.table() if options.verbose else None,
+        text="\n".join(map(shown, report.lines(verbose=options.verbose))) or None,
+        note=() if failure is not None else summary,
         failure=failure,
     )
 
@@ -99,9 +111,6 @@ def _failure(session: Session, outcomes: Mapping[str, ValueOutcome]) -> FactoryW
     try:
         current.resolver(session).require(outcomes, at_run=False)
     except FactoryWagerError as error:
-        # the table has the rest: the other lines, or the places that were searched for the only value
-        first, _, others = error.message.partition("\n")
-        error.message = first if others else first.partition(": ")[0]
         if isinstance(error, NotFoundError):
             from .team_advice import team_advice
 
@@ -114,24 +123,37 @@ def _failure(session: Session, outcomes: Mapping[str, ValueOutcome]) -> FactoryW
 def _usage(session: Session) -> Comparison:
     from ..needs.usage import compared
 
-    file = nearest(os.path.realpath(os.curdir), current.project(session).root)
+    project = current.project(session)
+    file = nearest(os.path.realpath(os.curdir), project.root)
     with of_a_scan(session.output) as progress:
-        return compared(current.project(session).manifest, file.directory, progress)
+        usage = compared(project.manifest, file.directory, progress)
+    settings = _list_dotenv_names(project.manifest, project.root)
+    return usage._replace(undeclared=[each for each in usage.undeclared if each.name not in settings])
+
+
+def _list_dotenv_names(manifest: Manifest, root: str) -> set[str]:
+    """The settings of an imported project, whose manifest declares only secrets.
+
+    A line that `import` left in place of a secret does not count: without its declaration, nothing delivers the value.
+    """
+    from ...transports.repositories import top_of
+    from ..dotenv.layout import Layout
+
+    layouts = [Layout(table, top_of(root) or root) for table in manifest.dotenvs]
+    files = [file for layout in layouts for file in (*layout.files, *layout.examples)]
+    lines = [line for file in files for line in file.lines.values()]
+    return {line.name for line in lines} - {line.name for line in lines if line.form != "value"}
+
+
+def _advise_declaring(manifest: Manifest) -> str:
+    if manifest.dotenvs:
+        return "declare a secret with `fw add NAME`, and add a setting to .env or .env.example"
+    return "declare each with `fw add NAME`"
 
 
 def _base(session: Session) -> str:
     """The directory of the nearest manifest, from the current one."""
     return os.path.relpath(nearest(os.path.realpath(os.curdir), current.project(session).root).directory)
-
-
-def _undeclared(usage: Comparison) -> FactoryWagerError:
-    names = [each.name for each in usage.undeclared]
-    what = (
-        "a variable is read but not declared"
-        if len(names) == 1
-        else f"{len(names)} variables are read but not declared"
-    )
-    return ArgumentValueError(f"{what}: {', '.join(names)}", hint="declare each with `factorywager add NAME`")
 
 
 class _Report:
@@ -165,11 +187,22 @@ class _Report:
         rows = [(name, _said(each), _why(each)) for name, each in (self._outcomes or {}).items()]
         return Table(("VARIABLE", "STATUS", "SOURCE OR REASON"), rows) if rows else None
 
-    def lines(self) -> list[str]:
-        """The findings that the table does not have."""
+    def summarize(self, checked: int, *, failed: bool) -> str:
+        """The one line that ends the output."""
+        head = f"{self._manifest.project}: {_count(checked, 'variable')}"
+        if failed:
+            problems = len(self._find_problems()) + len(self._groups) + len(self._undeclared or ())
+            return f"{head}, {_count(problems, 'problem')} found"
+        warnings = len(self._find_overdue()) + len(self._unused or ())
+        found = _count(warnings, "warning") if warnings else "no problems found"
+        return f"{head}, {found}{' (values not checked)' if self._outcomes is None else ''}"
+
+    def lines(self, *, verbose: bool) -> list[str]:
+        """The findings; with ``verbose``, those that the table does not have."""
         return [
+            *(() if verbose else map(_describe_problem, self._find_problems())),
             *self._groups,
-            *(f"{name} {when}" for name, when in self._due.items()),
+            *(f"{name} {when}" for name, when in (self._due if verbose else self._find_overdue()).items()),
             *(f"{name} is read but not declared: {_few(places)}" for name, places in (self._undeclared or {}).items()),
             *(
                 f"{name} is declared, and no code that reads it was found: {place}"
@@ -178,18 +211,16 @@ class _Report:
             *(map(str, self._annotations()) if wanted() else ()),
         ]
 
-    def _annotations(self) -> Iterator[Annotation]:
-        from ..outcome import ValueStatus
+    def _find_problems(self) -> list[ValueOutcome]:
+        return [each for each in (self._outcomes or {}).values() if each.status in _PROBLEMS]
 
-        for name, each in (self._outcomes or {}).items():
-            if each.status in (
-                ValueStatus.MISSING_REQUIRED,
-                ValueStatus.WOULD_GENERATE,
-                ValueStatus.INVALID,
-                ValueStatus.FAILED,
-            ):
-                place = next(reversed(self._manifest.declared_at(name)), None)
-                yield Annotation("error", place, f"{name}: {_said(each)}: {_why(each)}")
+    def _find_overdue(self) -> dict[str, str]:
+        return {name: when for name, when in self._due.items() if when.startswith("has been due")}
+
+    def _annotations(self) -> Iterator[Annotation]:
+        for each in self._find_problems():
+            place = next(reversed(self._manifest.declared_at(each.name)), None)
+            yield Annotation("error", place, f"{each.name}: {_said(each)}: {_why(each)}")
         for group in self._groups:
             yield Annotation("error", None, group)
         for name, places in (self._undeclared or {}).items():
@@ -223,6 +254,16 @@ class _Report:
             "due": self._due.get(name),
             "declared": list(self._manifest.declared_at(name)),
         }
+
+
+def _describe_problem(outcome: ValueOutcome) -> str:
+    reasons = [str(each) for each in outcome.tried if each.why not in _ABSENT]
+    details = "; ".join([*reasons, *filter(None, [outcome.problem])])
+    return f"{outcome.name} {_PROBLEMS[outcome.status]}{f': {details}' if details else ''}"
+
+
+def _count(number: int, noun: str) -> str:
+    return f"{number} {noun}{'' if number == 1 else 's'}"
 
 
 def _said(outcome: ValueOutcome) -> str:
