@@ -6,14 +6,17 @@ import json
 import re
 import subprocess
 import sys
+import tomllib
 from pathlib import Path
 
 import pytest
 
 from harness.bun import Bun
 from harness.gnome_keyring import GnomeKeyring
+from harness.parts import require
 
 SERVICE = "com.factorywager.cli"
+GUIDES = Path(__file__).parents[2] / "docs/guides"
 
 ENV_FILE = """\
 # a developer's real file has comments, quotes and exports
@@ -29,11 +32,11 @@ JWT_SECRET=0123abcd
 
 @pytest.fixture
 def factorywager(daemon: GnomeKeyring, tmp_path: Path):
-    def run(*args: str, stdin: str | None = None) -> str:
+    def run(*args: str, stdin: str | None = None, cwd: Path = tmp_path) -> str:
         done = subprocess.run(
             [sys.executable, "-m", "factorywager", *args],
             env={**daemon.bus.env, "FACTORYWAGER_STORE": "secret-service"},
-            cwd=tmp_path,
+            cwd=cwd,
             input=stdin,
             stdin=subprocess.DEVNULL if stdin is None else None,
             capture_output=True,
@@ -46,6 +49,21 @@ def factorywager(daemon: GnomeKeyring, tmp_path: Path):
         return done.stdout
 
     return run
+
+
+def _read_examples(page: str) -> list[str]:
+    return re.findall(r"^```js\n(.*?)^```", (GUIDES / page).read_text(), re.M | re.S)
+
+
+def _run_script(runtime: str, text: str, folder: Path, daemon: GnomeKeyring) -> str:
+    """The output of a script that is started without `fw run`."""
+    (folder / "app.mjs").write_text(text)
+    words = [*require(runtime), "app.mjs"]
+    done = subprocess.run(
+        words, cwd=folder, env=daemon.bus.env, capture_output=True, text=True, timeout=60, check=False
+    )
+    assert done.returncode == 0, done.stderr
+    return done.stdout
 
 
 def _everything(bun: Bun) -> dict[str, str | None]:
@@ -90,9 +108,19 @@ def test_generate_jwt(bun: Bun, factorywager) -> None:
 
 
 @pytest.mark.long
-def test_migrate_moves_a_real_file_where_bun_reads_it(bun: Bun, factorywager, tmp_path: Path) -> None:
-    (tmp_path / ".env").write_text(ENV_FILE)
-    factorywager("migrate", ".env", "--service", SERVICE)
+def test_the_quick_start_in_a_clone(bun: Bun, daemon: GnomeKeyring, factorywager, tmp_path: Path) -> None:
+    """Clone, change into a subfolder, migrate without options, and read the values with Bun."""
+    (git,) = require("git")
+    clone, folder = tmp_path / "clone", tmp_path / "clone/.factory-wager"
+    folder.mkdir(parents=True)
+    for words in (["init", "--quiet"], ["remote", "add", "origin", "https://example.com/acme/analysis.git"]):
+        subprocess.run([git, *words], cwd=clone, check=True, timeout=60)
+    (folder / "package.json").write_text('{"name": "analysis"}')
+    (folder / ".env").write_text(ENV_FILE)
+    factorywager("migrate", cwd=folder)
+    assert factorywager("get-token") == "made-up-token\n"  # from another folder
+    (example,) = _read_examples("migrate.md")
+    assert _run_script("bun", f"{example}console.log(password)", tmp_path, daemon) == "pa ss/wörd#1\n"
     assert _everything(bun) == {
         "tier-api-token": "made-up-token",
         "db-host": "db.example",
@@ -102,6 +130,21 @@ def test_migrate_moves_a_real_file_where_bun_reads_it(bun: Bun, factorywager, tm
         "db-database": "tier",
         "jwt-signing-key": "0123abcd",
     }
+
+
+@pytest.mark.long
+def test_javascript_reads_an_imported_projects_secrets(daemon: GnomeKeyring, factorywager, tmp_path: Path) -> None:
+    shop, key = tmp_path / "shop", "made-up-key-7Qb2aZ93"
+    shop.mkdir()
+    (shop / ".env").write_text(f"STRIPE_SECRET_KEY={key}\nPORT=3000\n")
+    factorywager("import", cwd=shop)
+    from_environment, from_keyring = _read_examples("frameworks.md")
+    service = tomllib.loads((shop / "factorywager.toml").read_text())["project"]["service"]
+    assert f'service: "{service}"' in from_keyring
+    assert _run_script("bun", f"{from_keyring}console.log(key)", shop, daemon) == f"{key}\n"
+    for runtime in ("bun", "node"):
+        assert key not in _run_script(runtime, f"{from_environment}console.log(key)", shop, daemon)
+        assert factorywager("run", "--", *require(runtime), "app.mjs", cwd=shop) == f"{key}\n"
 
 
 @pytest.mark.long
