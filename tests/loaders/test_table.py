@@ -10,7 +10,7 @@ from factorywager.project.dotenv.loaders import LOADERS, UNKNOWN
 from harness.loaders import PROBES, build_environment
 
 FILE = "REFERENCE=${FW_SET}\nUNSET=${FW_UNSET}\nDOLLAR=${FW_DOLLAR}\nBOTH=file\n"
-CALLER = {"FW_SET": "value", "FW_DOLLAR": "a${FW_SET}", "BOTH": "caller", "OUTSIDE": "caller"}
+CALLER = {"FW_SET": "value", "FW_DOLLAR": "a${FW_SET}\\$b", "BOTH": "caller", "OUTSIDE": "caller"}
 NAMES = ("REFERENCE", "UNSET", "DOLLAR", "BOTH", "OUTSIDE", "LOCAL")
 
 

@@ -47,7 +47,7 @@ _NODE_DOUBLE: Final = r"\\[\\r]"  # Node's own parser leaves \r alone
 _EXPANDED: Final = r"\$[\w.{($]|\x00\(|\\\\|\Aencrypted:"
 _BUN: Final = r"\$(?!\Z)|\\\\|\x00\Z"
 _DOTENVY: Final = _list_escapes("\\'\"$ n")
-_SYMFONY: Final = r"\$[\w{(:}]|\\"
+_SYMFONY: Final = r"\$[\w{(:}]|\\|\x00\("
 _RUBY: Final = r"\$[\w{(]|\\|\x00\(|\A\x00"
 _GO: Final = r"\$[A-Z0-9_{(]|\\"
 _COMPOSE: Final = r"\$|\\"
@@ -103,10 +103,10 @@ _RULES: Final[Mapping[str, Mapping[str, _Rule]]] = {
     "phpdotenv": {
         _BARE: _Rule(r"[\s#]|\$\{|=\""),
         "'": _Rule(r'\n|="'),
-        '"': _Rule(r"\$\{|\\", _list_escapes('\\"$fnrtv')),
+        '"': _Rule(r"\$\{|\\|\n.*=\Z", _list_escapes('\\"$fnrtv')),
     },
     "symfony": {
-        _BARE: _Rule(rf"[\s'\"]|\x00\(|{_SYMFONY}", _DOLLAR),
+        _BARE: _Rule(rf"[\s'\"]|{_SYMFONY}", _DOLLAR),
         "'": _Rule(""),
         '"': _Rule(_SYMFONY, _list_escapes('"$nr')),
     },
