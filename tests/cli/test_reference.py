@@ -13,8 +13,7 @@ from factorywager import errors
 from factorywager.cli import main
 from factorywager.cli.options import CommonOptions, Field
 from factorywager.cli.registry import NAMES, load
-from factorywager.rotation.commands.due import PERSON
-from factorywager.scan.commands.scan import FOUND, UNSEARCHED
+from factorywager.cli.statuses import FOUND, PERSON, UNSEARCHED
 from factorywager.transports.launch import NOT_EXECUTABLE, NOT_FOUND
 from harness.backups import back_up
 from harness.command_line import CommandLine

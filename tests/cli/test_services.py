@@ -11,8 +11,8 @@ from hypothesis import strategies as st
 from factorywager import Secret
 from factorywager.api.database import Database
 from factorywager.cli.output import shown
-from factorywager.cli.terminal.secret_input import checked
 from factorywager.errors import ArgumentValueError
+from factorywager.model.storable import require_storable
 
 _TEXT = st.text(st.characters(exclude_categories=("Cs",), exclude_characters="\0"), min_size=1)
 
@@ -54,9 +54,9 @@ def test_values_are_accepted_just_when_they_are_text_without_nul(raw: bytes) -> 
         good = False
     if not good:
         with pytest.raises(ArgumentValueError):
-            checked(Secret(raw))
+            require_storable(Secret(raw))
     else:
-        assert checked(Secret(raw)).reveal() == text
+        assert require_storable(Secret(raw)).reveal() == text
 
 
 @pytest.mark.long

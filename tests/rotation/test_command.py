@@ -10,11 +10,11 @@ from pathlib import Path
 import pytest
 
 from factorywager.cli.main import main
+from factorywager.cli.statuses import PERSON
 from factorywager.errors import ArgumentValueError
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
 from factorywager.project.manifest.policy import is_within
-from factorywager.rotation.commands.due import PERSON
 from rotation.campaign import operations, stored
 
 _CLI = "com.factorywager.cli"

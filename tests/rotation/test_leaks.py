@@ -11,12 +11,12 @@ from typing import Any
 import pytest
 
 from factorywager.cli.main import main
+from factorywager.cli.statuses import FOUND
 from factorywager.errors import UnavailableError
 from factorywager.flow import Flow
 from factorywager.flow.blocking import run
 from factorywager.ledger import leaks
 from factorywager.model import Ref, Secret
-from factorywager.scan.commands.scan import FOUND
 from factorywager.scan.finding import Finding, ScanTarget, seen_by_others
 from factorywager.stores.store import Options
 from factorywager.stores.vault.store import VaultStore

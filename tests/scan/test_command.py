@@ -11,8 +11,8 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.cli.statuses import FOUND
 from factorywager.detection.tokens import TOKENS
-from factorywager.scan.commands.scan import FOUND
 from harness.command_line import CommandLine
 from harness.parts import require
 from harness.process import Process

@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from factorywager.cli.statuses import FOUND, UNSEARCHED
 from factorywager.detection.common_words import is_ordinary
 from factorywager.errors import CorruptError
 from factorywager.flow import Flow, blocking
@@ -18,7 +19,6 @@ from factorywager.model.several import Several
 from factorywager.operations import Operations
 from factorywager.scan import page, proof
 from factorywager.scan.commands.report import table_of
-from factorywager.scan.commands.scan import FOUND, UNSEARCHED
 from factorywager.scan.document import coverage, finding_document
 from factorywager.scan.finding import Findings, ScanTarget
 from factorywager.scan.scan import Report, Scope

@@ -14,12 +14,12 @@ import pytest
 
 from factorywager import __version__
 from factorywager.cli.output import shown
+from factorywager.cli.statuses import FOUND
 from factorywager.errors import AuthenticationError, CorruptError, FactoryWagerError, UnavailableError
 from factorywager.flow import blocking
 from factorywager.ledger import signing
 from factorywager.operations import Operations
 from factorywager.scan import proof, sealing
-from factorywager.scan.commands.scan import FOUND
 from factorywager.scan.scan import Scope
 from harness.command_line import CommandLine
 from harness.parts import require

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.scan.commands.scan import FOUND, UNSEARCHED
+from factorywager.cli.statuses import FOUND, UNSEARCHED
 from harness.command_line import CommandLine
 from harness.parts import require
 

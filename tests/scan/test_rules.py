@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.scan.commands.scan import FOUND, UNSEARCHED
+from factorywager.cli.statuses import FOUND, UNSEARCHED
 from factorywager.scan.files import Limits
 from factorywager.scan.finding import Excluded
 from factorywager.scan.scan import Report

@@ -10,9 +10,9 @@ from pathlib import Path
 import pytest
 
 from factorywager import MemoryStore, Ref, Secret
+from factorywager.cli.statuses import FOUND, UNSEARCHED
 from factorywager.flow import blocking
 from factorywager.operations import Operations
-from factorywager.scan.commands.scan import FOUND, UNSEARCHED
 from factorywager.scan.scan import Scope, scan
 from harness.command_line import CommandLine
 from harness.forks import fork, status_of

@@ -174,6 +174,7 @@ WRITING = (
     | {
         "cli.terminal",
         "cli.terminal.secret_input",
+        "model.storable",
         "model.utf8",
         "chain.best_practices",
         "transports.files",

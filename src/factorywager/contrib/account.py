@@ -187,10 +187,11 @@ def _show_lines() -> None:
 
 def _typed(session: Session) -> Secret:
     """A token from a hidden prompt, or from standard input if it is not a terminal."""
-    from ..cli.terminal.secret_input import checked, read_secret
+    from ..cli.terminal.secret_input import read_secret
+    from ..model.storable import require_storable
 
     try:
         sys.stdin.fileno()
     except (AttributeError, OSError, ValueError):  # a test's own: click.testing.CliRunner
-        return checked(Secret(sys.stdin.readline().rstrip("\n")))
+        return require_storable(Secret(sys.stdin.readline().rstrip("\n")))
     return read_secret(session, None, "Token")

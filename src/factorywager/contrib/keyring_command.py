@@ -142,10 +142,11 @@ def _show(texts: dict[str, str], *, as_json: bool) -> None:
 def _store(passwords: Passwords, service: str, user: str) -> int:
     import os
 
-    from ..cli.terminal.secret_input import checked, read_stdin
+    from ..cli.terminal.secret_input import read_stdin
     from ..flow import Deadline
     from ..flow.blocking import run
     from ..model import Secret
+    from ..model.storable import require_storable
 
     if os.isatty(0):
         from ..cli.terminal.prompts import Prompts
@@ -153,7 +154,7 @@ def _store(passwords: Passwords, service: str, user: str) -> int:
         secret = Prompts(True).secret(f"Password for {user!r} in {service!r}")
     else:
         secret = Secret.adopt(read_stdin(Deadline(30)))
-    run(passwords.set(service, user, checked(secret)))
+    run(passwords.set(service, user, require_storable(secret)))
     return 0
 
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ..cli.terminal.secret_input import checked as usable
 from ..model.fields import InvalidError
+from ..model.storable import require_storable
 from . import current
 from .manifest import delivered
 
@@ -36,7 +36,7 @@ def problem_of(declaration: Declaration, value: Secret) -> str | None:
         delivered.checked(declaration, delivered.extracted(declaration, raw))
     except InvalidError as error:
         return str(error)
-    usable(value)
+    require_storable(value)
     return None
 
 

@@ -18,10 +18,10 @@ from ...cli.options import argument, option, optional, version_number
 from ...cli.results import Result, Table
 from ...cli.session import Session
 from ...cli.spans import iso, local
+from ...cli.statuses import PERSON
 from ...errors import ArgumentValueError
 from ...history.commands import restore
 from ...project.naming import words
-from ...rotation.commands.due import PERSON
 from ..file import opened
 from ..merging import Fate
 from ..restoring import Restoring

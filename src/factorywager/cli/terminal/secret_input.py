@@ -9,7 +9,6 @@ from ...errors import ArgumentValueError, TooLongError
 from ...flow import Deadline
 from ...model import Secret
 from ...model.locked import LockedBuffer
-from ...model.ref import HAS_NUL
 from ...transports.files.descriptor import read_into, written
 
 if TYPE_CHECKING:
@@ -36,6 +35,8 @@ def read_secret(session: Session, given: str | None, question: str) -> Secret:
         DeadlineError: stdin did not end in time.
         InteractionNotAllowedError, CanceledError: see `Prompts`.
     """
+    from ...model.storable import require_storable  # credential helpers import this module and do not need it
+
     if given is not None and given != "-":
         session.output.warning(_UNWISE)
         raw = Secret(given)
@@ -43,7 +44,7 @@ def read_secret(session: Session, given: str | None, question: str) -> Secret:
         raw = session.prompts.secret(question)
     else:
         raw = Secret.adopt(read_stdin(Deadline(session.options.timeout)))
-    return checked(raw)
+    return require_storable(raw)
 
 
 def read_password(session: Session, file: str) -> Secret:
@@ -57,33 +58,6 @@ def read_password(session: Session, file: str) -> Secret:
         if piped:
             return piped
     return session.prompts.secret(f"The password of {file}")
-
-
-def checked(raw: Secret) -> Secret:
-    """``raw``, if every program that shares the store can read it; wiped otherwise.
-
-    An empty value deletes in Bun's interface.  Here it is a mistake: the program at the other end of the pipe has
-    probably failed.
-    """
-    from ...model.utf8 import is_utf8  # not for a tool's question, which comes the same way
-
-    problem: ArgumentValueError | None = None
-    with raw.bytes as view:
-        if not view:
-            problem = ArgumentValueError(
-                "the value is empty: nothing was stored", hint="`factorywager delete NAME` deletes an entry"
-            )
-        elif not is_utf8(view):
-            hint = "encode binary values, as base64 or hex"
-            if sorted(view[:2]) == [0xFE, 0xFF]:  # the byte-order mark
-                hint = "convert it from UTF-16, for instance with: iconv -f UTF-16 -t UTF-8"
-            problem = ArgumentValueError("the value is not UTF-8 text: nothing was stored", hint=hint)
-        elif 0 in view:
-            problem = ArgumentValueError(HAS_NUL)
-    if problem is not None:
-        raw.wipe()
-        raise problem
-    return raw
 
 
 def read_stdin(deadline: Deadline, *, line: bool = False) -> LockedBuffer:

@@ -15,9 +15,9 @@ from ...cli.options import ConfirmedOptions, InternalOptions, argument, name_to_
 from ...cli.output import shown
 from ...cli.results import Result
 from ...cli.session import Session
-from ...cli.terminal.secret_input import checked
 from ...errors import CanceledError, ConflictError, FactoryWagerError, InteractionNotAllowedError
 from ...model import Ref, Secret
+from ...model.storable import require_storable
 from ...project.demands import warn_of_rules
 from ...project.naming import to_store
 from ...stores.store import Options as StoreOptions
@@ -82,7 +82,7 @@ def _store(session: Session, options: Options, ref: Ref, before: Secret | None, 
         session.confirm(ref, f"The text is empty. Delete {shown(str(ref))} from the {session.store} store?")
         session.run(operations.delete(ref))
         return "deleted"
-    after = checked(after)
+    after = require_storable(after)
     warn_of_rules(session, ref, after)
     if session.run(operations.get(ref)) != before:
         if not (session.at_terminal or options.yes):

@@ -17,6 +17,7 @@ from ...cli.output import shown
 from ...cli.results import Result, Table
 from ...cli.session import Session
 from ...cli.spans import iso, span
+from ...cli.statuses import UNSEARCHED
 from ...overview.current import UNUSED, gathering
 from ...overview.wording import answer, notes, unknown
 from ...scan.document import coverage, stated
@@ -25,7 +26,6 @@ from ..attention import AttentionReason, Needy
 if TYPE_CHECKING:
     from ...history.commands.documents import Standing
 
-UNSEARCHED: Final = 21  # as `scan` has it
 _MOST: Final = 8  # rows of one kind, so that all fits on a screen
 
 

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Final, cast
 
 from ...cli.results import Result, Table
 from ...cli.spans import iso_of
+from ...cli.statuses import FOUND
 from ...flow import Deadline
 from ...formats.document import OTHERS_STAY
 from ...ledger.fingerprints import SHOWN
@@ -36,7 +37,6 @@ if TYPE_CHECKING:
 _DONE: Final = {"new": "migrated", "conflict": "replaced"}
 _FILE_DONE: Final = {Treatment.BLANK: "blanked", Treatment.REPLACE: "replaced"}
 
-LEFT: Final = 20  # the exit status if a likely secret is left; `scan` has the same
 _UNREMARKABLE: Final = ("configuration", "empty", "not taken", "--except")
 _REFERENCES: Final = ("is a reference already", "are references already")
 _MOST: Final = 8  # names in one note
@@ -139,14 +139,14 @@ class MigrateReport:
         return "there is nothing to migrate"
 
     def _status(self) -> int:
-        """`LEFT` if a secret stays that the user did not leave out, or a variable stays that the user named."""
+        """`FOUND` if a secret stays that the user did not leave out, or a variable stays that the user named."""
         choice = self._choice
         if any(one.fixed and one.found.key in choice.named for one in self._left):
-            return LEFT
+            return FOUND
         if choice.limited:
             return 0
         stays = (one for one in self._left if one.reason and one.why != "--except")
-        return LEFT if any(one.fixed or not choice.answered for one in stays) else 0
+        return FOUND if any(one.fixed or not choice.answered for one in stays) else 0
 
     def _afterwards(self) -> Iterator[str]:
         """Notes on the new state of the files, on the programs that read them, and on undoing."""

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 from datetime import datetime
-from typing import TYPE_CHECKING, Final, cast
+from typing import TYPE_CHECKING, cast
 
 from ...cli.results import Result, Table
 from ...cli.spans import iso, local
+from ...cli.statuses import PERSON
 from ...errors import FactoryWagerError, NotFoundError
 from ...ledger.journal import Journal
 from ...ledger.leaks import known
@@ -23,8 +24,6 @@ if TYPE_CHECKING:
     from ...cli.session import Session
     from ..rotations import Rotations
     from .documents import RotationsShown
-
-PERSON: Final = 22  # exit status: something needs a person
 
 
 def plan(session: Session) -> Result[RotationsShown]:

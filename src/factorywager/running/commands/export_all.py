@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ...cli.results import Result
 from ...cli.spans import iso
+from ...cli.statuses import PERSON
 from ...errors import ArgumentValueError, ConflictError, CorruptError, NotFoundError
 from ...model import Ref, Secret
-from ...rotation.commands.due import PERSON
 from ...transports.files.private import create_whole
 from ...transports.files.writing import write_over
 from ..exports.managers import FORMS, MANAGERS, ExportedEntry, Manager

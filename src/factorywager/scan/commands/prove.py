@@ -19,12 +19,13 @@ from ...cli.options import flag, option
 from ...cli.output import BOLD, STDOUT, fitted, painted, shown
 from ...cli.results import Result
 from ...cli.session import Session
+from ...cli.statuses import FOUND, UNSEARCHED
 from ...cli.terminal import progress as line
 from ...errors import ArgumentValueError
 from ...ledger import signing
 from .. import page, proof, sealing
 from ..page import PageLine
-from .scan import FOUND, UNSEARCHED, ScopeOptions, scope
+from .scan import ScopeOptions, scope
 
 if TYPE_CHECKING:
     from .documents import Proof

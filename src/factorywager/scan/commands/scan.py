@@ -19,6 +19,7 @@ from ...cli.options import RehearsedOptions, file_to_write, flag, option, remain
 from ...cli.results import Result
 from ...cli.session import Session
 from ...cli.spans import before_now
+from ...cli.statuses import FOUND, UNSEARCHED
 from ...cli.terminal import progress as line
 from ...errors import ArgumentValueError, NotFoundError
 from ...ledger import leaks
@@ -34,9 +35,6 @@ from .report import count, notes_of, result_of, table_of
 
 if TYPE_CHECKING:
     from .documents import Scanned
-
-FOUND: Final = 20  # the exit status that distinguishes a finding from a failure
-UNSEARCHED: Final = 21  # nothing was found, but something that was asked for could not be searched
 
 
 def _places(text: str) -> frozenset[str]:

@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING, Final
 from ...cli.options import flag, option
 from ...cli.results import Result
 from ...cli.session import Session
+from ...cli.statuses import PERSON
 from ...errors import ArgumentValueError, CanceledError, CorruptError
 from ...flow import Deadline
 from ...model.stored_format import StoredFormat
-from ...rotation.commands.due import PERSON
 from ...transports.files.reading import FileKind, read_named
 from ..merging import Consent
 from .parts import ALWAYS, SyncOptions, document_of, needs_person, of_age, syncing, table_of, what

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from ...cli.options import file_to_write, flag, option
 from ...cli.results import Result
 from ...cli.session import Session
-from ...scan.commands.scan import FOUND
+from ...cli.statuses import FOUND
 from ...transports.files.writing import write_over
 from .apply import FORMAT
 from .parts import SyncOptions, document_of, of_age, syncing, table_of

@@ -11,7 +11,7 @@ from ...cli.options import ProjectOptions, RehearsedOptions, optional
 from ...cli.results import Result
 from ...cli.session import Session
 from ...cli.spans import iso_of
-from ...rotation.commands.due import PERSON
+from ...cli.statuses import PERSON
 from .parts import syncing
 
 if TYPE_CHECKING:

@@ -1,0 +1,9 @@
+"""Exit statuses of commands that did their work and have something to report.  Those of failures are in `errors`."""
+
+from __future__ import annotations
+
+from typing import Final
+
+FOUND: Final = 20  # a finding: a plaintext copy, a secret left in its file, a pending change
+UNSEARCHED: Final = 21  # nothing was found, but something that was asked for could not be searched
+PERSON: Final = 22  # something needs a person's decision

@@ -1,0 +1,37 @@
+"""`require_storable`: the values that a user may store."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ..errors import ArgumentValueError
+from .ref import HAS_NUL
+from .utf8 import is_utf8
+
+if TYPE_CHECKING:
+    from .secret import Secret
+
+
+def require_storable(raw: Secret) -> Secret:
+    """``raw``, if every program that shares the store can read it; wiped otherwise.
+
+    An empty value deletes in Bun's interface.  Here it is a mistake: the program at the other end of the pipe has
+    probably failed.
+    """
+    problem: ArgumentValueError | None = None
+    with raw.bytes as view:
+        if not view:
+            problem = ArgumentValueError(
+                "the value is empty: nothing was stored", hint="`factorywager delete NAME` deletes an entry"
+            )
+        elif not is_utf8(view):
+            hint = "encode binary values, as base64 or hex"
+            if sorted(view[:2]) == [0xFE, 0xFF]:  # the byte-order mark
+                hint = "convert it from UTF-16, for instance with: iconv -f UTF-16 -t UTF-8"
+            problem = ArgumentValueError("the value is not UTF-8 text: nothing was stored", hint=hint)
+        elif 0 in view:
+            problem = ArgumentValueError(HAS_NUL)
+    if problem is not None:
+        raw.wipe()
+        raise problem
+    return raw
