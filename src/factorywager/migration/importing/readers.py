@@ -14,6 +14,12 @@ from .detection.tree import Tree, Use, is_project_file, match_path
 
 # These pass the file's values on, and are not part of a program that could run inside a container.
 _OUTSIDE: Final = frozenset({"compose", "compose-env-file", "docker-env-file", "shell", "make", UNKNOWN})
+_TOX_FILES: Final = {
+    "tox.toml": "",
+    "tox.ini": r"(?m)^\[(?:tox|testenv)\b",
+    "setup.cfg": r"(?m)^\[tox:tox\]",
+    "pyproject.toml": r"(?m)^\[tool\.tox\b",
+}
 
 
 class Reader(NamedTuple):
@@ -83,13 +89,18 @@ class Survey:
         for parent in self._tree.list_parents(folder):
             for name in self._tree.folders.get(parent, ()):
                 path = os.path.join(parent, name)
-                if name in ("turbo.json", "turbo.jsonc"):
+                if name in ("turbo.json", "turbo.jsonc") and not self._is_loose(path):
                     yield Reader(TURBO, path)
-                elif name in ("tox.ini", "tox.toml", "setup.cfg", "pyproject.toml"):
-                    if name == "tox.toml" or re.search(
-                        r"(?m)^\[(?:tox|testenv|tool\.tox)\b", self._tree.read_text(path)
-                    ):
-                        yield Reader(TOX, path)
+                elif name in _TOX_FILES and re.search(_TOX_FILES[name], self._tree.read_text(path)):
+                    yield Reader(TOX, path)
+
+    def _is_loose(self, path: str) -> bool:
+        """Whether a turbo.json leaves the filter off, and no script turns it on."""
+        scripts = self._tree.read_text(os.path.join(os.path.dirname(path), "package.json"))
+        text = self._tree.read_text(path)
+        old = '"pipeline"' in text and "passthroughenv" not in text.lower()  # version 1 filters only on request
+        loose = re.search(r'(?m)^[ \t{]*"envMode": *"loose"', text) is not None
+        return (old or loose) and "--env-mode" not in scripts
 
 
 def is_project_folder(folder: str) -> bool:

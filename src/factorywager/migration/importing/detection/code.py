@@ -7,9 +7,9 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 
-from ....project.dotenv.loaders import UNKNOWN
+from ....project.dotenv.loaders import LOADERS, UNKNOWN
 from .paths import Source, read_expression
-from .tree import Use, join_paths
+from .tree import PARSES, Use, join_paths
 
 MODE_FILES: Final = (".env", ".env.*")
 STANDARD_FILES: Final = (
@@ -27,7 +27,7 @@ _HINTS: Final = (
     re.compile(rb"otenv"),
 )
 _WORDS: Final[Mapping[str, tuple[bytes, ...]]] = {
-    "node": (b"loadEnv", b"ConfigModule.forRoot", b"envDir"),
+    "node": (b"loadEnv", b"ConfigModule.forRoot", b"envDir", b"Bun.", b"bun:"),
     "python": (b"import environ", b"read_env", b"decouple", b"BaseSettings"),
     "go": (b"viper", b"gotenv"),
 }
@@ -52,7 +52,11 @@ _WRITES: Final = (
     r"""(?i)write_?(?:file|text)|appendFile|file_put_contents|File\.write|\.write(?:lines)?\(|["'][wa]\+?["']"""
 )
 _TEST_FILE: Final = re.compile(r"[._](?:test|spec)\.\w+$|^test_|Test\.\w+$")
-_PARSES: Final = "{evidence} parses {file} itself, so it will not see the moved secrets."
+# Options with which the file wins over the environment, in libraries for which `LOADERS` has no such variant.
+_OVERRIDES: Final = r"overwrite=True|\.Over[lL]oad\(|create\w*Mutable\(|Dotenv\.over|->overload\(|_override\("
+_OVERRIDDEN: Final = (
+    "{evidence} lets {file} override the environment, but a variable that you set will now beat its secrets."
+)
 
 
 def may_load(language: str, raw: bytes) -> bool:
@@ -62,19 +66,25 @@ def may_load(language: str, raw: bytes) -> bool:
 
 def find_code_uses(language: str, source: Source) -> list[Use]:
     """The loaders that a source file calls.  A use without paths is a library that is imported but loads no file."""
-    uses = [Use(loader, source.path, paths) for loader, paths in _FINDERS[language](source)]
-    if any(use.paths for use in uses) or _TEST_FILE.search(os.path.basename(source.path)):
-        return uses
-    if source.has(_WRITES):
+    caveat = _OVERRIDDEN if language != "node" and source.has(_OVERRIDES) else ""
+    uses = [
+        Use(loader, source.path, paths, "" if LOADERS[loader].overrides else caveat)
+        for loader, paths in _FINDERS[language](source)
+    ]
+    if any(use.paths for use in uses) or _TEST_FILE.search(os.path.basename(source.path)) or source.has(_WRITES):
         return uses
     read = [path for call in source.find_calls(_READS) for path in source.locate_named(call)]
     for found in re.finditer(r"\.(?:read_text|open)\(", source.text):
         read += source.locate_named(source.text[max(0, found.start() - 200) : found.start()].rpartition("\n")[2])
     if read:
         parses = source.has(_SPLITS)
-        uses.append(Use(UNKNOWN, source.path, tuple(read), _PARSES if parses else "", weak=not parses))
+        uses.append(Use(UNKNOWN, source.path, tuple(read), PARSES if parses else "", weak=not parses))
+    elif language == "node" and source.has(r"""\bBun\.\w|from ["']bun[:"']"""):
+        uses.append(Use("bun", source.path, join_paths(source.project, STANDARD_FILES), weak=True))
     elif not uses and source.has(r"(?im)^.{0,80}\b(?:import|require|use|using)\b.{0,80}dotenv"):
-        uses.append(Use(UNKNOWN, source.path, source.locate_argument(""), weak=True))
+        known = {"node": "dotenv", "python": "python-dotenv", "ruby": "ruby-dotenv"}.get(language, UNKNOWN)
+        loader = known if source.has(r"""(?:from|import|require)[ (]+["']?dotenv["'\s]""") else UNKNOWN
+        uses.append(Use(loader, source.path, source.locate_argument(""), weak=True))
     return uses
 
 
@@ -99,7 +109,7 @@ def _locate_option(source: Source, arguments: str, name: str) -> tuple[str, ...]
 
 def _find_bindings(source: Source, module: str, function: str) -> str | None:
     """A pattern for the calls of a module's function, under any name; ``None`` if the module is not imported."""
-    quoted = rf"""["'](?:npm:)?(?:{module})["']"""
+    quoted = rf"""["'](?:npm:|[^"'\n]{{0,200}}node_modules/)?(?:{module})["']"""
     if not source.has(rf"(?:from|import|require)\s*\(?\s*{quoted}"):
         return None
     names = [rf"{quoted}\s*\)+\s*\.(?:default\.)?(?:{function})", rf"(?i:dotenv\w*)\.(?:{function})"]
@@ -124,7 +134,6 @@ def _find_node(source: Source) -> _Found:
             yield loader, source.locate_default(".env")
     family = "dotenv(?:-safe|-defaults|-extended)?"
     if calls := _find_bindings(source, family, "config|configDotenv|load"):
-        yield plain, ()
         for arguments in source.find_calls(calls):
             loader = "dotenv-override" if _is_on(arguments, "override") else plain
             if _read_option(arguments, "processEnv") or (not expands and source.has(r"\.parsed\b|\{ *parsed\b")):
@@ -136,6 +145,8 @@ def _find_node(source: Source) -> _Found:
     for arguments in source.find_calls(_find_bindings(source, "@dotenvx/dotenvx", "config") or "(?!)"):
         paths = _locate_option(source, arguments, "path")
         yield "dotenvx", source.locate_default(*MODE_FILES) if "convention" in arguments else paths
+    for arguments in source.find_calls(_find_bindings(source, "@dotenvx/dotenvx", "parse") or "(?!)"):
+        yield "dotenvx", source.locate_named(arguments)
     for arguments in source.find_calls(_find_bindings(source, "dotenv-flow", "config") or "(?!)"):
         yield "dotenv-flow", _locate_all(source, _read_option(arguments, "path") or "", MODE_FILES)
     yield from _find_node_frameworks(source)
@@ -169,36 +180,45 @@ def _locate_all(source: Source, folder: str, names: tuple[str, ...]) -> tuple[st
     return join_paths(os.path.dirname(source.locate_in(folder, ".env*")[0]), names)
 
 
-def _find_python(source: Source) -> _Found:
-    def locate(arguments: str, default: tuple[str, ...]) -> tuple[str, ...]:
-        if found := re.search(r"find_dotenv\((?:\s*(?:filename=)?[\"']([\w.-]+))?", arguments):
-            return source.tree.find_upward(source.folder, found[1] or ".env")
-        first = re.sub(r"\b(?:verbose|override|overwrite|encoding|interpolate|recurse)\s*=[^,]*,?", "", arguments)
-        return source.locate_argument(first) if first.strip() else default
+def _locate_python(source: Source, arguments: str, default: tuple[str, ...]) -> tuple[str, ...]:
+    if found := re.search(r"find_dotenv\((?:\s*(?:filename=)?[\"']([\w.-]+))?", arguments):
+        return source.tree.find_upward(source.folder, found[1] or ".env")
+    first = re.sub(r"\b(?:verbose|override|overwrite|encoding|interpolate|recurse)\s*=[^,]*,?", "", arguments)
+    if first.strip() and "find_dotenv(" in source.text:
+        return source.locate_named(first) or default
+    return source.locate_argument(first) if first.strip() else default
 
+
+def _find_python(source: Source) -> _Found:
     upward = source.tree.find_upward(source.folder)
     if source.has(r"\b(?:from|import) +(?:\w+, *)*dotenv\b"):
         alias = re.search(r"load_dotenv as (\w+)", source.text)
         for arguments in source.find_calls(rf"\b(?:load_dotenv|read_dotenv{f'|{alias[1]}' if alias else ''})"):
             loader = "python-dotenv-override" if _is_on(arguments, "override") else "python-dotenv"
-            yield UNKNOWN if "interpolate=False" in arguments else loader, locate(arguments, upward)
-        for arguments in source.find_calls(r"\bdotenv_values"):
-            yield "dotenv-values", locate(arguments, upward)
-        for arguments in source.find_calls(r"\bget_key"):
-            yield "dotenv-values", locate(arguments, upward)
+            yield UNKNOWN if "interpolate=False" in arguments else loader, _locate_python(source, arguments, upward)
+        for arguments in source.find_calls(r"\b(?:dotenv_values|dotenv\.get_key)"):
+            yield "dotenv-values", _locate_python(source, arguments, upward)
+    yield from _find_python_settings(source)
+
+
+def _find_python_settings(source: Source) -> _Found:
+    upward = source.tree.find_upward(source.folder)
     if source.has(r"BaseSettings|SettingsConfigDict|\b_env_file\b"):
         yield "pydantic-settings", ()
         for found in re.finditer(r"""(?<![a-z])env_file["']?(?:: *[\w |]+(?==))? *[:=]\s*+(?!None)""", source.text):
-            yield "pydantic-settings", source.locate_argument(read_expression(source.text, found.end(), ",\n"))
+            yield "pydantic-settings", _locate_python(source, read_expression(source.text, found.end(), ",\n"), upward)
     environs = source.has(r"\b(?:from|import) environs\b")
-    if source.has(r"(?m)^\s*(?:from environ import|import (?:\w+, *)*environ\b)"):
+    if source.has(r"(?m)^[ \t]*(?:from environ import|import (?:\w+, *)*environ\b)"):
         yield "django-environ", ()
     for arguments in source.find_calls(r"\.read_env"):
         if environs:
             loader = "python-dotenv-override" if _is_on(arguments, "override") else "python-dotenv"
-            yield loader, locate(arguments, upward)
+            yield loader, _locate_python(source, arguments, upward)
         else:
-            yield "django-environ", locate(arguments, source.tree.find_first([source.folder, *source.working], ".env"))
+            yield (
+                "django-environ",
+                _locate_python(source, arguments, source.tree.find_first([source.folder, *source.working], ".env")),
+            )
     if source.has(r"\b(?:from|import) decouple\b"):
         named = [path for call in source.find_calls("RepositoryEnv") for path in source.locate_argument(call)]
         yield "python-decouple", tuple(named) or upward
@@ -244,8 +264,8 @@ def _find_go(source: Source) -> _Found:
         yield loader, ()
         for arguments in source.find_calls(r"\.SetConfigFile"):
             yield loader, source.locate_named(arguments) or source.locate_named(source.text, 0)
-        for name in re.findall(r'\.SetConfigName\("([\w.-]*)"\)', source.text):
-            name = name if ".env" in name else f"{name}.env"
+        for stem in re.findall(r'\.SetConfigName\("([\w.-]*)"\)', source.text):
+            name = stem if ".env" in stem else f"{stem}.env"
             for folder in list(source.find_calls(r"\.AddConfigPath")) or [""]:
                 yield loader, source.locate_in(folder, name)
 

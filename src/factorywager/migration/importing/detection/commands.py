@@ -10,7 +10,9 @@ from typing import Final
 from ....project.dotenv.loaders import UNKNOWN
 from .code import MODE_FILES, STANDARD_FILES
 from .paths import clean_path
-from .tree import Tree, Use, join_paths
+from .tree import PARSES, Tree, Use, join_paths
+
+_Found = Iterator[tuple[str, list[str], str]]  # a loader, its files as they are written, and a caveat
 
 _SCRIPT: Final = re.compile(
     r"(?:GNUm|[Mm])akefile|\.?[Jj]ustfile|Taskfile[\w.]*\.ya?ml|Procfile[\w.]*|\.envrc|\.?mise[\w.]*\.toml|.+\.(?:sh|bash|zsh|mk)"
@@ -26,13 +28,12 @@ _DOTENV_CLI: Final = re.compile(
 _INSTALLS: Final = re.compile(r"\b(?:install|add|i|echo|import|require)\s")
 
 _DOCKER: Final = "{evidence} passes {file} to `docker --env-file`, so that container will not get the moved secrets."
-_PARSES: Final = "{evidence} parses {file} itself, so it will not see the moved secrets."
 _EDITOR: Final = "{evidence} loads {file} for the debugger, which gets the moved secrets only under `fw run`."
 
 
-def is_script(folder: str, name: str) -> bool:
-    """Whether a file holds commands or a task runner's settings."""
-    return _SCRIPT.fullmatch(name) is not None or ("." not in name and os.path.basename(folder) in ("bin", "scripts"))
+def is_script(name: str) -> bool:
+    """Whether a file of this name holds commands or a task runner's settings."""
+    return _SCRIPT.fullmatch(name) is not None
 
 
 def find_script_uses(tree: Tree, path: str, text: str) -> Iterator[Use]:
@@ -40,7 +41,7 @@ def find_script_uses(tree: Tree, path: str, text: str) -> Iterator[Use]:
     folder, name = os.path.split(path)
     text = re.sub(r"(?m)^[ \t]*(?:#|//).*", "", text).replace("\\\n", " ")
     folders = [folder]
-    if name.endswith(("sh", "launch.json", "devcontainer.json")) or "." not in name:
+    if name.endswith(("sh", "launch.json", "devcontainer.json")) or not is_script(name):
         folders = list(dict.fromkeys([folder, tree.find_project(folder), tree.top]))
     yield from _find_settings(tree, path, text, folders)
     values = dict(re.findall(r"""(?m)^[ \t]*(?:export )?(\w+) *[?:]?= *["']?(\S*\.env[\w.]*)\}?["']?$""", text))
@@ -56,8 +57,8 @@ def find_script_uses(tree: Tree, path: str, text: str) -> Iterator[Use]:
 def _locate(tree: Tree, folders: list[str], words: list[str]) -> tuple[str, ...]:
     paths: list[str] = []
     for word in words:
-        word = re.sub(r"\$\{\w+:?-([^{}]*)\}?", r"\1", word.strip("\"'"))
-        name = clean_path(re.sub(r"\$\([^()]*\)|\{\{.*?\}\}", "*", word).replace('"', ""))
+        plain = re.sub(r"\$\{\w+:?-([^{}]*)\}?", r"\1", word.strip("\"'"))
+        name = clean_path(re.sub(r"\$\([^()]*\)|\{\{.*?\}\}", "*", plain).replace('"', ""))
         if name is not None:
             paths += tree.find_first(folders, re.sub(r".*\*[^/]*/", "", name))
     return tuple(paths)
@@ -70,7 +71,9 @@ def _find_settings(tree: Tree, path: str, text: str, folders: list[str]) -> Iter
         words = [word for found in re.findall(pattern, text) for word in re.findall(r"""[^\s"',\[\]]+""", found)]
         return _locate(tree, folders, words)
 
-    if name.lower().endswith(("makefile", ".mk")):
+    if name == "config.toml":
+        yield from _find_supabase_uses(tree, path, text)
+    elif name.lower().endswith(("makefile", ".mk")):
         yield Use("make", path, locate(r"(?m)^[ \t]*[-s]?include +(.+)"))
     elif name.lower().endswith("justfile"):
         paths = locate(r"(?m)^set dotenv-(?:filename|path) *:= *(.+)")
@@ -87,7 +90,17 @@ def _find_settings(tree: Tree, path: str, text: str, folders: list[str]) -> Iter
         yield Use(UNKNOWN, path, locate(r'"envFile": *(.+)'), _EDITOR, weak=True)
     elif name in ("pyproject.toml", "pytest.ini", "tox.ini"):
         yield Use("python-dotenv", path, locate(r"\benv_?files? *=(.*(?:\n[ \t]+.+)*)"))
-        yield Use(UNKNOWN, path, locate(r"\bfile\|(\S+)"), _PARSES)
+        yield Use(UNKNOWN, path, locate(r"\bfile\|(\S+)"), PARSES)
+
+
+def _find_supabase_uses(tree: Tree, path: str, text: str) -> Iterator[Use]:
+    """The Supabase CLI loads files with godotenv, but uses only what its configuration asks for with ``env(NAME)``."""
+    names = set(re.findall(r"env\((\w+)\)", text)) - {"OPENAI_API_KEY"}  # every generated configuration has that one
+    for file in join_paths(os.path.dirname(path), (".env", ".env.local", "../.env", "../.env.local")):
+        if tree.has_dotenv(file) and names.intersection(
+            re.findall(r"(?m)^(?:# |export )?(\w+)=", tree.read_text(file))
+        ):
+            yield Use("godotenv", path, (file,))
 
 
 def find_command_uses(tree: Tree, path: str, line: str, folders: list[str]) -> Iterator[Use]:
@@ -100,16 +113,19 @@ def find_command_uses(tree: Tree, path: str, line: str, folders: list[str]) -> I
     for command in _SEPARATOR.split(line):
         if moved := re.fullmatch(r"[\s(@]*cd +([\w./-]+)\s*", command):
             folders = [join_paths(folder, [moved[1]])[0] for folder in folders]
-        for loader, words, caveat in _read_command(tree, path, command):
+        for loader, words, caveat in (*_read_shell_command(command), *_read_command(tree, path, command)):
             if paths := _locate(tree, folders, words):
                 yield Use(loader, path, paths, caveat)
 
 
-def _read_command(tree: Tree, path: str, command: str) -> Iterator[tuple[str, list[str], str]]:
-    """Each loader of a command, the files as they are written, and a caveat."""
+def _read_shell_command(command: str) -> _Found:
+    """The ways in which the shell itself reads a file."""
+    command = re.sub(r"\$\((?:dirname|pwd|git) ?[^()]*\)", "$DIR", command)
+    if found := re.search(r"\bdone *< *(\S+)|=\"?\$\((?:grep|sed|awk) (.*)\| *(?:cut|sed|awk)", command):
+        yield UNKNOWN, (found[1] or found[2]).split(), PARSES
     for found in re.finditer(r"""(?:^|[\s("'@])(?:source|\.) +(\S+)""", command):
         if not command[: found.start()].strip(" \t@-(\"'") or re.search(
-            r"(?:then|do|-c|:|=) *$", command[: found.start()]
+            r"(?:\bthen|\bdo|-c|\":|cmd:|=) *$", command[: found.start()]
         ):
             yield "shell", [found[1].rstrip(")")], ""
     if piped := re.search(r"\b(export|env|eval|source) +\"?(?:[$<]+\(|`)(?:cat|grep|egrep|sed|xargs|<)(.*)", command):
@@ -117,7 +133,11 @@ def _read_command(tree: Tree, path: str, command: str) -> Iterator[tuple[str, li
         if piped[1] in ("eval", "source"):
             yield "shell", words, ""
         else:
-            yield UNKNOWN, words, "" if "#" in piped[2] else _PARSES
+            yield UNKNOWN, words, "" if "#" in piped[2] else PARSES
+
+
+def _read_command(tree: Tree, path: str, command: str) -> _Found:
+    """The programs of a command that load files."""
     named = _ENV_FILE.findall(command)
     tool = _DOTENV_CLI.search(command)
     if tool and not _INSTALLS.search(command[: tool.start()]) and not path.endswith((".envrc", ".toml", "ustfile")):
@@ -148,7 +168,7 @@ def _read_command(tree: Tree, path: str, command: str) -> Iterator[tuple[str, li
         yield "bun", list(STANDARD_FILES), ""
 
 
-def _read_dotenv_cli(tree: Tree, path: str, tool: str, rest: str) -> Iterator[tuple[str, list[str], str]]:
+def _read_dotenv_cli(tree: Tree, path: str, tool: str, rest: str) -> _Found:
     options = " " + re.split(r" --(?: |$)", " " + rest)[0]
     files = re.findall(rf" (?:-[ef]|--file|--env-file)[ =]{_WORD}", options)
     files = [name for each in files for name in each.split(",")] or [".env"]
@@ -167,6 +187,6 @@ def _read_dotenv_cli(tree: Tree, path: str, tool: str, rest: str) -> Iterator[tu
         if cascade := re.search(r" -c(?: +(\w+))?", options):
             modes = ["", f".{cascade[1]}"] if cascade[1] else [""]
             files = [name + mode + local for name in files for mode in modes for local in ("", ".local")]
-        yield "dotenv" if "--no-expand" in options else "dotenv-expand", files, ""
+        yield "dotenv" if "--no-expand" in options else "dotenv-cli", files, ""
         if re.search(r" (?:-o|--override)\b", options):
             yield "dotenv-override", files, ""

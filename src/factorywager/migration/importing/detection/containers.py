@@ -31,14 +31,14 @@ def find_compose_uses(tree: Tree, path: str) -> Iterator[Use]:
     yield Use("compose", path, join_paths(folder, [".env"]))
     try:
         documents = [each for each in read(text) if isinstance(each, dict)]
-    except (ValueError, RecursionError):
+    except (ValueError, TypeError, RecursionError):
         blocks = re.findall(r"env_file:(.*(?:\n *(?:- |path:|required:).*)*)", without_comments(text))
-        yield Use("compose-env-file", path, _locate(tree, folder, re.findall(r"""[^\s"',\[\]]+""", " ".join(blocks))))
+        yield Use("compose-env-file", path, _locate(folder, re.findall(r"""[^\s"',\[\]]+""", " ".join(blocks))))
         return
     for document in documents:
         for included in _as_list(document.get("include")):
             if isinstance(included, dict):
-                yield Use("compose", path, _locate(tree, folder, _as_list(included.get("env_file"))))
+                yield Use("compose", path, _locate(folder, _as_list(included.get("env_file"))))
         services = document.get("services")
         for service in services.values() if isinstance(services, dict) else ():
             if isinstance(service, dict):
@@ -50,11 +50,12 @@ def _as_list(value: Any) -> list[Any]:
 
 
 def _expand(word: object) -> str:
-    return re.sub(r"\$\{\w+:?-([^{}]*)\}", r"\1", re.sub(r"\$\{?PWD\}?", ".", str(word)))
+    text = word if isinstance(word, str) else ""
+    return re.sub(r"\$\{\w+:?-([^{}]*)\}", r"\1", re.sub(r"\$\{?PWD\}?", ".", text))
 
 
-def _locate(tree: Tree, folder: str, words: list[Any]) -> tuple[str, ...]:
-    names = filter(None, (clean_path(_expand(word)) for word in words if isinstance(word, str)))
+def _locate(folder: str, words: list[Any]) -> tuple[str, ...]:
+    names = filter(None, (clean_path(_expand(word)) for word in words))
     return join_paths(folder, (re.sub(r".*\*[^/]*/", "", name) for name in names))
 
 
@@ -62,7 +63,7 @@ def _find_service_uses(tree: Tree, path: str, service: Mapping[str, Any]) -> Ite
     folder = os.path.dirname(path)
     given: list[str] = []
     for each in _as_list(service.get("env_file")):
-        paths = _locate(tree, folder, [each.get("path") if isinstance(each, dict) else each])
+        paths = _locate(folder, [each.get("path") if isinstance(each, dict) else each])
         given += paths
         if isinstance(each, dict) and each.get("format") == "raw":
             yield Use("docker-env-file", path, paths, _RAW)
@@ -71,7 +72,7 @@ def _find_service_uses(tree: Tree, path: str, service: Mapping[str, Any]) -> Ite
     # With `env_file`, the container has the values in its environment, and its own loader leaves them alone.
     for volume in _as_list(service.get("volumes")):
         source = _expand(volume.get("source") if isinstance(volume, dict) else volume).partition(":")[0]
-        if paths := tuple(each for each in _locate(tree, folder, [source]) if each not in given):
+        if paths := tuple(each for each in _locate(folder, [source]) if each not in given):
             yield Use(UNKNOWN, path, paths, weak=True)
             yield Use("", path, paths, _MOUNTED)
         elif source.startswith(".") and not given and _DEFAULT.fullmatch(os.path.basename(path)):
@@ -80,7 +81,7 @@ def _find_service_uses(tree: Tree, path: str, service: Mapping[str, Any]) -> Ite
     if build and not given and _DEFAULT.fullmatch(os.path.basename(path)):
         options = build if isinstance(build, dict) else {"context": build}
         [context] = join_paths(folder, [_expand(options.get("context") or ".")])
-        [dockerfile] = join_paths(context, [str(options.get("dockerfile") or "Dockerfile")])
+        [dockerfile] = join_paths(context, [_expand(options.get("dockerfile") or "Dockerfile")])
         if context in tree.folders and _copies_dotenv(tree, context, dockerfile):
             yield Use("", dockerfile, join_paths(context, [".env"]), _COPIED, weak=True)
 

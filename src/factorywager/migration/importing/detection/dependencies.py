@@ -10,7 +10,7 @@ from typing import Any, Final, NamedTuple
 
 from ....project.dotenv.loaders import UNKNOWN
 from .code import MODE_FILES, STANDARD_FILES
-from .tree import Tree, Use, join_paths
+from .tree import PARSES, Tree, Use, join_paths
 
 _ONE: Final = (".env",)
 _LOCAL: Final = (".env", ".env.local")
@@ -49,7 +49,7 @@ _LIBRARIES: Final[Mapping[str, _Table]] = {
         **dict.fromkeys(("dotenv", "dotenv-safe", "dotenv-defaults", "dotenv-extended"), ("dotenv", _ONE)),
         "@nestjs/config": ("dotenv", _ONE),
         "dotenv-expand": ("dotenv-expand", _ONE),
-        "dotenv-cli": ("dotenv-expand", _ONE),
+        "dotenv-cli": ("dotenv-cli", _ONE),
         "dotenv-flow": ("dotenv-flow", MODE_FILES),
         "@dotenvx/dotenvx": ("dotenvx", _ONE),
         "@next/env": ("next", STANDARD_FILES),
@@ -65,13 +65,16 @@ _LIBRARIES: Final[Mapping[str, _Table]] = {
     "rust": {"dotenvy": ("dotenvy", _ONE), "dotenv": ("dotenvy", _ONE)},
 }
 
+# More loaders that count as a call of one of a language's libraries.
+_VARIANTS: Final[Mapping[str, tuple[str, ...]]] = {"python": ("dotenv-values", "starlette")}
+
 _PYTHON_FILE: Final = re.compile(r"pyproject\.toml|Pipfile|setup\.(?:py|cfg)|[\w.-]*requirements[\w.-]*\.(?:txt|in)")
 _NAMES: Final[Mapping[str, tuple[str, str]]] = {
-    "Gemfile": ("ruby", r"""(?m)^\s*gem[ (]+["']([\w-]+)"""),
+    "Gemfile": ("ruby", r"""(?m)^[ \t]*gem[ (]+["']([\w-]+)"""),
     "go.mod": ("go", r"(?m)^(?:require)?[ \t]+(\S+) v\S+$"),
     "Cargo.toml": ("rust", r"(?m)^(?:\[[\w.-]*dependencies\.)?([\w-]+)(?: *=|\.workspace|\])"),
 }
-_ARTISAN: Final = "`php artisan serve` hides the moved secrets from its server unless you add `--no-reload`."
+_ARTISAN: Final = "`php artisan serve` can hide the moved secrets from its server; add `--no-reload`."
 
 
 class Package(NamedTuple):
@@ -138,35 +141,49 @@ def _read_json(tree: Tree, path: str) -> Package:
 def find_framework_uses(tree: Tree, package: Package) -> Iterator[Use]:
     """The loaders that run without a call in the project's code."""
     folder, needs = package.folder, package.needs
-    files = tree.folders[folder]
-
-    def make_use(loader: str, names: Collection[str], caveat: str = "") -> Use:
-        return Use(loader, package.path, join_paths(folder, names), caveat)
+    files = tree.folders.get(folder, [])
+    if package.language == "node":  # in a workspace, the dependency may be listed only at the root
+        started = re.findall(
+            r"(?:^|[ \"])(next|vite|astro|nuxt)(?= (?:dev|build|start)\b|$)", "\n".join(package.scripts), re.M
+        )
+        configured = re.findall(r"(?m)^(next|vite|vitest|astro|nuxt)\.config\.", "\n".join(files))
+        needs = {**dict.fromkeys((*started, *configured), ""), **needs}
 
     for name, (loader, names) in _FRAMEWORKS.get(package.language, {}).items():
         if name in needs and not (name == "@remix-run/dev" and "vite" in needs):
-            yield make_use(loader, names, _ARTISAN if name == "laravel/framework" and _serves(package) else "")
-    if package.language == "node":
-        version = re.search(r"\d+", needs.get("prisma") or needs.get("@prisma/client") or "7")
-        if version is None or int(version[0]) < 7:  # Prisma 7 loads no file
-            yield make_use("dotenv-expand", (".env", "prisma/.env"))
-        if "wrangler" in needs or any(name.startswith("wrangler.") for name in files):
-            yield make_use("wrangler", (".dev.vars", ".dev.vars.*"))
-            if ".dev.vars" not in files and any(name.startswith("wrangler.") for name in files):
-                yield make_use("wrangler", _LOCAL)
-        if {"bun", "bun-types", "@types/bun"} & needs.keys():
-            yield make_use("bun", STANDARD_FILES)
-        if "react-native-config" in needs:
-            yield make_use(
-                UNKNOWN, MODE_FILES, "react-native-config parses {file} itself and will not see the moved secrets."
+            yield _make_use(
+                package, loader, names, _ARTISAN if name == "laravel/framework" and _serves(package) else ""
             )
+    if package.language == "node":
+        yield from _find_node_tool_uses(package, files)
     elif package.language == "python":
         if "flask" in needs and "python-dotenv" in needs:
             yield Use("python-dotenv", package.path, tree.find_upward(folder))
         if package.path.endswith("Pipfile"):
-            yield make_use("python-dotenv-override", _ONE)
+            yield _make_use(package, "python-dotenv-override", _ONE)
     elif package.language == "ruby" and "dotenv" in needs and {"rails", "railties"} & needs.keys():
-        yield make_use("ruby-dotenv", MODE_FILES)
+        yield _make_use(package, "ruby-dotenv", MODE_FILES)
+
+
+def _find_node_tool_uses(package: Package, files: list[str]) -> Iterator[Use]:
+    """The tools whose files depend on their version or configuration."""
+    needs = package.needs
+    version = re.search(r"\d+", needs.get("prisma") or needs.get("@prisma/client") or "7")
+    if version is None or int(version[0]) < 7:  # Prisma 7 loads no file
+        yield _make_use(package, "dotenv-expand", (".env", "prisma/.env"))
+    configured = any(name.startswith("wrangler.") for name in files)
+    if configured or "wrangler" in needs:
+        yield _make_use(package, "wrangler", (".dev.vars", ".dev.vars.*"))
+    if configured and ".dev.vars" not in files:
+        yield _make_use(package, "wrangler", _LOCAL)
+    if {"bun", "bun-types", "@types/bun"} & needs.keys():
+        yield _make_use(package, "bun", STANDARD_FILES)
+    if "react-native-config" in needs:
+        yield _make_use(package, UNKNOWN, MODE_FILES, PARSES.replace("{evidence}", "react-native-config"))
+
+
+def _make_use(package: Package, loader: str, names: Collection[str], caveat: str = "") -> Use:
+    return Use(loader, package.path, join_paths(package.folder, names), caveat)
 
 
 def _serves(package: Package) -> bool:
@@ -175,26 +192,22 @@ def _serves(package: Package) -> bool:
     return not serving or not all("--no-reload" in line for line in serving)
 
 
-def find_library_uses(package: Package, called: Collection[str]) -> Iterator[Use]:
-    """The default files of libraries whose call was not found.
+def find_library_uses(package: Package, called: Collection[str], has_code: bool) -> Iterator[Use]:
+    """The default files of dotenv libraries, in a project where no call of any was found.
 
     Args:
         called: the loaders that the project's code and scripts use.
+        has_code: whether it has source files in the package's language.
     """
     table = _LIBRARIES.get(package.language, {})
+    families = tuple(loader for loader, _ in table.values())
+    if any(loader.startswith((*families, *_VARIANTS.get(package.language, ()))) for loader in called):
+        return
+    # Beside a framework that loads the file, a library that the code never calls is a leftover.
+    weak = has_code and any(name in package.needs for name in _FRAMEWORKS.get(package.language, {}))
     for name in package.needs:
-        if name in table:
-            loader, names = table[name]
-            variants = {loader, *_VARIANTS.get(loader, ())}
-            if not variants & {*called} and not (loader == "dotenv" and "dotenv-expand" in package.needs):
-                yield Use(loader, package.path, join_paths(package.folder, names))
-        elif "dotenv" in name.lower() and not name.startswith(("@types/", "eslint")) and not called:
-            yield Use(UNKNOWN, package.path, join_paths(package.folder, _ONE), weak=True)
-
-
-# Other loaders whose use explains the dependency on a library.
-_VARIANTS: Final[Mapping[str, tuple[str, ...]]] = {
-    "dotenv": ("dotenv-override", "dotenv-parse", "dotenv-expand"),
-    "python-dotenv": ("python-dotenv-override", "dotenv-values", "pydantic-settings"),
-    "viper": ("viper-env",),
-}
+        if name not in table:
+            if "dotenv" in name.lower() and not name.startswith(("@types/", "eslint")):
+                yield Use(UNKNOWN, package.path, join_paths(package.folder, _ONE), weak=True)
+        elif not (name == "dotenv" and {"dotenv-expand", "dotenv-cli"} & package.needs.keys()):
+            yield Use(table[name][0], package.path, join_paths(package.folder, table[name][1]), weak=weak)

@@ -13,6 +13,7 @@ from .tree import Tree, join_paths
 _STRING: Final = re.compile(r"""(["'`])((?:\$\{[^{}\n]{0,120}\}|(?!\1)[^\\\n]|\\.){0,300}+)\1""")
 _PLACEHOLDER: Final = re.compile(r"[$#]?\{[^{}]*\}|\$\w+|%[sv]")
 _PLAIN_PATH: Final = re.compile(r"[\w@.*/-]+")
+_OTHER_FILE: Final = re.compile(r"[\w./-]*(?:\w\.\w+|\.\w+env)")
 _FILE_FOLDER: Final = re.compile(r"__dirname|import\.meta\.(?:dir|url)|__DIR__|__dir__")
 _FILE_ITSELF: Final = re.compile(r"__file__|__FILE__|__filename|fileURLToPath\(import\.meta\.url")
 _UP: Final = re.compile(r"\.parent\b|\bdirname\(|\.parents\[(\d)\]|, *(\d)\)|\) *- *(\d)")
@@ -67,6 +68,7 @@ class Source:
     def __init__(self, tree: Tree, path: str, text: str) -> None:
         self.tree, self.path, self.text = tree, path, strip_comments(text)
         self.folder = os.path.dirname(path)
+        self._definitions: dict[str, str] = {}
         self.project = tree.find_project(self.folder)
         self.working = [
             self.project,
@@ -91,7 +93,10 @@ class Source:
 
     def locate_argument(self, expression: str) -> tuple[str, ...]:
         """The files that an argument names; if it cannot be followed, all that the code names, or else ``.env``."""
-        return self.locate_named(expression) or self.locate_named(self.text, 0) or self.locate_default(".env")
+        named = self.locate_named(expression)
+        if named or any(_OTHER_FILE.fullmatch(found[2]) for found in _STRING.finditer(expression)):
+            return named
+        return self.locate_named(self.text, 0) or self.locate_default(".env")
 
     def locate_named(self, expression: str, steps: int = _MOST_STEPS) -> tuple[str, ...]:
         """The dotenv files that an expression names, directly or through variables."""
@@ -113,9 +118,13 @@ class Source:
 
     def _find_definitions(self, expression: str) -> Iterator[str]:
         for name in list(dict.fromkeys(_NAME.findall(_STRING.sub("", expression))))[:6]:
-            found = re.search(rf"{re.escape(name)}(?::[ \w\[\]|]{{1,40}})? *(?::?=(?![=>])| of | in )\s*", self.text)
-            if found and not re.match(r"\w", self.text[found.start() - 1 : found.start()]):
-                yield read_expression(self.text, found.end(), ";\n")
+            if name not in self._definitions:
+                word = re.escape(name)
+                found = re.search(
+                    rf"{word}(?<![\w]{word})(?::[ \w\[\]|]{{1,40}})? *(?::?=(?![=>])| of | in )\s*", self.text
+                )
+                self._definitions[name] = read_expression(self.text, found.end(), ";\n") if found else ""
+            yield self._definitions[name]
 
     def _locate(self, name: str, before: str, written: str) -> tuple[str, ...]:
         """A file, given the operands that are joined in front of its name."""

@@ -18,9 +18,10 @@ from .tree import Tree, Use, decode_text, join_paths
 
 _BUN_FILES: Final = frozenset({"bun.lock", "bun.lockb", "bunfig.toml"})
 _NOT_LIBRARY: Final = re.compile(r"(?i)config\.\w+$|test|spec|e2e|script|seed|migrat|example")
+_NEEDS_NO_PRELOAD: Final = re.compile(r"\s(?:next|nux[ti]|astro|vite|react-scripts|tsc|tsup|eslint|prettier)(?:\s|$)")
 _SETS_NODE_OPTIONS: Final = re.compile(r"""\bNODE_OPTIONS=("[^"]*"|'[^']*'|\S*)""")
 _NODE_OPTIONS: Final = (
-    "NODE_OPTIONS is overwritten by a script in {package}, which will not get the secrets of {{file}}."
+    "NODE_OPTIONS is overwritten by a script in {package}, which may then miss the secrets of {{file}}."
 )
 
 
@@ -37,13 +38,18 @@ def find_uses(tree: Tree) -> list[Use]:
             uses += _read_file(tree, folder, name)
     called: dict[str, set[str]] = defaultdict(set)
     for use in uses:
-        if use.paths or use.evidence.rpartition(".")[2] in LANGUAGES:
+        if not use.weak and (use.paths or use.evidence.rpartition(".")[2] in LANGUAGES):
             for folder in tree.list_parents(os.path.dirname(use.evidence)):
                 called[folder].add(use.loader)
+    coded = {
+        (tree.find_project(folder), LANGUAGES.get(name.rpartition(".")[2]))
+        for folder, names in tree.folders.items()
+        for name in names
+    }
     uses += _share_with_dependents(tree, uses, packages)
     for package in packages:
         uses += find_framework_uses(tree, package)
-        uses += find_library_uses(package, called[package.folder])
+        uses += find_library_uses(package, called[package.folder], (package.folder, package.language) in coded)
     uses += _find_bun_uses(tree, packages)
     return _add_node_options_caveats(tree, [use for use in uses if use.paths], packages)
 
@@ -55,12 +61,19 @@ def _read_file(tree: Tree, folder: str, name: str) -> Iterator[Use]:
         if not name.endswith((".min.js", ".d.ts")) and may_load(LANGUAGES[extension], raw := tree.read_bytes(path)):
             source = Source(tree, path, decode_text(raw))
             yield from find_code_uses(LANGUAGES[extension], source)
-    elif is_script(folder, name):
+    elif is_script(name) or (name == "config.toml" and os.path.basename(folder) == "supabase"):
         yield from find_script_uses(tree, path, tree.read_text(path))
     elif extension in ("yml", "yaml"):
         yield from find_compose_uses(tree, path)
     elif "Dockerfile" in name or "Containerfile" in name:
         yield from find_dockerfile_uses(tree, path)
+    elif "." not in name and (folder == tree.find_project(folder) or os.path.basename(folder) in ("bin", "scripts")):
+        raw = tree.read_bytes(path)
+        if program := re.match(rb"#!.*(node|python|php|ruby|sh)", raw):
+            if program[1] == b"sh":
+                yield from find_script_uses(tree, path, decode_text(raw))
+            elif may_load(language := program[1].decode(), raw):
+                yield from find_code_uses(language, Source(tree, path, decode_text(raw)))
 
 
 def _share_with_dependents(tree: Tree, uses: list[Use], packages: list[Package]) -> list[Use]:
@@ -95,9 +108,10 @@ def _add_node_options_caveats(tree: Tree, uses: list[Use], packages: list[Packag
         for package in packages
         for line in package.scripts
         if any("NODE_OPTIONS" not in value for value in _SETS_NODE_OPTIONS.findall(line))
+        and (re.search("dotenv|env-cmd", line) or not _NEEDS_NO_PRELOAD.search(line))
     }
     for index, use in enumerate(uses):
-        package = dropping.get(tree.find_project(os.path.dirname(use.evidence)))
+        package = next(filter(None, map(dropping.get, tree.list_parents(os.path.dirname(use.evidence)))), None)
         if package and use.loader and LOADERS[use.loader].preloadable and not use.caveat:
             uses[index] = use._replace(caveat=_NODE_OPTIONS.format(package=package))
     return uses

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 from ....project.dotenv.layout import is_dotenv_name, is_searched
 from ....transports.files.reading import read_found
 
-# cal.com, one of the largest monorepos with dotenv files, stays below a fifth of each total.
+# Far above what large monorepos need; they end the search of a folder that is no project, such as a home directory.
 MAX_ENTRIES: Final = 100_000
 MAX_TOTAL_BYTES: Final = 256 << 20
 MAX_FILE_BYTES: Final = 256 << 10
@@ -22,6 +22,9 @@ _PROJECT_FILE: Final = re.compile(
     r"|composer\.json|Gemfile|go\.mod|Cargo\.toml|mix\.exs|pom\.xml|build\.gradle(?:\.kts)?"
 )
 _TEMPLATE: Final = re.compile(r"(?i)(?:^|[._-])(?:example|sample|template|tmpl|tpl|dist|schema)(?:$|[._-])")
+
+
+PARSES: Final = "{evidence} parses {file} itself, so it will not see the moved secrets."
 
 
 class Use(NamedTuple):
@@ -110,7 +113,7 @@ class Tree:
             return b""
         try:
             raw = read_found(path, MAX_FILE_BYTES)
-        except OSError:
+        except (OSError, ValueError):  # a path from a Compose file may hold a NUL
             return b""
         self._bytes_left -= len(raw)
         return raw

@@ -1,0 +1,260 @@
+"""Which programs load a dotenv file, as far as a project's files show it."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Mapping
+from pathlib import Path
+
+import pytest
+
+from factorywager.migration.importing.detection import tree
+from factorywager.migration.importing.readers import Reader, Survey, is_project_folder
+from factorywager.project.dotenv.loaders import LOADERS, RUNNERS
+
+
+def package(*needs: str, name: str = "app", **scripts: str) -> str:
+    return json.dumps({"name": name, "dependencies": dict.fromkeys(needs, "^5.0.0"), "scripts": scripts})
+
+
+def write_files(top: Path, files: Mapping[str, str]) -> None:
+    for name, text in files.items():
+        (top / name).parent.mkdir(parents=True, exist_ok=True)
+        (top / name).write_text(text)
+
+
+def find_readers(top: Path, files: Mapping[str, str], file: str = ".env") -> list[Reader]:
+    write_files(top, {file: "API_TOKEN=made-up\n", **files})
+    readers = Survey(str(top)).find_readers(str(top / file))
+    assert all(reader.loader in (*LOADERS, *RUNNERS) and Path(reader.evidence).is_file() for reader in readers)
+    return readers
+
+
+def find_loaders(top: Path, files: Mapping[str, str], file: str = ".env") -> str:
+    return " ".join(sorted(reader.loader for reader in find_readers(top, files, file)))
+
+
+VIPER = 'import "github.com/spf13/viper"\n'
+DOTENV = "from dotenv import dotenv_values, find_dotenv, load_dotenv\n"
+CONFIG = "require('dotenv').config"
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "loaders"),
+    [
+        ("a.js", f"{CONFIG}()", "dotenv"),
+        ("a.ts", "import 'dotenv/config'", "dotenv"),
+        ("a.ts", "import { config as load } from 'dotenv'\nload({ override: true })", "dotenv-override"),
+        ("a.ts", "import * as env from 'dotenv'\nenv.config({ override: false })", "dotenv"),
+        ("a.js", "const d = require('dotenv')\nd.parse(fs.readFileSync('.env'))", "dotenv-parse"),
+        ("a.js", f"const values = {CONFIG}().parsed", "dotenv-parse"),
+        ("a.js", f"require('dotenv-expand').expand({CONFIG}())", "dotenv-expand"),
+        ("a.js", "require('dotenv-flow').config()", "dotenv-flow"),
+        ("a.js", "require('@dotenvx/dotenvx').config()", "dotenvx"),
+        ("a.js", "process.loadEnvFile()", "node"),
+        ("a.js", "require('@next/env').loadEnvConfig(process.cwd())", "next"),
+        ("a.mjs", "import { loadEnv } from 'vite'\nloadEnv(mode, process.cwd(), '')", "vite"),
+        ("a.ts", "Bun.serve({ port: Bun.env.PORT })", "bun"),
+        ("a.ts", "ConfigModule.forRoot({ isGlobal: true })", "dotenv"),
+        ("a.ts", "ConfigModule.forRoot({ expandVariables: true })", "dotenv-expand"),
+        ("a.ts", "ConfigModule.forRoot({ ignoreEnvFile: true })", ""),
+        ("a.js", f"// {CONFIG}()\n/*\n{CONFIG}()\n*/\nprocess.env.PORT", ""),
+        ("a.py", f"{DOTENV}load_dotenv()", "python-dotenv"),
+        ("a.py", f"{DOTENV}load_dotenv(find_dotenv(), override=True)", "python-dotenv-override"),
+        ("a.py", f"{DOTENV}dotenv_values('.env')", "dotenv-values"),
+        ("a.py", "class S(BaseSettings):\n    model_config = {'env_file': '.env'}", "pydantic-settings"),
+        ("a.py", "class S(BaseSettings):\n    token: str", ""),
+        ("a.py", "import environ\nenviron.Env.read_env()", "django-environ"),
+        ("a.py", "import environ\nenv = environ.Env()", ""),
+        ("a.py", "from environs import Env\nEnv().read_env()", "python-dotenv"),
+        ("a.py", "from decouple import config", "python-decouple"),
+        ("a.py", "from starlette.config import Config\nConfig('.env')", "starlette"),
+        ("a.php", "Dotenv\\Dotenv::createImmutable(__DIR__)->load();", "phpdotenv"),
+        ("a.php", "use Symfony\\Component\\Dotenv\\Dotenv;\n$d->bootEnv(__DIR__.'/.env');", "symfony"),
+        ("a.rb", "require 'dotenv/load'", "ruby-dotenv"),
+        ("a.go", "godotenv.Load()", "godotenv"),
+        ("a.go", f'{VIPER}viper.SetConfigFile(".env")', "viper"),
+        ("a.go", f'{VIPER}viper.SetConfigFile(".env")\nviper.AutomaticEnv()', "viper-env"),
+        ("a.go", f'{VIPER}viper.SetConfigFile("config.yaml")', ""),
+        ("a.rs", "dotenvy::dotenv().ok();", "dotenvy"),
+        ("A.java", "import io.github.cdimascio.dotenv.Dotenv;", "unknown"),
+        ("package.json", package("next"), "next"),
+        ("package.json", package("nuxt"), "dotenv-expand"),
+        ("package.json", package("dotenv"), "dotenv"),
+        ("package.json", package("dotenv", "dotenv-expand"), "dotenv-expand"),
+        ("package.json", package("prisma"), "dotenv-expand"),
+        ("package.json", package("prisma").replace("5.0", "7.0"), ""),
+        ("package.json", package("dotenv", "dotenv-cli", dev="dotenv -- node a.js"), "dotenv-cli"),
+        ("package.json", package(dev="node --env-file=.env a.js"), "node"),
+        ("package.json", package(dev="node -r dotenv/config a.js"), "dotenv"),
+        ("package.json", package(dev="env-cmd node a.js", build="vite build"), "env-cmd vite"),
+        ("package.json", package("express", setup="cp .env.example .env"), ""),
+        ("package.json", "{", ""),
+        ("bun.lock", "", "bun"),
+        ("requirements.txt", "Django==5.0\ndjango_environ>=0.11\n# python-decouple", "django-environ"),
+        ("pyproject.toml", '[project]\ndependencies = ["pydantic-settings>=2"]', "pydantic-settings"),
+        ("Pipfile", "[packages]", "python-dotenv-override"),
+        ("composer.json", '{"require": {"symfony/dotenv": "^7"}}', "symfony"),
+        ("Gemfile", 'gem "dotenv-rails"', "ruby-dotenv"),
+        ("go.mod", "require (\n\tgithub.com/joho/godotenv v1.5.1\n)", "godotenv"),
+        ("Cargo.toml", '[dependencies]\ndotenvy = "0.15"', "dotenvy"),
+        ("Makefile", "-include .env\nexport", "make"),
+        ("Makefile", "FILE ?= .env\nrun:\n\tuv run --env-file $(FILE) app.py", "uv"),
+        ("justfile", "set dotenv-load", "dotenvy"),
+        ("Taskfile.yml", "dotenv: ['.env']", "godotenv"),
+        (".envrc", "dotenv_if_exists", "shell"),
+        ("scripts/dev.sh", 'set -a; . "$(dirname "$0")/../.env"', "shell"),
+        ("run", "#!/bin/sh\nsource .env", "shell"),
+        ("bin/dev", "#!/bin/sh\nexec foreman start -f Procfile.dev", "foreman"),
+        ("setup.sh", "cp .env.example .env\necho 'now run: source .env'\necho A=1 >> .env", ""),
+        ("compose.yaml", "services:\n  a:\n    image: b", "compose"),
+        ("compose.example.yml", "services:\n  a:\n    env_file: .env", ""),
+        ("compose.yaml", "x-a: &a\n  env_file: [.env]\nservices:\n  b:\n    <<: *a", "compose compose-env-file"),
+        ("compose.yaml", "services:\n  a:\n    image: {{name}}\n    env_file: .env", "compose compose-env-file"),
+        ("ops/stack.yml", "services:\n  a:\n    env_file:\n      - path: ../.env", "compose-env-file"),
+        ("supabase/config.toml", 'secret = "env(API_TOKEN)"', "godotenv"),
+        ("supabase/config.toml", 'secret = "env(OTHER)"', ""),
+        ("setup.js", "fs.writeFileSync('.env', fs.readFileSync('.env', 'utf8').split('=')[0])", ""),
+    ],
+)
+def test_one_file_shows_the_loader(tmp_path: Path, name: str, text: str, loaders: str) -> None:
+    readers = find_readers(tmp_path, {name: text})
+    assert " ".join(sorted(reader.loader for reader in readers)) == loaders
+    assert not any(reader.caveat for reader in readers)
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "read"),
+    [
+        ("src/a.js", f"{CONFIG}()", "a/.env"),
+        ("src/a.js", f"{CONFIG}({{ path: '../.env' }})", ".env"),
+        ("src/a.js", f"{CONFIG}({{ path: path.resolve(__dirname, '../.env') }})", "a/.env"),
+        ("src/a.js", f"{CONFIG}({{ path: join(__dirname, '..', '..', '.env') }})", ".env"),
+        ("src/a.js", f"const path = resolve(process.cwd(), '../b/.env')\n{CONFIG}({{ path }})", "b/.env"),
+        ("src/a.js", f"{CONFIG}({{ path: new URL('../../.env', import.meta.url) }})", ".env"),
+        ("src/a.js", f"{CONFIG}({{ path: `.env.${{mode}}` }})", "a/.env.local a/.env.production"),
+        ("src/a.js", f"{CONFIG}({{ path: ['.env.local', '.env'] }})", "a/.env a/.env.local"),
+        ("src/a.js", f"{CONFIG}({{ path: 'settings.txt' }})", ""),
+        ("vite.config.ts", "export default { envDir: '..' }", ".env a/.env a/.env.local a/.env.production"),
+        ("src/a.py", f"{DOTENV}load_dotenv()", "a/.env"),
+        ("src/a.py", f"{DOTENV}ROOT = Path(__file__).resolve().parents[2]\nload_dotenv(ROOT / '.env')", ".env"),
+        ("src/a.py", f"{DOTENV}TOP = dirname(dirname(__file__))\nload_dotenv(os.path.join(TOP, '.env'))", "a/.env"),
+        ("src/a.py", f"{DOTENV}load_dotenv(f'{{Path(__file__).parent.parent.parent}}/.env')", ".env"),
+        ("src/a.py", "config = SettingsConfigDict(env_file='../.env', extra='ignore')", ".env"),
+        ("package.json", package(dev="dotenv -e ../.env -- node ."), ".env"),
+        ("package.json", package(dev="dotenv -c -- node ."), "a/.env a/.env.local"),
+        ("package.json", package(dev="cd ../b && node --env-file .env ."), "b/.env"),
+        ("package.json", package("next"), "a/.env a/.env.local a/.env.production"),
+        ("package.json", package("dotenv"), "a/.env"),
+        ("compose.yaml", "services: {}", "a/.env"),
+    ],
+)
+def test_a_loader_reads_only_its_own_files(tmp_path: Path, name: str, text: str, read: str) -> None:
+    names = [".env", "a/.env", "a/.env.example", "a/.env.local", "a/.env.production", "b/.env"]
+    write_files(
+        tmp_path, {**dict.fromkeys(names, ""), "a/package.json": "{}", "b/package.json": "{}", f"a/{name}": text}
+    )
+    survey = Survey(str(tmp_path))
+    assert " ".join(each for each in names if survey.find_readers(str(tmp_path / each))) == read
+
+
+def test_python_dotenv_searches_parent_folders(tmp_path: Path) -> None:
+    assert find_loaders(tmp_path, {"api/pyproject.toml": "", "api/a.py": f"{DOTENV}load_dotenv()"}) == "python-dotenv"
+
+
+def test_a_link_passes_its_readers_to_its_target(tmp_path: Path) -> None:
+    write_files(tmp_path, {"web/package.json": package("next")})
+    (tmp_path / "web/.env").symlink_to("../.env")
+    assert find_loaders(tmp_path, {}) == "next"
+
+
+def test_a_workspace_library_loads_the_file_of_the_app_that_imports_it(tmp_path: Path) -> None:
+    files = {
+        "lib/package.json": package("dotenv", name="@shop/env"),
+        "lib/index.ts": "import 'dotenv/config'",
+        "api/package.json": package("@shop/env"),
+    }
+    assert find_loaders(tmp_path, files, "api/.env") == "dotenv"
+
+
+@pytest.mark.parametrize(
+    ("files", "loaders"),
+    [
+        ({"package.json": package("dotenv"), "a.js": f"{CONFIG}({{override: true}})"}, "dotenv-override"),
+        ({"package.json": package("dotenv", "next"), "page.tsx": ""}, "next"),
+        ({"requirements.txt": "django-environ", "a.py": "import environ"}, ""),
+        ({"requirements.txt": "django-environ", "a.py": f"{DOTENV}load_dotenv()"}, "python-dotenv"),
+        ({"package.json": package("next"), "turbo.json": "{}"}, "next turbo"),
+        ({"package.json": package("next"), "turbo.json": '{"envMode": "loose"}'}, "next"),
+        ({"requirements.txt": "python-dotenv", "tox.ini": "[testenv]"}, "python-dotenv tox"),
+        ({"requirements.txt": "python-dotenv", "tox.ini": "[flake8]"}, "python-dotenv"),
+        ({"turbo.json": "{}"}, ""),
+    ],
+)
+def test_files_are_weighed_together(tmp_path: Path, files: dict[str, str], loaders: str) -> None:
+    assert find_loaders(tmp_path, files) == loaders
+
+
+MOUNT = "services:\n  a:\n    volumes:\n      - "
+BUILD = {"compose.yaml": "services:\n  a:\n    build: .", "Dockerfile": "COPY . .", "a.js": f"{CONFIG}()"}
+
+
+@pytest.mark.parametrize(
+    ("files", "loader", "caveat"),
+    [
+        ({"Makefile": "run:\n\tdocker run \\\n --env-file .env a"}, "docker-env-file", "Makefile passes .env"),
+        ({".devcontainer/devcontainer.json": '{"runArgs": [\n"--env-file",\n".env"]}'}, "docker-env-file", ".devc"),
+        ({"compose.yaml": f"{MOUNT}./.env:/app/.env"}, "compose", "compose.yaml mounts .env"),
+        ({"Dockerfile": "COPY .env /app/"}, "unknown", "Dockerfile copies .env"),
+        (BUILD, "dotenv", "Dockerfile copies .env"),
+        ({"bun.lock": "", "a.py": "for a in open('.env'): a.split('=', 1)"}, "unknown", "a.py parses .env itself"),
+        ({"a.sh": "export $(cat .env | xargs)"}, "unknown", "a.sh parses .env itself"),
+        ({"a.sh": "while read a; do :; done < .env"}, "unknown", "a.sh parses .env itself"),
+        ({"a.go": "godotenv.Overload()"}, "godotenv", "a.go lets .env override"),
+        ({"composer.json": '{"require": {"laravel/framework": "^12"}}'}, "phpdotenv", "`php artisan serve`"),
+        ({"package.json": package("dotenv", dev="NODE_OPTIONS=--inspect node .")}, "dotenv", "NODE_OPTIONS"),
+    ],
+)
+def test_a_caveat_names_what_run_cannot_serve(tmp_path: Path, files: dict[str, str], loader: str, caveat: str) -> None:
+    [reader] = [reader for reader in find_readers(tmp_path, files) if reader.caveat]
+    assert (reader.loader, reader.caveat[: len(caveat)]) == (loader, caveat)
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {**BUILD, ".dockerignore": ".env*"},
+        {**BUILD, "compose.yaml": f"{MOUNT}.:/app\n    build: .\n    env_file: .env"},
+        {"compose.yaml": f"{MOUNT}.:/app"},
+        {"package.json": package("dotenv", dev='NODE_OPTIONS="$NODE_OPTIONS --inspect" node .')},
+        {"package.json": package("dotenv", build="NODE_OPTIONS=--inspect next build")},
+        {"composer.json": '{"require": {"laravel/framework": ""}, "scripts": {"a": "php artisan serve --no-reload"}}'},
+    ],
+)
+def test_no_caveat_where_the_secrets_arrive(tmp_path: Path, files: dict[str, str]) -> None:
+    assert {reader.caveat for reader in find_readers(tmp_path, files)} == {""}
+
+
+def test_the_walk_skips_what_is_not_the_project(tmp_path: Path) -> None:
+    names = ["node_modules/a/.env", "nested/.git", "nested/.env", "py/pyvenv.cfg", "py/.env", "app/.env.example"]
+    write_files(tmp_path, dict.fromkeys(names, ""))
+    (tmp_path / "loop").symlink_to(".")
+    assert Survey(str(tmp_path)).files == [str(tmp_path / "app/.env.example")]
+
+
+def test_a_fifo_does_not_block_the_search(tmp_path: Path) -> None:
+    for name in ("package.json", "a.js", "compose.yaml", "run", ".env.local"):
+        os.mkfifo(tmp_path / name)
+    assert find_loaders(tmp_path, {"b.js": f"{CONFIG}()"}) == "dotenv"
+
+
+def test_the_limit_cuts_off_the_deepest_files(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(tree, "MAX_ENTRIES", 4)
+    write_files(tmp_path, dict.fromkeys([".env", "a/.env", "a/b/.env"], ""))
+    assert Survey(str(tmp_path)).files == [str(tmp_path / ".env"), str(tmp_path / "a/.env")]
+
+
+def test_a_project_folder_has_a_dependency_manifest(tmp_path: Path) -> None:
+    write_files(tmp_path, {"api/go.mod": "", "docs/index.md": ""})
+    assert [is_project_folder(str(tmp_path / name)) for name in ("api", "docs", "gone")] == [True, False, False]
