@@ -205,8 +205,8 @@ def _find_python_settings(source: Source) -> _Found:
     upward = source.tree.find_upward(source.folder)
     if source.has(r"BaseSettings|SettingsConfigDict|\b_env_file\b"):
         yield "pydantic-settings", ()
-        for found in re.finditer(r"""(?<![a-z])env_file["']?(?:: *[\w |]+(?==))? *[:=]\s*+(?!None)""", source.text):
-            yield "pydantic-settings", _locate_python(source, read_expression(source.text, found.end(), ",\n"), upward)
+        for value in source.find_after(r"""(?<![a-z])env_file["']?(?:: *[\w |]+(?==))? *[:=]\s*+(?!None)""", ",\n"):
+            yield "pydantic-settings", _locate_python(source, value, upward)
     environs = source.has(r"\b(?:from|import) environs\b")
     if source.has(r"(?m)^[ \t]*(?:from environ import|import (?:\w+, *)*environ\b)"):
         yield "django-environ", ()
@@ -245,8 +245,7 @@ def _find_php(source: Source) -> _Found:
 def _find_ruby(source: Source) -> _Found:
     if source.has(r"""["']dotenv/(?:load|tasks)["']"""):
         yield "ruby-dotenv", source.locate_default(".env")
-    for found in re.finditer(r"Dotenv\.(?:load|overload|overwrite|parse)\b!?", source.text):
-        arguments = read_expression(source.text, found.end(), "\n")
+    for arguments in source.find_after(r"Dotenv\.(?:load|overload|overwrite|parse)\b!?", "\n"):
         yield (
             "ruby-dotenv",
             source.locate_argument(arguments) if arguments.strip("() ") else source.locate_default(".env"),

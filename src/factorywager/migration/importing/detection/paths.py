@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterator
+from itertools import islice
 from typing import Final
 
 from ....project.dotenv.layout import is_dotenv_name
@@ -26,6 +27,7 @@ _COMMENT: Final = re.compile(
     r'''(?ms)^[ \t]*(?:/\*.*?(?:\*/|\Z)|(?://|\#)[^\n]*|r?""".*?(?:"""|\Z))|[ \t](?://|\#)[ \t][^\n]*'''
 )
 _LONGEST_CALL: Final = 1500
+_MOST_MATCHES: Final = 50
 _MOST_STEPS: Final = 3  # from a variable to its definition
 
 
@@ -77,8 +79,12 @@ class Source:
 
     def find_calls(self, pattern: str) -> Iterator[str]:
         """The arguments of each call of a function whose name matches a pattern."""
-        for _, found in zip(range(50), re.finditer(rf"(?:{pattern})\s*\(", self.text), strict=False):
-            yield read_expression(self.text, found.end())
+        return self.find_after(rf"(?:{pattern})\s*\(")
+
+    def find_after(self, pattern: str, ends: str = "") -> Iterator[str]:
+        """The expression that follows each match of a pattern; see `read_expression`."""
+        for found in islice(re.finditer(pattern, self.text), _MOST_MATCHES):
+            yield read_expression(self.text, found.end(), ends)
 
     def has(self, pattern: str) -> bool:
         """Whether a pattern occurs in the code."""
@@ -103,7 +109,7 @@ class Source:
         paths: list[str] = []
         for found in _STRING.finditer(expression):
             name = clean_path(found[2])
-            if name is not None and len(paths) < 50:
+            if name is not None and len(paths) < _MOST_MATCHES:
                 if re.match(r"\s*\+", expression[found.end() : found.end() + 20]) and not name.endswith("*"):
                     name += "*"
                 paths += self._locate(name, _read_operands(expression, found.start()), found[2])
