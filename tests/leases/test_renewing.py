@@ -20,7 +20,7 @@ from factorywager.leases.leases import Leases
 from factorywager.leases.openbao import UNATTENDED, OpenBao, means
 from factorywager.leases.register import Register
 from factorywager.operations import Operations
-from factorywager.running.commands.run_leases import LeaseRenewal
+from factorywager.running.lease_renewal import LeaseRenewal
 from factorywager.stores.store import Terms
 from factorywager.stores.vault.store import VaultStore
 from harness.forks import die_at_line, fork, status_of

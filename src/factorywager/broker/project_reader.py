@@ -53,6 +53,7 @@ class ProjectReader:
         self._uses = Uses(self._project.root)
         self._lock = threading.Lock()
         self._unwritten: Counter[tuple[str, str]] = Counter()  # uses, by name and request
+        self._callers_first = bool(handed.get("callers_first"))
         self._written_at = float("-inf")
         self.records = UseRecords(handed["store"], handed["purpose"])
 
@@ -79,7 +80,8 @@ class ProjectReader:
             allowed=lambda: Trust().is_allowed(self._project),
             settings=self._settings,
         )
-        outcomes = run(resolver.resolve_all([name for name in names if name in declared]))
+        known = [name for name in names if name in declared]
+        outcomes = run(resolver.resolve_all(known, callers_first=self._callers_first))
         try:
             found: dict[str, bytes | None] = {}
             for name, outcome in outcomes.items():

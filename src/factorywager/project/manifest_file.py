@@ -15,7 +15,7 @@ from ..transports.files.private import make_directory, rehearse_directory, remov
 from ..transports.files.reading import FileKind
 from .location import NAME, PYPROJECT
 from .manifest.tree import LARGEST, ValueTree, parse
-from .manifest.writing import UnwritableError, added, value, with_key, with_text
+from .manifest.writing import UnwritableError, add_declarations, value, with_key, with_text
 
 _KIND: Final = FileKind(
     "a project's file",
@@ -154,14 +154,11 @@ class ManifestFile(NamedTuple):
         Raises:
             ConflictError: nothing can be added to it as it is written.
         """
-        text = self.text
-        for name, keys in said.items():
-            try:
-                text = added(text, name, keys, self.below)
-            except UnwritableError as error:
-                hint = f"write a table [secrets.{name}] by hand"
-                raise ConflictError(f"{self.shown}: {error}", hint=hint) from None
-        return self.changed(text)
+        try:
+            return self.changed(add_declarations(self.text, said, self.below))
+        except UnwritableError as error:
+            hint = f"write a table [secrets.{next(iter(said))}] by hand"
+            raise ConflictError(f"{self.shown}: {error}", hint=hint) from None
 
     def requesting(self, variable: str, request: str, at: str = "") -> ManifestChange:
         """The change that lets one more request carry a variable's value.

@@ -1,8 +1,8 @@
 """Find a directory's manifests, lowest precedence first, and the paths to watch for new ones.
 
 The search begins at a directory and stops at its repository's root, at a directory whose manifest sets ``root = true``,
-or, outside of a repository, at the nearest directory with a manifest.  No file above that is read: any user who can
-write there would decide which values this project's programs get.
+or, outside of a repository, at the nearest manifest without ``member = true``.  No file above that is read: any user
+who can write there would decide which values this project's programs get.
 """
 
 from __future__ import annotations
@@ -103,7 +103,7 @@ class ManifestSearch:
             if main is not None or repository is not None:
                 found.append(directory)
             above = os.path.dirname(directory)
-            if directory == repository or (main is not None and (repository is None or _is_root(main))):
+            if directory == repository or (main is not None and _is_last(main, in_repository=repository is not None)):
                 break
             if above == directory or (repository is None and directory == home):
                 break
@@ -180,6 +180,8 @@ class ManifestSearch:
         return self._trees[path]
 
 
-def _is_root(tree: ValueTree) -> bool:
+def _is_last(tree: ValueTree, *, in_repository: bool) -> bool:
+    """Whether the search stops at this manifest."""
     project = tree.values.get("project")
-    return isinstance(project, Mapping) and project.get("root") is True
+    keys = project if isinstance(project, Mapping) else {}
+    return keys.get("root") is True or not (in_repository or keys.get("member") is True)

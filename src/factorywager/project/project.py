@@ -32,6 +32,7 @@ class Project(NamedTuple):
         digest: a hash of the effective manifest, in hexadecimal; `allow` is for this state.
         warnings: the oddities of its manifests, one line each.
         present, absent: the paths that were looked at: where there is a file, and where there is none.
+        directory: that of the nearest manifest.
     """
 
     root: str
@@ -40,6 +41,7 @@ class Project(NamedTuple):
     warnings: Sequence[str]
     present: Sequence[str] = ()
     absent: Sequence[str] = ()
+    directory: str = ""
 
     def file_of(self, source: str) -> str | None:
         """The file that a source reads, absolute; ``None`` if it reads none."""
@@ -92,6 +94,7 @@ def load(directory: str | None, named: Sequence[str], environment: Mapping[str, 
         document["warnings"],
         [path for path, status in files.items() if status is not None],
         [path for path, status in files.items() if status is None],
+        document["directory"],
     )
 
 
@@ -127,6 +130,7 @@ def _compiled(start: str, named: Sequence[str], environment: Mapping[str, str], 
         "schema": SCHEMA,
         "version": version,
         "root": before.root,
+        "directory": next((each.directory for each in reversed(before.layers) if each.role == "project"), before.root),
         "digest": sha256(text.encode()).hexdigest(),
         "warnings": list(map(str, problems)),
         "files": {path: _status(path) for path in before.considered},

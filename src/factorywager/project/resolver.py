@@ -5,6 +5,8 @@ For each declaration the sources of its chain are asked in order, and the first 
 not.  Then the stored form becomes the delivered one (`project.manifest.delivered`).  Without a value there is the
 default, then a generated value.  Composed values come last, in the order in which they need each other.
 
+Under a ``[dotenv]`` table, a variable that no source has gets the value on its line in the dotenv file.
+
 Each source is asked at most once for everything that it may have, and sources that wait are asked side by side, under
 one deadline.
 """
@@ -13,6 +15,8 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 from ..errors import (
@@ -31,7 +35,7 @@ from ..operations import Operations
 from . import requirement
 from .delivery import check_declared
 from .manifest import delivered
-from .manifest.compiled import Declaration
+from .manifest.compiled import DEFAULT, Declaration
 from .outcome import ValueOutcome, ValueStatus
 from .sources.search import Search
 from .sources.source import SourceAttempt
@@ -41,6 +45,7 @@ if TYPE_CHECKING:
     from ..leases.leases import Leases
     from ..model import Info
     from ..model.settings import Settings
+    from .dotenv.resolving import DotenvSources
     from .manifest.policy import Due
     from .project import Project
     from .sources.store_source import StoreSource
@@ -81,8 +86,49 @@ class Resolver:
         self.project = project
         self.manifest = project.manifest
         self.operations = operations
+        self.is_allowed = allowed
+        self._environment = environment
         self._timeout = timeout
+        self._settings = settings
         self._sources = Sources(project, operations, environment, ask, allowed, settings, leases)
+
+    @cached_property
+    def dotenv(self) -> DotenvSources:
+        """The dotenv files of the project's ``[dotenv]`` tables."""
+        from .dotenv.resolving import DotenvSources
+
+        return DotenvSources(self.project, self._environment)
+
+    def open_other(self, directory: str, profile: str | None) -> Resolver:
+        """A resolver for another folder of the repository or another profile; the caller closes it.
+
+        Args:
+            profile: ``None`` for the active ones, if that project has them.
+
+        Raises:
+            NotFoundError, ArgumentValueError, AccessDeniedError: see `project.load`.
+        """
+        from .. import __version__
+        from .project import load
+
+        def is_allowed() -> bool:
+            from .trust import Trust
+
+            return Trust().is_allowed(other)
+
+        active = [each for each in self.manifest.profiles if each != DEFAULT]
+        other = load(directory, [profile] if profile else (), self._environment, __version__)
+        if profile is None and active:
+            with suppress(ArgumentValueError):
+                other = load(directory, active, self._environment, __version__)
+        return Resolver(
+            other,
+            self.operations,
+            environment=self._environment,
+            timeout=self._timeout,
+            allowed=is_allowed,
+            settings=self._settings,
+        )
 
     def serve(self, path: str) -> None:
         """Note a file of the values that this process serves itself, so that none is looked for in it."""
@@ -93,7 +139,7 @@ class Resolver:
         self._sources.close()
 
     def resolve_all(
-        self, names: Sequence[str] | None = None, *, mint: bool = False, ask: bool = False
+        self, names: Sequence[str] | None = None, *, mint: bool = False, ask: bool = False, callers_first: bool = False
     ) -> Flow[dict[str, ValueOutcome]]:
         """The outcome of each of these declarations, in the order of the files.
 
@@ -103,6 +149,8 @@ class Resolver:
             names: the variables; ``None`` for all.
             mint: whether values that are missing are generated and stored, where declarations say so.
             ask: whether prompts are allowed.
+            callers_first: whether the environment wins for variables under a ``[dotenv]`` table, as it does over
+                a dotenv file.  That is right for starting a program, and not for showing or changing stored values.
 
         Raises:
             ArgumentValueError: a name is not declared, or a profile demands a reason and the caller gives none.
@@ -116,26 +164,17 @@ class Resolver:
         declared = self.manifest.declarations
         if names is not None:
             check_declared(self.manifest, names)
-        wanted = declared if names is None else {name: declared[name] for name in declared if name in set(names)}
+        listed = set(declared if names is None else names)
+        wanted = {name: declaration for name, declaration in declared.items() if name in listed}
         needed = self._needed(wanted)
         deadline = Deadline(self._timeout)
-        search = Search(self._sources.opened(ask=ask, keeps=mint), deadline)
-        found = yield from search.run([each for each in needed.values() if each.compose is None])
-        if any(walk.value is not None and _may_refer(walk.value) for walk in found.values()):
-            from .sources.references import replace_all
 
-            yield from replace_all(self.operations.until(deadline), found.values(), self._sources.may_reach)
-        outcomes: dict[str, ValueOutcome] = {}
-        for name, declaration in needed.items():
-            if declaration.compose is None:
-                link = found[name]
-                for warning in link.warnings:
-                    warn(warning, UnreadableWarning)
-                outcome = self._delivered(declaration, link.value, link.place, link.tried, link.failure)
-                if outcome.status is ValueStatus.WOULD_GENERATE and mint:
-                    may_set = self._sources.may_set(declaration)
-                    outcome = (yield from self._minted(outcome)) if may_set else _not_allowed(outcome)
-                outcomes[name] = outcome
+        def search(declarations: Iterable[Declaration]) -> Flow[dict[str, ValueOutcome]]:
+            return self._search(declarations, deadline, mint=mint, ask=ask, callers_first=callers_first)
+
+        outcomes = yield from search(needed.values())
+        if self.manifest.dotenvs:
+            yield from self.dotenv.complete(outcomes, lambda more: search(declared[name] for name in more))
         self._compose(needed, outcomes)
         for name, declaration in wanted.items():
             value = outcomes[name].value
@@ -184,6 +223,31 @@ class Resolver:
         return [opened[link.source].place(declaration) for link in declaration.chain]
 
     # --- within -------------------------------------------------------------------------------
+
+    def _search(
+        self, declarations: Iterable[Declaration], deadline: Deadline, *, mint: bool, ask: bool, callers_first: bool
+    ) -> Flow[dict[str, ValueOutcome]]:
+        """The outcomes of these, except composed values that the caller has not set."""
+        asked = list(declarations)
+        outcomes: dict[str, ValueOutcome] = {}
+        if self.manifest.dotenvs:
+            outcomes = self.dotenv.take_callers(asked) if callers_first else {}
+            asked = [self.dotenv.skip_stale(each) for each in asked if each.variable not in outcomes]
+        search = Search(self._sources.opened(ask=ask, keeps=mint), deadline)
+        found = yield from search.run([each for each in asked if each.compose is None])
+        if any(walk.value is not None and _may_refer(walk.value) for walk in found.values()):
+            from .sources.references import replace_all
+
+            yield from replace_all(self.operations.until(deadline), found.values(), self._sources.may_reach)
+        for name, link in found.items():
+            for warning in link.warnings:
+                warn(warning, UnreadableWarning)
+            outcome = self._delivered(link.declaration, link.value, link.place, link.tried, link.failure)
+            if outcome.status is ValueStatus.WOULD_GENERATE and mint:
+                may_set = self._sources.may_set(link.declaration)
+                outcome = (yield from self._minted(outcome)) if may_set else _not_allowed(outcome)
+            outcomes[name] = outcome
+        return outcomes
 
     def _needed(self, wanted: Mapping[str, Declaration]) -> dict[str, Declaration]:
         """These, and the inputs of composed values, in the order of the files."""
@@ -263,7 +327,9 @@ class Resolver:
 
     def _compose(self, needed: Mapping[str, Declaration], outcomes: dict[str, ValueOutcome]) -> None:
         """Compose values, each after those that it needs; the manifest's check refuses circles."""
-        texts = {name: each.compose for name, each in needed.items() if each.compose is not None}
+        texts = {
+            name: each.compose for name, each in needed.items() if each.compose is not None and name not in outcomes
+        }
         if not texts:
             return
         from ..model.filters import check_length

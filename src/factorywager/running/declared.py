@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
@@ -13,6 +14,7 @@ from ..project.outcome import ValueOutcome, wipe
 from .environment import spelled
 
 if TYPE_CHECKING:
+    from ..project.dotenv.delivery import Request
     from ..project.manifest.compiled import File, Manifest
     from ..project.resolver import Resolver
 
@@ -26,6 +28,8 @@ class DeclaredValues(NamedTuple):
         secret: the variables whose values are secrets, those of files included.
         withheld: the variables that the program may not see.
         known: the declarations that were looked for, and the variables that hold files' paths.
+        overriding: the values that override a dotenv file, because no ``[dotenv]`` table governs them.
+        is_imported: whether a ``[dotenv]`` table governs any, so that the files' values count too.
     """
 
     values: Mapping[bytes, bytes]
@@ -33,6 +37,8 @@ class DeclaredValues(NamedTuple):
     secret: Mapping[bytes, bytes]
     withheld: Sequence[bytes]
     known: Collection[bytes] = ()
+    overriding: Mapping[bytes, bytes] = {}
+    is_imported: bool = False
 
     def __repr__(self) -> str:
         return f"Declared({len(self.values)} values, {len(self.files)} files, {len(self.withheld)} withheld)"
@@ -67,23 +73,31 @@ def declared(
     names: Sequence[str],
     *,
     ask: bool,
+    imported: Request | None = None,
     shown: Callable[[ValueOutcome], ValueOutcome] = lambda outcome: outcome,
 ) -> Flow[DeclaredValues]:
     """Find the values.
 
     Args:
+        imported: how imported secrets are delivered; ``None`` if the project has none.
         shown: what the program gets of each, if that is not the value.
 
     Raises:
         NotFoundError, CorruptError, StoreError: a value is missing, wrong, or cannot be had; see `Resolver.require`.
     """
     manifest = resolver.manifest
-    outcomes = yield from resolver.resolve_all(names, mint=True, ask=ask)
+    delivery = None
+    if imported is not None:
+        from ..project.dotenv.delivery import Delivery
+
+        delivery = Delivery(resolver, imported)
+    callers_first = imported is not None and imported.callers_first
+    outcomes = yield from resolver.resolve_all(names, mint=True, ask=ask, callers_first=callers_first)
     outcomes = {name: shown(outcome) for name, outcome in outcomes.items()}
     values, files, secret = {}, [], {}
     known = {spelled(name) for name in names}
     try:
-        resolver.require(outcomes)
+        resolver.require(outcomes if delivery is None else delivery.excuse(outcomes))
         for name, outcome in outcomes.items():
             if outcome.value is None:
                 continue
@@ -99,4 +113,21 @@ def declared(
                 secret[variable] = text
     finally:
         wipe(outcomes)
-    return DeclaredValues(values, files, secret, [spelled(name) for name in withheld(manifest, names)], known)
+    hidden = [spelled(name) for name in withheld(manifest, names)]
+    if delivery is None:
+        return DeclaredValues(values, files, secret, hidden, known, values)
+    texts = {name: os.fsdecode(values[spelled(name)]) for name in outcomes if spelled(name) in values}
+    yield from delivery.arrange(texts)
+    return DeclaredValues(
+        _encode(delivery.variables),
+        files,
+        secret | _encode(delivery.name_secrets(taken=outcomes)),
+        [*hidden, *map(spelled, delivery.unset)],
+        {*known, *map(spelled, delivery.known)},
+        {spelled(name): values[spelled(name)] for name in texts if name not in resolver.dotenv.by_name},
+        is_imported=bool(resolver.dotenv.by_name),
+    )
+
+
+def _encode(variables: Mapping[str, str]) -> dict[bytes, bytes]:
+    return {spelled(name): os.fsencode(value) for name, value in variables.items()}

@@ -71,10 +71,13 @@ def prepare(
         StoreError: the store failed.
     """
     written: dict[bytes, bytes] = {}
+    ambient = {**parent, **project.values} if project is not None and project.is_imported else parent
     for path in wish.files:
-        written.update((yield from _variables(path, parent, Deadline(operations.timeout))))
+        written.update((yield from _variables(path, ambient, Deadline(operations.timeout))))
     own = {} if project is None else {**dict.fromkeys(project.withheld, b""), **project.values}
-    if ignored := sorted(own.keys() & written.keys()):
+    if ignored := sorted(
+        name for name in own.keys() & written.keys() if ambient is parent or own[name] != written[name]
+    ):
         names = ", ".join(name.decode(errors="backslashreplace") for name in ignored)
         warn(f"the project's file declares {names}, so no file of variables sets them", BestPracticeWarning)
     written = {name: value for name, value in written.items() if name not in own}

@@ -1,10 +1,11 @@
-"""Moves the secrets of FILES (default: `.env`, or else `.env.local`) into your system's store.
+"""Moves the secrets in your project's `.env` and `.env.local`, or in FILES, to the store.
 
-The project's file declares them, and from then on `factorywager run -- COMMAND` starts a program with them.  In a
-`.env` file their lines become comments, so that a program that is started in another way finds no value.  At a terminal
-the command asks which values are secrets.  `--undo` takes everything back.
+Settings stay in the files.  Afterwards, `fw run -- COMMAND` gives a program the same values as before, in every mode;
+`import` checks that before it reports success.  A secret for which that is impossible stays in its file: the command
+says why, and exits with 20.  At the root of a monorepo, it imports every app.
 
-This is `migrate --replace --declare`, which has more options.
+`--undo` undoes the latest import, and `--undo --all` puts every secret back.  For other kinds of files, such as JSON,
+this is `migrate --replace --declare`.
 """
 
 # ruff: noqa: N999 - the registry imports it by the command's name
@@ -12,35 +13,121 @@ This is `migrate --replace --declare`, which has more options.
 from __future__ import annotations
 
 import os
-from typing import TYPE_CHECKING, Final
+import time
+from typing import TYPE_CHECKING, Any, cast
 
 from ...cli.options import RehearsedOptions, flag, remaining, repeated
 from ...cli.results import Result
 from ...cli.session import Session
+from ...cli.terminal import progress as line
+from ...errors import NotFoundError
+from ...flow import Deadline
+from ...formats.recognition import recognized
+from ...project import value_files
+from ...project.manifest.compiled import DEFAULT
+from ...stores.provider import AUTO
+from ..importing.batch import Batch, carry_out, plan_batch
+from ..importing.choosing import Wishes
+from ..importing.gathering import Gathered, gather
+from ..importing.planning import Context
+from ..importing.targets import Services
+from ..migrations import Migrations
 from . import migrate
+from .import_prompts import ask_to_move, ask_to_replace
+from .import_report import ImportReport
 
 if TYPE_CHECKING:
-    from .documents import Forgotten, Migrated, MigrationRuns, Reverted
+    from collections.abc import Sequence
 
-_OTHER: Final = ".env.local"  # in which Next.js and others have the secrets
+    from ...project.value_files import ValueFile
+    from .documents import Forgotten, Migrated, MigrationRuns, Reverted, UndoneImport
 
 
 class Options(RehearsedOptions):
-    EXCLUSIVE = (("undo", "all"), ("undo", "only"), ("undo", "without"), ("all", "only"))
+    EXCLUSIVE = (("undo", "only"), ("undo", "without"), ("all", "only"))
 
-    files: tuple[str, ...] = remaining("FILES", "the files (default: .env, or else .env.local)")
-    all: bool = flag("--all", help="take every variable")
-    only: tuple[str, ...] = repeated("--only", "VARIABLE", "take only this variable (repeatable)")
-    without: tuple[str, ...] = repeated("--except", "VARIABLE", "leave this variable out (repeatable)")
+    files: tuple[str, ...] = remaining("FILES", "the files (default: .env and .env.local)")
+    all: bool = flag("--all", help="move settings too; with --undo, undo every import")
+    only: tuple[str, ...] = repeated("--only", "VARIABLE", "move only this variable (repeatable)")
+    without: tuple[str, ...] = repeated("--except", "VARIABLE", "keep this variable in the file (repeatable)")
     force: bool = flag("--force", help="overwrite entries that hold other values")
-    undo: bool = flag("--undo", help="undo the latest import or migration of this folder")
+    undo: bool = flag("--undo", help="undo the latest import of this project")
 
 
-def run(session: Session, options: Options) -> Result[Migrated | Reverted | Forgotten | MigrationRuns]:
-    given = {name: getattr(options, name) for name in options._given}
-    if not options.undo:
-        given |= {"replace": True, "declare": True}
-        if not options.files and os.path.lexists(_OTHER) and not os.path.lexists(".env"):
-            given["files"] = (_OTHER,)
-    session.options = migrate.Options(**given)
-    return migrate.run(session, session.options)
+def run(session: Session, options: Options) -> Result[Migrated | Reverted | Forgotten | MigrationRuns | UndoneImport]:
+    if options.undo:
+        from .undo_import import undo_import
+
+        return cast("Result[Any]", undo_import(session, options))
+    deadline = Deadline(options.timeout)
+    if not all(_is_dotenv(session, file, deadline) for file in options.files):
+        given = {name: getattr(options, name) for name in options._given}
+        session.options = migrate.Options(**given, replace=True, declare=True)
+        return cast("Result[Any]", migrate.run(session, session.options))
+    named = [session.run(value_files.read(file, "dotenv", deadline)) for file in options.files]
+    migrations = Migrations(session.operations, session.another, int(time.time()))
+    try:
+        return _import(session, options, named, migrations)
+    finally:
+        migrations.close()
+
+
+def _is_dotenv(session: Session, file: str, deadline: Deadline) -> bool:
+    return os.path.isfile(file) and recognized(session.run(value_files.raw(file, deadline)), file).name == "dotenv"
+
+
+def _import(session: Session, options: Options, named: Sequence[ValueFile], migrations: Migrations) -> Result[Any]:
+    journals = session.run(migrations.journals())
+    services = Services(session.settings.service, session.has_named_service, journals)
+    gathered = session.run(gather(named, services, Deadline(options.timeout)))
+    migrate.heed_interrupted(session, {file.source.path or "" for file in gathered.files}, journals)
+    _check_names(session, options, gathered)
+    context = _make_context(session, options, gathered)
+
+    def plan(context: Context) -> Batch:
+        return session.run(plan_batch(context, gathered.root, gathered.folders, session.settings.service))
+
+    report = ImportReport(session, options, gathered, plan(context))
+    report.announce()
+    may_ask = session.at_terminal and not (options.dry_run or options.json)
+    if may_ask and not (options.all or options.only) and (chosen := ask_to_move(session, report.batch)) is not None:
+        context = context._replace(wishes=context.wishes._replace(only=chosen))
+        report = ImportReport(session, options, gathered, plan(context), is_answered=True)
+        report.warn()
+    force = options.force or ask_to_replace(session, migrations, report.batch, may_ask=may_ask)
+    batch = report.batch._replace(jobs=[job._replace(force=force) for job in report.batch.jobs])
+    try:
+        if options.dry_run or len(batch.jobs) > 1:  # no app is changed if another one cannot be
+            for job, tally in zip(batch.jobs, report.tallies, strict=True):
+                session.run(migrations.rehearse(job, tally))
+        if batch.jobs and not options.dry_run:
+            with line.of_steps(session.output) as progress:
+                session.run(carry_out(migrations, context, batch, report.tallies, progress, session.output.warning))
+    except BaseException as error:
+        if all(tally.plan is None for tally in report.tallies):
+            raise
+        return report.conclude(error)  # Ctrl-C too: the report must say what was written
+    return report.conclude()
+
+
+def _make_context(session: Session, options: Options, gathered: Gathered) -> Context:
+    other = session.other_store
+    provider = None if other == AUTO or "://" in (other or "") else other  # a comment has no room for an address
+    profiles = [each for each in session.settings.profiles if each != DEFAULT and gathered.root.file is not None]
+    wishes = Wishes(options.all, frozenset(options.only) or None, frozenset(options.without))
+    survey = gathered.survey
+    return Context(session.operations, wishes, survey.top, survey.files, provider, profiles[-1] if profiles else None)
+
+
+def _check_names(session: Session, options: Options, gathered: Gathered) -> None:
+    """Reject `--only` with a variable that no file has, and warn of such an `--except`."""
+    there = {found.key for file in gathered.files for found in file.source.found}
+    files = ", ".join(file.shown for file in gathered.files)
+    if absent := [name for name in options.only if name not in there]:
+        raise NotFoundError(
+            f"no variable {', '.join(absent)} in {files}; nothing was imported",
+            hint="run `fw import --dry-run` to see the secrets",
+        )
+    for name in dict.fromkeys(options.without):
+        if name not in there:
+            session.output.warning(f"no variable {name} in {files}")

@@ -30,7 +30,7 @@ DELIVERIES: Final[Mapping[str, Sequence[str]]] = {
 # Kinds of sources to which nothing is ever written.
 KEEP_NOTHING: Final = frozenset({"env", "file", "prompt", "command", "lease"})
 
-SCHEMA: Final = 6  # of the document; another number is compiled anew
+SCHEMA: Final = 7  # of the document; another number is compiled anew
 
 
 class SourceLink(NamedTuple):
@@ -57,6 +57,22 @@ class File(NamedTuple):
     name: str
     mode: int
     variable: str
+
+
+class DotenvTable(NamedTuple):
+    """The ``[dotenv]`` table of one folder; `grammar.DOTENV` describes its keys.
+
+    Attributes:
+        directory: the folder, absolute; the paths are relative to it.
+        variables: the declarations that it governs in this project.
+    """
+
+    directory: str
+    files: Sequence[str] = ()
+    loaders: Sequence[str] = ()
+    hides: Sequence[str] = ()
+    others: Sequence[str] = ()
+    variables: Sequence[str] = ()
 
 
 class BrokenGroup(NamedTuple):
@@ -253,6 +269,16 @@ class Manifest:
     def agents(self) -> Mapping[str, Any]:
         """The keys of ``[agents]``: what programs behind the broker get and reach."""
         return self.document.get("agents", {})  # type: ignore[no-any-return]
+
+    @property
+    def dotenvs(self) -> Sequence[DotenvTable]:
+        """The ``[dotenv]`` tables, from the repository's root down to this project's folder."""
+        return [DotenvTable(**table) for table in self.document.get("dotenv", ())]
+
+    @property
+    def members(self) -> Sequence[str]:
+        """The folders of a monorepo's apps, absolute."""
+        return self.document.get("members", ())  # type: ignore[no-any-return]
 
     @property
     def sync(self) -> Mapping[str, Mapping[str, str]]:

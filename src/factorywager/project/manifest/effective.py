@@ -10,7 +10,7 @@ from ...formats.toml_text import Path
 from ...model.filters import FILTERS
 from ...model.ref import entry_name
 from ...model.reference import is_reference
-from . import check, profiles
+from . import check, dotenv_tables, profiles
 from .compiled import DEFAULT, SCHEMA, Manifest
 from .composing import ComposeError, inputs
 from .grammar import BUILT_IN, LEASES
@@ -65,11 +65,12 @@ def compile_files(
     """
     problems = [problem for layer in layers for problem in check.problems(layer.tree)]
     if any(not problem.is_warning for problem in problems):
-        return None, problems
+        return None, [*_too_new(layers, version), *problems]  # an unknown key may be that of a newer version
     known = profiles.declared(layers)
     active = profiles.active(known, named or [DEFAULT])
     problems += profiles.inherited(known, layers)
     problems += _too_new(layers, version)
+    problems += dotenv_tables.find_problems(layers)
     merged, further = merge(layers, active)
     problems += further
     problems += _Whole(layers, merged, known, active).problems()
@@ -78,10 +79,12 @@ def compile_files(
     for profile in active:
         for key in _OF_PROFILES & known.get(profile, {}).keys():
             merged.origins.setdefault((EVERY, key), []).append(_place(layers, ("profiles", profile, key)))
-    return Manifest(_document(merged, known, active)), problems
+    return Manifest(_document(layers, merged, known, active)), problems
 
 
-def _document(merged: MergedManifest, known: Mapping[str, Mapping[str, Any]], active: Sequence[str]) -> dict[str, Any]:
+def _document(
+    layers: Sequence[Layer], merged: MergedManifest, known: Mapping[str, Mapping[str, Any]], active: Sequence[str]
+) -> dict[str, Any]:
     tables = merged.tables
     project = tables["project"]
     by_profile = _by_profile(known, active)
@@ -93,9 +96,13 @@ def _document(merged: MergedManifest, known: Mapping[str, Mapping[str, Any]], ac
         if isinstance(said["required"], list):
             said["required"] = any(profile in said["required"] for profile in active)
     # a table that is new since `allow` was released has no part in the digest of a project without it
-    new = {name: tables[name] for name in ("agents",) if tables[name]}
+    new = {
+        "agents": tables["agents"],
+        "dotenv": dotenv_tables.compile_tables(layers, secrets),
+        "members": dotenv_tables.compile_members(layers),
+    }
     return {
-        **new,
+        **{name: table for name, table in new.items() if table},
         "schema": SCHEMA,
         "project": project.get("name") or merged.services[-1],
         "profiles": list(active),
@@ -141,8 +148,9 @@ def _scope(scope: Any, secrets: Mapping[str, Mapping[str, Any]]) -> list[str]:
 
 def _too_new(layers: Sequence[Layer], version: tuple[int, int, int]) -> Iterator[Problem]:
     for layer in layers:
-        text = layer.tree.values.get("project", {}).get("requires")
-        if text is not None:
+        project = layer.tree.values.get("project")
+        text = project.get("requires") if isinstance(project, Mapping) else None
+        if isinstance(text, str):
             place = layer.tree.place(("project", "requires"))
             match = _REQUIRES.fullmatch(text)
             if match is None:

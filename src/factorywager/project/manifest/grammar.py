@@ -97,6 +97,9 @@ SECRET: Final = {
     "pattern": ManifestKey("pattern", "the regular expression that a value must match"),
     "default": ManifestKey("text", "the value to use if no source has one"),
     "compose": ManifestKey("text", "a text that contains the values of other declarations as ${NAME}"),
+    "expand": ManifestKey(
+        "boolean", "whether ${NAME} in the stored value is replaced, as it was in the dotenv file that it came from"
+    ),
     "generate": ManifestKey("table", "how to generate a missing value", table=GENERATE),
     "name": ManifestKey("text", "the entry's name (default: from the variable)"),
     "own": ManifestKey(
@@ -254,10 +257,21 @@ PROJECT: Final = {
     "extends": ManifestKey("texts", "files or directories whose declarations this file builds on"),
     "strict": ManifestKey("boolean", "whether an unknown key is an error (default: true)"),
     "root": ManifestKey("boolean", "whether to ignore project files above this directory"),
+    "members": ManifestKey("texts", "the folders of a monorepo's apps, whose secrets `run` delivers too"),
+    "member": ManifestKey("boolean", "whether to read the manifest above this one outside of a git repository too"),
+}
+
+DOTENV: Final = {
+    "files": ManifestKey("texts", "the dotenv files whose secrets were imported"),
+    "loaders": ManifestKey("texts", "the programs that load them, and task runners that filter the environment"),
+    "others": ManifestKey("texts", "other dotenv files, more than one folder down, that set the same variables"),
+    "hides": ManifestKey("texts", "other dotenv files whose values the stored ones may override"),
+    "variables": ManifestKey("texts", "the declarations that the table applies to (default: all of this manifest)"),
 }
 
 ROOT: Final = {
     "project": ManifestKey("table", "the project", table=PROJECT),
+    "dotenv": ManifestKey("table", "keep the precedence of the project's own dotenv loader", table=DOTENV),
     "profiles": ManifestKey("table", "the profiles, weakest first", table=PROFILE, each=True),
     "defaults": ManifestKey("table", "defaults for every declaration", table=DEFAULTS),
     "sources": ManifestKey("table", "the sources of values, by name", table=SOURCE, each=True, is_open=True),

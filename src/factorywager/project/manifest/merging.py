@@ -90,7 +90,7 @@ def merge(layers: Sequence[Layer], profiles: Sequence[str]) -> tuple[MergedManif
     for layer in layers:
         problems += _forbidden(layer)
         for name, table in layer.tree.values.items():
-            if name == "secrets" or (layer.role == "user" and name not in USER):
+            if name in ("secrets", "dotenv") or (layer.role == "user" and name not in USER):
                 continue
             if name == "project" and "name" in table:
                 tables[name].pop("service", None)  # it followed from the name above

@@ -8,8 +8,9 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
+from itertools import islice
 from typing import Any, Final
 
 from ...formats.toml_text import TomlWalk
@@ -17,6 +18,8 @@ from ...formats.toml_text import TomlWalk
 _BARE: Final = re.compile(r"[A-Za-z0-9_-]+")
 _DELETE: Final = "\x7f"  # TOML escapes it, JSON does not
 _REST: Final = re.compile(r"[ \t]*(,?)[ \t]*(?:#[^\n]*)?\n")  # of a line, behind an item of a list
+_EMPTY: Final = re.compile(r"[^=\n]+=[ \t]*(\{[ \t]*\})")  # NAME = {}
+_MOST_TRIES: Final = 20  # places at which a list may end; each try parses the whole file
 _FIXED: Final = "nothing can be added to it as it is written"
 
 
@@ -45,8 +48,7 @@ def declaration(variable: str, said: Mapping[str, Any], below: Sequence[str] = (
         said: keys of the grammar.
         below: the tables above ``secrets``: those of ``pyproject.toml``.
     """
-    head = ".".join(key(each) for each in (*below, "secrets", variable))
-    lines = [f"[{head}]"]
+    lines = [_format_head((*below, "secrets", variable))]
     for name, each in said.items():
         if name == "profile":
             lines += [f"profile.{key(profile)} = {value(keys)}" for profile, keys in each.items()]
@@ -55,8 +57,14 @@ def declaration(variable: str, said: Mapping[str, Any], below: Sequence[str] = (
     return "\n".join(lines) + "\n"
 
 
-def added(text: str, variable: str, said: Mapping[str, Any], below: Sequence[str] = ()) -> str:
-    """The text of a file with one declaration more.
+def add_declarations(
+    text: str, said: Mapping[str, Mapping[str, Any]], below: Sequence[str] = (), *, compact: bool = False
+) -> str:
+    """The text of a file with more declarations.  In a file with a ``[secrets]`` table, each one is a line of it.
+
+    Args:
+        said: keys of the grammar, by variable.
+        compact: whether to begin that table if the file has none.
 
     Raises:
         UnwritableError: its declarations have a form to which nothing can be added, such as a single line.
@@ -67,9 +75,65 @@ def added(text: str, variable: str, said: Mapping[str, Any], below: Sequence[str
     expected = inner = tomllib.loads(plain)
     for name in (*below, "secrets"):
         inner = inner.setdefault(name, {})
-    inner[variable] = dict(said)
-    made = inserted(plain, end_of(plain, (*below, "secrets")), declaration(variable, said, below), gap="\n\n")
-    return proved(made, expected, text)
+    inner.update({variable: dict(keys) for variable, keys in said.items()})
+    head = _format_head((*below, "secrets"))
+    lines = "".join(f"{key(variable)} = {value(keys)}\n" for variable, keys in said.items())
+    table = re.search(rf"(?m)^{re.escape(head)}[ \t]*(?:#.*)?\n(?:(?:[ \t]*(?:#.*)?\n)*+[ \t]*[^\s\[#].*\n)*+", plain)
+    tries = [] if table is None else [f"{plain[: table.end()]}{lines}{plain[table.end() :]}"]
+    end = end_of(plain, (*below, "secrets"))
+    if compact and table is None:
+        tries.append(inserted(plain, end, f"{head}\n{lines}", gap="\n\n"))
+    for made in tries:
+        with suppress(UnwritableError):
+            return proved(made, expected, text)
+    tables = "\n".join(declaration(variable, keys, below) for variable, keys in said.items())
+    return proved(inserted(plain, end, tables, gap="\n\n"), expected, text)
+
+
+def set_keys(text: str, table: tuple[str, ...], keys: Mapping[str, Any]) -> str:
+    """The text of a file in which a table has these keys, each a list or a single value; it gets the table if need be.
+
+    Raises:
+        UnwritableError: the table has a form that cannot be changed.
+    """
+    import tomllib
+
+    for name, said in keys.items():
+        plain = text.replace("\r\n", "\n")
+        expected = inner = tomllib.loads(plain)
+        for each in table:
+            inner = inner.setdefault(each, {})
+        before, inner[name] = inner.get(name), said
+        if before == said:
+            continue
+        walk, line = TomlWalk(plain), f"{key(name)} = {value(said)}"
+        for _ in walk.leaves():
+            pass
+        if before is not None:
+            begin = walk.keys[(*table, name)]
+            ends = (
+                found.end()
+                for found in re.compile(r"\]" if isinstance(before, list) else "(?m)$").finditer(plain, begin)
+            )
+            text = _prove_any((f"{plain[:begin]}{line}{plain[end:]}" for end in ends), expected, text)
+        elif table in walk.keys:
+            text = with_key(text, table, name, said)
+        else:
+            at = end_of(plain, (*table[:-1], "project"))
+            text = proved(inserted(plain, at, f"{_format_head(table)}\n{line}\n", gap="\n\n"), expected, text)
+    return text
+
+
+def _format_head(table: Sequence[str]) -> str:
+    return f"[{'.'.join(map(key, table))}]"
+
+
+def _prove_any(tries: Iterable[str], expected: Mapping[str, Any], before: str) -> str:
+    """The first of these texts that has the expected values."""
+    for made in islice(tries, _MOST_TRIES):
+        with suppress(UnwritableError):
+            return proved(made, expected, before)
+    raise UnwritableError(_FIXED)
 
 
 def with_key(text: str, table: tuple[str, ...], name: str, said: Any) -> str:
@@ -91,6 +155,8 @@ def with_key(text: str, table: tuple[str, ...], name: str, said: Any) -> str:
     # The key belongs behind the table's last one.  Not each end of a value is the end of a key, so the result decides.
     tries = [(plain.find("\n", at) + 1 or len(plain), f"{line}\n") for at in (*ends, walk.keys[table])]
     tries += [(at, f", {line}") for at in ends[:1]]
+    if (empty := _EMPTY.match(plain, walk.keys[table])) is not None:
+        return proved(f"{plain[: empty.start(1)]}{{ {line} }}{plain[empty.end() :]}", expected, text)
     for at, more in tries:
         before = plain[:at] if more[0] == "," or plain[:at].endswith("\n") else f"{plain}\n"
         with suppress(UnwritableError):

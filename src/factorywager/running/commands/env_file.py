@@ -68,7 +68,7 @@ def _link(session: Session, options: Options, awaited: Collection[int]) -> None:
     import signal
 
     from ...transports.supervision.files import FileLink
-    from .run_watch import RunWatch
+    from ..watch import RunWatch
 
     paths: list[str] = []
 

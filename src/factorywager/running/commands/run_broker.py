@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
     from ...cli.session import Session
     from ...flow import Flow
+    from ...project.dotenv.delivery import Request
     from ...project.manifest.compiled import Declaration
     from ...project.project import Project
     from ...project.resolver import Resolver
@@ -101,13 +102,15 @@ class BrokeredRun:
         self._left_out = [name for name in names if name not in admitted]
         return [name for name in names if name in admitted]
 
-    def declared(self, resolver: Resolver, names: Sequence[str], *, ask: bool) -> Flow[DeclaredValues]:
+    def declared(
+        self, resolver: Resolver, names: Sequence[str], *, ask: bool, imported: Request | None
+    ) -> Flow[DeclaredValues]:
         """The declared values as the command gets them.
 
         Raises:
             NotFoundError, CorruptError, StoreError: see `declared.declared`; a value for requests may be missing.
         """
-        found = yield from declared(resolver, names, ask=ask, shown=self._shown)
+        found = yield from declared(resolver, names, ask=ask, imported=imported, shown=self._shown)
         hidden = {*map(spelled, self._placeholders)}
         return found._replace(secret={name: value for name, value in found.secret.items() if name not in hidden})
 
@@ -158,12 +161,14 @@ class BrokeredRun:
         environment = through(environment, answer.proxy, answer.file, answer.replaced, rules)
         for variable, mark in self._placeholders.items():
             if url := at_broker(self._values.get(variable), mark, answer.proxy):
-                environment[spelled(variable)] = url.encode()
+                # its reference has the placeholder too, and may be the only variable that does
+                environment |= {name: url.encode() for name, value in environment.items() if value == mark.encode()}
         if not self._is_told:
             self._is_told = True
             inherited = [name for name in suspects if environment[name] == parent[name]]
             self._tell(program, _texts(left), _texts(inherited), answer.warnings)
-        secret = {name: value for name, value in prepared.secret.items() if name in environment}
+        held = {*environment.values()}
+        secret = {name: value for name, value in prepared.secret.items() if name in environment or value in held}
         return prepared._replace(environment=environment, secret=secret)
 
     def contained(self, program: Program, files: Sequence[bytes]) -> Program:
@@ -177,7 +182,12 @@ class BrokeredRun:
         """
         if self._containment is None:
             return program
-        return self._containment.around(program, [self._authorities, *map(os.fsdecode, files)], self._held)
+        from ...project.dotenv.preload import PRELOAD
+
+        paths = [self._authorities, *map(os.fsdecode, files)]
+        if os.fsencode(PRELOAD) in program.environment.get(b"NODE_OPTIONS", b""):
+            paths.append(PRELOAD)
+        return self._containment.around(program, paths, self._held)
 
     def close(self) -> None:
         self._process.close()
@@ -194,6 +204,7 @@ class BrokeredRun:
                 for name, mark in self._placeholders.items()
             },
             "contained": options.contain,
+            "callers_first": not options.no_inherit,
             "root": project.root,
             "manifest": project.manifest.document,
             "digest": project.digest,

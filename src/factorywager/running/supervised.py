@@ -5,19 +5,16 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
-from ...transports.launch import NotStartedError
-from ...transports.supervision.child import end_as
-from ...transports.supervision.supervisor import Supervisor
-from ..masking import Masking
+from ..transports.launch import NotStartedError
+from ..transports.supervision.child import end_as
+from ..transports.supervision.supervisor import Supervisor
+from .masking import Masking
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from ...cli.output import Output
-    from ...transports.launch import Program
-    from ..preparation import Prepared
-    from .run import CommandInput, Options
-    from .run_watch import RunWatch
+    from ..transports.launch import Program
+    from .plan import CommandInput
+    from .preparation import Prepared
+    from .resources import RunResources
 
 
 class SupervisedCommand:
@@ -25,23 +22,13 @@ class SupervisedCommand:
 
     Args:
         masks: whether to hide the secret values in its output.
-        watch: has the input for the next start; ``None`` if there is only one.
-        program: makes the program for an input.
     """
 
-    def __init__(
-        self,
-        output: Output,
-        options: Options,
-        program: Callable[[CommandInput], Program],
-        watch: RunWatch[CommandInput] | None,
-        *,
-        masks: bool,
-    ) -> None:
-        self._output = output
-        self._options = options
-        self._program = program
-        self._watch = watch
+    def __init__(self, resources: RunResources, *, masks: bool) -> None:
+        self._output = resources.session.output
+        self._options = resources.request
+        self._program = resources.make_program
+        self._watch = resources.watch
         self._masks = masks
         self._hidden: Counter[tuple[str, str]] = Counter()
 

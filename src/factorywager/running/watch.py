@@ -15,14 +15,14 @@ from collections.abc import Callable, Iterable
 from math import inf
 from typing import TYPE_CHECKING, Final, Generic, TypeVar
 
-from ...errors import ArgumentValueError, FactoryWagerError, StoreError
-from ...flow.blocking import run
-from ...model.named_tuple import NamedTuple
-from ...transports.supervision.child import in_background
+from ..errors import ArgumentValueError, FactoryWagerError, StoreError
+from ..flow.blocking import run
+from ..model.named_tuple import NamedTuple
+from ..transports.supervision.child import in_background
 
 if TYPE_CHECKING:
-    from ...operations import Operations
-    from ...stores.abilities import Watch as StoreWatch
+    from ..operations import Operations
+    from ..stores.abilities import Watch as StoreWatch
 
 T = TypeVar("T")
 

@@ -5,14 +5,14 @@ from __future__ import annotations
 import threading
 from typing import TYPE_CHECKING, Final
 
-from ...errors import FactoryWagerError
-from ...flow.blocking import run
-from ...transports.supervision.child import in_background
+from ..errors import FactoryWagerError
+from ..flow.blocking import run
+from ..transports.supervision.child import in_background
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ...leases.leases import Leases
+    from ..leases.leases import Leases
 
 _LAST_WAIT: Final = 10.0  # seconds for a renewal that is under way
 _BEFORE_NEXT_TRY: Final = 5.0  # seconds, when there is no new lease yet

@@ -1,0 +1,64 @@
+"""The questions that `import` asks at a terminal."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ...entries.commands.file_references import warn_of_sharing
+from ...model import Ref
+from .import_report import join_names, name_store
+
+if TYPE_CHECKING:
+    from ...cli.session import Session
+    from ..importing.batch import Batch
+    from ..migrations import Migrations
+
+
+def ask_to_move(session: Session, batch: Batch) -> frozenset[str] | None:
+    """The variables that the user wants to move; ``None`` for the proposed ones."""
+    proposed = {move.found.key: move.reason for plan in batch.plans for move in plan.moves if move.is_new}
+    while proposed:
+        question = f"Move {'it' if len(proposed) == 1 else 'them'} to {name_store(session)}? [Y/n/choose]"
+        answer = session.prompts.line(question, "").strip().lower()
+        if answer in ("", "y", "yes"):
+            break
+        if answer in ("n", "no"):
+            return frozenset()
+        if answer in ("c", "choose"):
+            others = {each.name: each.reason for plan in batch.plans for each in plan.left if not each.is_fixed}
+            return _choose(session, proposed, others)
+    return None
+
+
+def _choose(session: Session, proposed: dict[str, str | None], others: dict[str, str | None]) -> frozenset[str]:
+    reasons = proposed | {name: reason for name, reason in others.items() if name not in proposed}
+    numbers = {str(number): name for number, name in enumerate(reasons, 1)}
+    for number, name in numbers.items():
+        reason = {"name": "name suggests a secret", "random": "looks random", None: "setting"}.get(reasons[name])
+        mark = "*" if name in proposed else " "
+        session.output.note(f"  {number:>{len(str(len(numbers)))}} {mark} {name}  ({reason or reasons[name]})")
+    while True:
+        words = session.prompts.line("Which ones? Type names or numbers, * for the marked ones, all or none", "*")
+        groups = {"*": list(proposed), "all": list(reasons), "none": []}
+        names = {
+            name for word in words.replace(",", " ").split() for name in groups.get(word, [numbers.get(word, word)])
+        }
+        if names <= reasons.keys():
+            return frozenset(names)
+        session.output.note("That is not one of the variables above.")
+
+
+def ask_to_replace(session: Session, migrations: Migrations, batch: Batch, *, may_ask: bool) -> bool:
+    """Whether the user agrees to replace stored values by those of the files."""
+    names = []
+    for job in batch.jobs if may_ask or any(plan.target.file is not None for plan in batch.plans) else ():
+        replaces = () if job.edit is None else job.edit.replaces
+        steps = session.run(migrations.plan(job)).steps
+        others = [step for step in steps if step.state == "conflict" and step.name not in replaces]
+        if others:
+            paths = {one.source.path or "" for one in job.chosen}
+            warn_of_sharing(session, [Ref(job.service, step.name) for step in others], paths)
+            names += [step.found.key for step in others]
+    if not names or not may_ask:
+        return False
+    return session.prompts.confirm(f"The store has another value of {join_names(names)}. Replace it with the file's?")

@@ -1,0 +1,263 @@
+"""`ImportReport`: what `import` says before it changes anything, and afterwards."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Iterator, Sequence
+from shlex import join, quote
+from typing import TYPE_CHECKING, Any, Final, cast
+
+from ...cli.output import shown
+from ...cli.results import Result
+from ...cli.spans import iso_of
+from ...cli.statuses import FOUND
+from ...flow import Deadline
+from ...formats.document import OTHERS_STAY
+from ...formats.found import Found
+from ...ledger.fingerprints import SHOWN
+from ...project.dotenv.forms import find_literal_readers
+from ...project.dotenv.layout import is_within
+from ...project.dotenv.loaders import LOADERS, TURBO
+from ..importing.choosing import Candidate
+from ..importing.gathering import find_other_files
+from ..importing.reading import Reading
+from ..selection import STRAY, looks_like
+from ..starts import find_start_command
+from ..transaction import Tally
+from ..unparsed import unparsed_secrets
+
+if TYPE_CHECKING:
+    from ...cli.options import RehearsedOptions
+    from ...cli.session import Session
+    from ..importing.batch import Batch
+    from ..importing.gathering import Gathered
+    from ..importing.planning import FolderPlan
+    from ..plan import MigrationStep
+    from .documents import Migrated
+
+_MOST: Final = 8  # names in a line; --json has all of them
+_DONE: Final = {"new": "migrated", "conflict": "replaced"}
+_KEYRINGS: Final = ("secret-service", "keychain", "credential-manager")
+
+
+class ImportReport:
+    """The messages and the document of one import.
+
+    Args:
+        is_answered: whether the user chose the variables, so that other secrets stay on purpose.
+
+    Attributes:
+        tallies: the progress of each job.
+    """
+
+    def __init__(
+        self,
+        session: Session,
+        options: RehearsedOptions,
+        gathered: Gathered,
+        batch: Batch,
+        *,
+        is_answered: bool = False,
+    ) -> None:
+        self.batch = batch
+        self.tallies = [Tally() for _ in batch.jobs]
+        self._session = session
+        self._dry_run = options.dry_run
+        self._only: Sequence[str] = getattr(options, "only", ())
+        self._without: Sequence[str] = getattr(options, "without", ())
+        self._gathered = gathered
+        self._is_answered = is_answered
+        self._moved = [move for plan in batch.plans for move in plan.moves if move.is_new]
+        left = [each for plan in batch.plans for each in (*plan.left, *_find_strays(plan))]
+        self._left = [each for each in left if each.file.takes and each.found.value]
+        self._stuck = [each for each in self._left if self._is_stuck(each)]
+
+    def announce(self) -> None:
+        """Name the secrets, and what will not work as before."""
+        if self._moved:
+            files = join_names(move.file.shown for move in self._moved)
+            settings = sum(each.reason is None for each in self._left)
+            staying = f" ({_count(settings, 'setting')} will stay)" if settings else ""
+            self._session.output.note(f"Found {_count(len(self._moved), 'secret')} in {files}{staying}:")
+            self._session.output.note(f"  {join_names(move.found.key for move in self._moved)}")
+        self.warn()
+
+    def warn(self) -> None:
+        """Say which secrets stay, and what will not work as before."""
+        reasons: dict[tuple[str, str], list[str]] = {}
+        for each in self._stuck:
+            reasons.setdefault((each.file.shown, each.why), []).append(each.name)
+        for (file, why), names in reasons.items():
+            self._session.output.warning(
+                f"{join_names(names)} {'stays' if len(names) == 1 else 'stay'} in {file}: {why}"
+            )
+        for plan in self.batch.plans:
+            if any(move.text for move in plan.moves):
+                for text in self._list_cautions(plan):
+                    self._session.output.warning(text)
+
+    def conclude(self, failure: BaseException | None = None) -> Result[Any]:
+        """The result, after a success or a failure."""
+        done = sum(tally.journal is not None for tally in self.tallies)
+        if failure is None:
+            lines = list(self._summarize())
+        else:
+            lines = (
+                [f"{done} of {len(self.tallies)} parts were imported; `fw import --undo` undoes them."] if done else []
+            )
+        status = FOUND if self._stuck else 0
+        return Result(self._document, text="\n".join(map(shown, lines)) or None, failure=failure, status=status)
+
+    def _is_stuck(self, candidate: Candidate) -> bool:
+        """Whether a value stays that the user expects to move."""
+        if self._only:
+            return candidate.is_fixed and candidate.name in self._only
+        is_secret = candidate.reason is not None or candidate.is_wanted
+        return is_secret and candidate.is_fixed and candidate.name not in self._without
+
+    def _list_cautions(self, plan: FolderPlan) -> Iterator[str]:
+        for clause, names in plan.cautions.items():
+            yield f"{join_names(names)}: {clause}"
+        loaders = [LOADERS[name] for name in plan.table.loaders if name in LOADERS]
+        references = [move.found.key for move in plan.moves if move.text.startswith("$")]
+        for file in plan.files:
+            own = [move for move in plan.moves if move.file is file and move.text]
+            for reader in file.readers if own else ():
+                if reader.caveat and (references or not reader.caveat.startswith("NODE_OPTIONS")):
+                    yield reader.caveat
+            if own and file.committed is not None:
+                leaked = any(move.is_new and move.found.value.encode() in file.committed for move in own)
+                more = "; its history still has the secrets, so rotate them" if leaked else ""
+                yield f"git tracks {file.shown}: once you commit it, everyone needs fw{more}"
+            if file.mode is not None and any(not move.text.startswith("$") for move in own):
+                yield f"for the secrets of {file.shown}, start your app with `fw run --profile {file.mode}`"
+            for move in own if not loaders else ():  # loaders differ on these, and it is not known which one counts
+                for remark in move.found.remarks:
+                    if " contains " not in remark:
+                        yield f"{move.found.key}: {remark}"
+        if references and (literal := find_literal_readers(loaders)):
+            yield (
+                f"always start with `fw run`: without it, {literal[0].title} gives your app the text ${{FW_…}} "
+                f"as the value of {join_names(references)}"
+            )
+        root = self.batch.root.folder
+        turbos = [each for file in plan.files for each in file.readers if each.loader == TURBO]
+        if turbos and not is_within(turbos[0].evidence, root):
+            above = os.path.relpath(os.path.dirname(turbos[0].evidence))
+            yield f"to start Turborepo's tasks from {above}, run `fw import` there too"
+
+    def _summarize(self) -> Iterator[str]:
+        batch, dry_run, store = self.batch, self._dry_run, name_store(self._session)
+        updated = [move.found.key for plan in batch.plans for move in plan.moves if move.text and not move.is_new]
+        if self._moved:
+            secrets = _count(len(self._moved), "secret")
+            yield (
+                f"Would move {secrets} to {store}."
+                if dry_run
+                else f"Moved {secrets} to {store} and checked that `fw run` delivers the same values."
+            )
+        if updated:
+            yield f"{'Would update' if dry_run else 'Updated'} the lines of {join_names(updated)} for your loader."
+        if not batch.jobs:
+            files = join_names(file.shown for file in self._gathered.files)
+            is_left = self._is_answered or any(each.reason for each in self._left)
+            yield "Nothing was moved." if is_left else f"No secrets to move in {files}. Nothing was changed."
+        elif batch.manifests:
+            paths = [os.path.relpath(change.path) for change in batch.manifests.values()]
+            what = paths[0] if len(paths) == 1 else f"{len(paths)} factorywager.toml files"
+            rest = (
+                "It has no secrets in it, so commit it." if len(paths) == 1 else "They hold no secrets, so commit them."
+            )
+            yield f"Would write {what}." if dry_run else f"Wrote {what}. {rest}"
+        others = self._session.run(find_other_files(self._gathered, Deadline(self._session.options.timeout)))
+        if others and not self._only:
+            yield f"More secrets:        fw import {join(others[:_MOST])}"
+        if batch.jobs and not dry_run:
+            folder = os.path.relpath(batch.root.folder)
+            apps = [plan.target.folder for plan in batch.plans if plan.moves]
+            start = find_start_command(batch.root.folder)
+            if start is None and len(apps) == 1:
+                folder, start = os.path.relpath(apps[0]), find_start_command(apps[0])
+            where = "" if folder == os.curdir or set(folder.split(os.sep)) == {os.pardir} else f"cd {quote(folder)} && "
+            if not where and folder != os.curdir:
+                start = find_start_command(os.path.realpath(os.curdir))
+            option = self._session.store_option
+            yield f"Start your app:      {where}fw run{option} -- {start or 'COMMAND'}"
+            yield f"Undo (for 30 days):  fw import --undo{option}"
+
+    def _document(self) -> Migrated:
+        files = self._gathered.files
+        changed = {path for tally in self.tallies for path in tally.changed}
+        journals = [tally.journal for tally in self.tallies if tally.journal is not None]
+        reasons = {(id(move.file.source), move.found.key): move.reason for move in self._moved}
+        steps = [(tally, step) for tally in self.tallies if tally.plan is not None for step in tally.plan.steps]
+        document = {
+            "source": files[0].shown if len(files) == 1 else None,
+            "service": self.batch.jobs[0].service if self.batch.jobs else self.batch.root.service,
+            "store": self._session.store,
+            "dry_run": self._dry_run,
+            "treatment": "replace",
+            "undo_until": iso_of(journals[0].undo_until) if journals else None,
+            "files": [
+                {"file": file, "format": "dotenv", "outcome": "replaced" if path in changed else "kept"}
+                for path, file in {step.source.path: step.source.given for _, step in steps}.items()
+            ],
+            "entries": [
+                {
+                    "file": step.source.given,
+                    "variable": step.found.key,
+                    "name": step.name,
+                    "line": step.found.line,
+                    "fingerprint": step.fingerprint[:SHOWN],
+                    "looks_like": reasons.get((id(step.source), step.found.key)),
+                    "outcome": self._name_outcome(tally, step),
+                }
+                for tally, step in steps
+            ],
+            "left": [
+                {
+                    "file": each.file.shown,
+                    "variable": each.name,
+                    "line": each.found.line,
+                    "looks_like": each.reason,
+                    "why": "--except" if each.name in self._without else each.why,
+                }
+                for each in self._left
+            ],
+            "starts": [],
+        }
+        return cast("Migrated", document)
+
+    def _name_outcome(self, tally: Tally, step: MigrationStep) -> str:
+        if step.name in tally.stored and step.writes:
+            return _DONE[step.state]
+        return step.state if step.state != "new" or self._dry_run else "not-written"
+
+
+def _find_strays(plan: FolderPlan) -> Iterator[Candidate]:
+    """Secrets in comments, and in lines that a later one overrides."""
+    for file in plan.files:
+        source, reading = file.source, Reading("", None)
+        for found in source.found:
+            for reason in filter(None, (looks_like(source, found._replace(value=other)) for other in found.others)):
+                yield Candidate(file, found, reading, reason, OTHERS_STAY, is_fixed=True)
+        if file.takes and not os.path.basename(file.path).endswith(".example"):
+            for line, reason in unparsed_secrets(source):
+                yield Candidate(file, Found(f"line {line}", "?", line), reading, reason, STRAY, is_fixed=True)
+
+
+def join_names(names: Iterable[str]) -> str:
+    """Names for a sentence, each once: all of them if they are few, else the first ones and a count."""
+    unique = list(dict.fromkeys(names))
+    return ", ".join(unique[:_MOST]) + (f" and {len(unique) - _MOST} more" if len(unique) > _MOST else "")
+
+
+def name_store(session: Session) -> str:
+    """The store in use, for a sentence."""
+    return (
+        "your keyring" if session.store in _KEYRINGS else f"the {session.store} store".replace("vault store", "vault")
+    )
+
+
+def _count(number: int, noun: str) -> str:
+    return f"{number:,} {noun}{'' if number == 1 else 's'}"

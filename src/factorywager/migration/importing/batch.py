@@ -1,0 +1,138 @@
+"""`Batch`: one `fw import`, with a migration for each folder and profile.  It succeeds as a whole, or is undone."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Mapping, Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+from ...errors import FactoryWagerError
+from ...flow.progress import OnProgress
+from ...project.dotenv.layout import is_within
+from ...project.folders import record_of
+from ..migrations import Job, Migrations
+from ..plan import Edit, Treatment
+from ..runs import Which
+from ..selection import ChosenValue
+from ..transaction import Tally
+from .finding import find_top
+from .manifests import draft_manifest
+from .planning import Context, FolderPlan, plan_folder
+from .verifying import check_contents, check_delivery
+
+if TYPE_CHECKING:
+    from ...flow import Flow
+    from ...project.manifest_file import ManifestChange
+    from .reading import ImportFile
+    from .targets import Target
+
+
+class Batch(NamedTuple):
+    """The plan of an import.
+
+    Attributes:
+        root: the folder that lists the others as its members, or the only one.
+        manifests: those that change, by folder.
+    """
+
+    root: Target
+    plans: Sequence[FolderPlan]
+    manifests: Mapping[str, ManifestChange]
+    jobs: Sequence[Job]
+
+
+def plan_batch(
+    context: Context, root: Target, folders: Sequence[tuple[Target, Sequence[ImportFile]]], shared: str
+) -> Flow[Batch]:
+    """Plan the import of these folders.
+
+    Args:
+        shared: the service of all projects, which no folder is recorded for.
+
+    Raises:
+        ConflictError: it would change a value, or a manifest cannot be updated.
+    """
+    listed = () if root.project is None else root.project.manifest.members
+    plans = []
+    for target, files in folders:
+        has_siblings = target is not root and len({*listed, *(each.folder for each, _ in folders)}) > 1
+        plan = yield from plan_folder(context, target, files, has_siblings=has_siblings)
+        check_contents(plan)
+        plans.append(plan)
+    active = [plan for plan in plans if plan.moves]
+    members = [plan.target.folder for plan in active if plan.target is not root]
+    members = [folder for folder in members if is_within(folder, root.folder)]
+    own = next((plan for plan in active if plan.target is root), None)
+    drafts = {root.folder: draft_manifest(root, own, members=members) if own or members else None}
+    for plan in active:
+        if plan.target is not root:
+            is_member = plan.target.folder in members and find_top(root.folder) is None
+            drafts[plan.target.folder] = draft_manifest(plan.target, plan, is_member=is_member)
+    manifests = {folder: change for folder, change in drafts.items() if change is not None}
+    return Batch(root, plans, manifests, _make_jobs(context, root, active, manifests, shared))
+
+
+def _make_jobs(
+    context: Context, root: Target, plans: Sequence[FolderPlan], manifests: Mapping[str, ManifestChange], shared: str
+) -> list[Job]:
+    batch, unwritten, jobs = os.urandom(8).hex(), dict(manifests), []
+    for plan in plans:
+        target = plan.target
+        changing = [move for move in plan.moves if move.text]
+        if not changing and (target.folder in unwritten or root.folder in unwritten):
+            changing = [plan.moves[0]]  # only a manifest changes, and that needs a journal too
+        for mode in dict.fromkeys(move.file.mode for move in changing):
+            moves = [move for move in changing if move.file.mode == mode]
+            beside = [unwritten.pop(folder) for folder in (root.folder, target.folder) if folder in unwritten]
+            if beside and target.file is None and target.service != shared:
+                beside += filter(None, [record_of(target.folder, target.service)])
+            paths = {move.file.source.path for move in moves}
+            contents = {path: raw for path, raw in plan.contents.items() if path in paths}
+            taking = (
+                "replace the stored values with the file's (force=True), or keep a variable in the file (without=NAME)"
+            )
+            jobs.append(
+                Job(
+                    target.name_service(mode or context.profile),
+                    [ChosenValue(move.file.source, move.found, move.entry) for move in moves],
+                    Treatment.REPLACE,
+                    provider=context.provider,
+                    beside=beside,
+                    advice=taking if target.file is not None else f"keep this project apart (service=NAME), {taking}",
+                    edit=Edit(batch, contents, plan.replaces),
+                )
+            )
+    return jobs
+
+
+def carry_out(
+    migrations: Migrations,
+    context: Context,
+    batch: Batch,
+    tallies: Sequence[Tally],
+    progress: OnProgress,
+    warn: Callable[[str], None],
+) -> Flow[None]:
+    """Run the migrations, then verify what `run` delivers.
+
+    Args:
+        tallies: one for each job; they are filled meanwhile.
+
+    Raises:
+        FactoryWagerError: a migration failed, and its journal stays for `--resume` and `--undo`; or the verification
+            failed, and the import is undone.
+    """
+    for job, tally in zip(batch.jobs, tallies, strict=True):
+        yield from migrations.migrate(job, tally, progress=progress)
+    plans = {plan.target.folder: plan for plan in batch.plans if plan.moves}
+    profiles = [context.profile] if context.profile else []
+    try:
+        for folder in dict.fromkeys([*plans, batch.root.folder]):
+            yield from check_delivery(context.operations, folder, plans.get(folder), profiles, warn)
+    except FactoryWagerError as error:
+        for tally in reversed(tallies):
+            if tally.journal is not None:
+                yield from migrations.undo(Which(run=tally.journal.identity))
+                tally.journal, tally.stored, tally.changed = None, set(), set()
+        error.message += "; the import was undone"
+        raise

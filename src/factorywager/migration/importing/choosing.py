@@ -1,0 +1,130 @@
+"""Choose the secrets among the values of a folder's dotenv files."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+from ...formats.classification import PLACEHOLDER
+from ...model.reference import is_reference
+from ...project.dotenv.values import is_sample
+from ..selection import ChosenValue, judgement_of, propose
+from .reading import ImportFile, Reading, has_own_secret, read_line
+
+if TYPE_CHECKING:
+    from ...formats.found import Found
+    from ...project.dotenv.layout import Layout
+    from ...project.dotenv.lines import Line
+    from .targets import Target
+
+
+class Wishes(NamedTuple):
+    """The user's choice.
+
+    Attributes:
+        every: take settings too.
+        only: just these variables; ``None`` for no such limit.
+        without: these stay.
+    """
+
+    every: bool = False
+    only: Collection[str] | None = None
+    without: Collection[str] = ()
+
+
+class Candidate(NamedTuple):
+    """One value of a file.
+
+    Attributes:
+        found: with the value that the loaders read, if that is known.
+        reason: why it looks like a secret; ``None`` if it does not.
+        why: why it stays unless the user asks for it, for ``--json``.
+        is_fixed: whether it stays even then.
+        is_wanted: whether it is to move.
+    """
+
+    file: ImportFile
+    found: Found
+    reading: Reading
+    reason: str | None
+    why: str
+    is_fixed: bool
+    is_wanted: bool = False
+
+    @property
+    def name(self) -> str:
+        return self.found.key
+
+    @property
+    def is_template(self) -> bool:
+        """Whether its loaders build it from other variables."""
+        return self.reading.value is None and bool(self.reading.parts)
+
+
+def list_candidates(target: Target, files: Sequence[ImportFile], layout: Layout, wishes: Wishes) -> list[Candidate]:
+    """Every value that these files still have, in their order."""
+    variables = {name for file in layout.imported for name in file.lines}
+    indexed = {file.path: file.lines for file in layout.imported}
+    made = []
+    for file in files:
+        loaders = file.loaders or layout.loaders
+        for found in file.source.found:
+            line = indexed.get(file.path, {}).get(found.key)
+            if line is None or line.form != "reference":
+                candidate = _judge(file, found, read_line(file, found, loaders, variables))
+                made.append(_heed_manifest(candidate, target, layout, line))
+    made = _add_containers(made)
+    return [each._replace(is_wanted=_is_wanted(each, wishes)) for each in made]
+
+
+def _judge(file: ImportFile, found: Found, reading: Reading) -> Candidate:
+    from ...project.needs.declaration_drafts import is_declarable
+
+    if reading.parts and not has_own_secret(reading.written):
+        judgement = judgement_of(file.source, found)  # ${PASSWORD:-hunter2} has a secret, and cannot move
+        has_default = found.origin is not None and ":-" in reading.written and judgement.suspicion is not None
+        reason = judgement.suspicion.reason if has_default and judgement.suspicion else None
+        return Candidate(file, found, reading, reason, f"it is built from {', '.join(reading.parts)}", is_fixed=True)
+    if reading.value is not None or reading.parts:
+        found = found._replace(value=found.value if reading.value is None else reading.value, origin=None)
+    judgement = judgement_of(file.source, found)
+    reason = None if judgement.suspicion is None else judgement.suspicion.reason
+    if reading.parts and reading.value is None:
+        return Candidate(file, found, reading, reason or "a secret in it", "not taken", is_fixed=False)
+    if not is_declarable(found.key):
+        return Candidate(file, found, reading, reason, "a manifest cannot declare this name", is_fixed=True)
+    if is_reference(found.value):
+        return Candidate(file, found, reading._replace(value=found.value), "a reference", "not taken", is_fixed=False)
+    return Candidate(file, found, reading, reason, judgement.why_not or "not taken", judgement.stays or not found.value)
+
+
+def _heed_manifest(candidate: Candidate, target: Target, layout: Layout, line: Line | None) -> Candidate:
+    """A declared secret is one whatever it looks like, unless its line is still the sample of the example file."""
+    if candidate.name not in target.table.variables or candidate.is_fixed or line is None:
+        return candidate
+    if is_sample(layout, line):
+        return candidate._replace(reason=None, why=PLACEHOLDER)
+    return candidate._replace(
+        reason=candidate.reason or ("declared" if target.declarations[candidate.name].secret else None)
+    )
+
+
+def _add_containers(candidates: Sequence[Candidate]) -> list[Candidate]:
+    """The same; a setting that has a secret's text in it, such as a command with the password, is a secret too."""
+    secrets = [ChosenValue(each.file.source, each.found, each.name) for each in candidates if each.reason]
+    plain: dict[int, list[Found]] = {}
+    for each in candidates:
+        if each.reason is None and not each.is_fixed and each.why != PLACEHOLDER:
+            plain.setdefault(id(each.file), []).append(each.found)
+    files = {id(each.file): each.file for each in candidates}
+    sources = [files[key].source._replace(found=founds, raw=b"") for key, founds in plain.items()]
+    reasons = {id(each.found): each.reason for each in propose(sources, secrets)} if secrets else {}
+    return [each._replace(reason=each.reason or reasons.get(id(each.found))) for each in candidates]
+
+
+def _is_wanted(candidate: Candidate, wishes: Wishes) -> bool:
+    if candidate.is_fixed or not candidate.file.takes or candidate.name in wishes.without:
+        return False
+    if wishes.only is not None:
+        return candidate.name in wishes.only
+    return wishes.every or candidate.reason is not None

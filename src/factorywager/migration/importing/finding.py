@@ -1,0 +1,108 @@
+"""Find the dotenv files that an import takes, and the folder whose manifest each belongs to."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from shlex import join
+from typing import TYPE_CHECKING, Final
+
+from ...errors import NotFoundError
+from ...flow import Deadline, Flow
+from ...model.home import user_home
+from ...project.dotenv.file_names import is_copy, is_dotenv_name, is_example
+from ...project.dotenv.layout import is_within
+from ...project.manifest_file import manifest_in
+from ...transports.git import committed_at
+from ...transports.repositories import top_of
+from .readers import is_project_folder
+
+if TYPE_CHECKING:
+    from .readers import Survey
+
+USUAL: Final = (".env", ".env.local")
+
+_APP_PARENTS: Final = frozenset({"apps", "packages", "services"})
+_APP_NAMES: Final = frozenset({"api", "backend", "client", "frontend", "server", "web"})
+_NO_APPS: Final = frozenset(
+    {"test", "tests", "__tests__", "spec", "fixtures", "__fixtures__", "testdata", "examples", "templates", "samples"}
+)
+_MOST_NAMED: Final = 5  # files in a hint
+
+
+def find_top(folder: str) -> str | None:
+    """The root of a folder's repository.  A repository of the whole home, as for dotfiles, does not count."""
+    top = top_of(folder)
+    return None if top is None or _is_home(top) else top
+
+
+def locate_file(given: str) -> str:
+    """The absolute path under which a file's loaders know it: a link to another dotenv file stands for that one."""
+    path = os.path.join(os.path.realpath(os.path.dirname(given) or os.curdir), os.path.basename(given))
+    real, top = os.path.realpath(path), find_top(os.path.dirname(path))
+    return real if top is not None and is_within(real, top) and is_dotenv_name(os.path.basename(real)) else path
+
+
+def find_files(root: str, survey: Survey, known: Sequence[str], deadline: Deadline) -> Flow[list[str]]:
+    """The files of a bare `fw import`: ``.env`` and ``.env.local`` of a folder, and of the apps below it.
+
+    Args:
+        known: the files that earlier imports of this folder took.
+
+    Raises:
+        NotFoundError: there are none; the hint names the other dotenv files.
+    """
+    own = [path for path in (*(os.path.join(root, name) for name in USUAL), *known) if os.path.lexists(path)]
+    found = list(map(locate_file, own))
+    if not _is_home(root) and (own or find_top(root) is not None or is_app(root)):
+        candidates = [path for path in survey.files if _is_candidate(path, root)]
+        with_files = {os.path.dirname(path) for path in (*own, *candidates)}
+        for path in candidates:
+            folder = os.path.dirname(path)
+            is_wanted = is_app(folder) or find_owner(path, root) not in with_files
+            if is_wanted and (yield from committed_at(path, deadline)) is None:
+                found.append(path)
+    if found:
+        return list(dict.fromkeys(found))
+    others = [os.path.relpath(path) for path in survey.files if is_within(path, root) and may_be_loaded(path)]
+    if others:
+        raise NotFoundError(
+            "no .env or .env.local in this folder",
+            hint=f"name the files to import: `fw import {join(others[:_MOST_NAMED])}`",
+        )
+    raise NotFoundError(
+        "no .env or .env.local in this folder",
+        hint="go to your project's folder, or name a file; `fw migrate --from-env` reads the environment",
+    )
+
+
+def find_owner(path: str, root: str) -> str:
+    """The folder of the app that a file belongs to: the nearest one above it, up to the folder of the import."""
+    folder = os.path.dirname(path)
+    while is_within(folder, root) and folder != root and not is_app(folder):
+        folder = os.path.dirname(folder)
+    return folder if is_within(folder, root) or is_app(folder) else root
+
+
+def is_app(folder: str) -> bool:
+    """Whether a folder is a project of its own."""
+    above, name = os.path.split(folder)
+    is_named = name in _APP_NAMES or os.path.basename(above) in _APP_PARENTS
+    return is_named or is_project_folder(folder) or manifest_in(folder) is not None
+
+
+def may_be_loaded(path: str) -> bool:
+    """Whether a dotenv file is neither an example nor an old copy."""
+    name = os.path.basename(path)
+    return not is_example(name) and not is_copy(name)
+
+
+def _is_candidate(path: str, root: str) -> bool:
+    folder, name = os.path.split(path)
+    if name not in USUAL or folder == root or not is_within(folder, root) or os.path.islink(path):
+        return False
+    return os.path.isfile(path) and _NO_APPS.isdisjoint(os.path.relpath(folder, root).split(os.sep))
+
+
+def _is_home(folder: str) -> bool:
+    return folder in (os.path.realpath(user_home() or os.sep), os.path.dirname(folder))

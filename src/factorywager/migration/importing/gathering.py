@@ -1,0 +1,118 @@
+"""`gather`: read the files of an import, find their loaders, and group them by the manifest that they belong to."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+from ...errors import FactoryWagerError
+from ...project import value_files
+from ...project.dotenv.layout import is_within
+from ...transports.git import committed_at
+from .finding import USUAL, find_files, find_owner, find_top, is_app, locate_file, may_be_loaded
+from .readers import Survey
+from .reading import ImportFile
+from .targets import Services, Target, find_target, load_project, settle_folder
+
+if TYPE_CHECKING:
+    from ...flow import Deadline, Flow
+    from ...project.value_files import ValueFile
+
+
+class Gathered(NamedTuple):
+    """The input of an import.
+
+    Attributes:
+        root: the folder that lists the others as its members, or the only one.
+    """
+
+    root: Target
+    folders: Sequence[tuple[Target, Sequence[ImportFile]]]
+    survey: Survey
+
+    @property
+    def files(self) -> list[ImportFile]:
+        """Those whose secrets are to move."""
+        return [file for _, files in self.folders for file in files if file.takes]
+
+
+def gather(named: Sequence[ValueFile], services: Services, deadline: Deadline) -> Flow[Gathered]:
+    """Gather the named files, or without any, the usual ones.
+
+    Raises:
+        NotFoundError, CorruptError, AccessDeniedError: there is no file, or one cannot be read.
+        ArgumentValueError: a manifest is not valid.
+    """
+    here = os.path.realpath(os.curdir)
+    project = load_project(here)
+    survey = Survey(find_top(here) or (here if project is None else project.root))
+    sources = {locate_file(source.given or ""): source for source in named}
+    if not named:
+        has_own = any(is_within(path, here) and os.path.basename(path) in USUAL for path in survey.files)
+        if project is not None and not has_own and (project.manifest.dotenvs or project.manifest.members):
+            here = project.directory
+        tables = [] if project is None else [each for each in project.manifest.dotenvs if each.directory == here]
+        known = [os.path.normpath(os.path.join(here, file)) for table in tables for file in table.files]
+        for path in (yield from find_files(here, survey, known, deadline)):
+            sources[path] = yield from value_files.read(os.path.relpath(path), "dotenv", deadline)
+    owned: dict[str, dict[str, ValueFile]] = {}
+    for path, source in {source.path: (path, source) for path, source in sources.items()}.values():
+        owned.setdefault(find_owner(path, here), {})[path] = source
+    grouped: dict[str, dict[str, ValueFile]] = {}
+    for folder, own in owned.items():
+        grouped.setdefault(settle_folder(folder, list(own.values())), {}).update(own)
+    root_folder = _find_root(here, list(grouped))
+    targets: dict[str, Target] = {}
+    for folder in dict.fromkeys([root_folder, *grouped]):
+        taken = [each.service for each in targets.values()]
+        targets[folder] = find_target(folder, list(grouped.get(folder, {}).values()), services, taken)
+    folders = []
+    for folder, own in grouped.items():
+        folders.append((targets[folder], (yield from _read_files(targets[folder], own, survey, deadline))))
+    return Gathered(targets[root_folder], folders, survey)
+
+
+def find_other_files(gathered: Gathered, deadline: Deadline) -> Flow[list[str]]:
+    """The dotenv files beside and below the imported ones that have secrets too, as the user would name them."""
+    from ..selection import looks_like
+
+    taken = {file.source.path for file in gathered.files}
+    found = []
+    for path in gathered.survey.files:
+        is_other = is_within(path, gathered.root.folder) and may_be_loaded(path) and os.path.realpath(path) not in taken
+        if not is_other or not os.path.isfile(path):
+            continue
+        try:
+            source = yield from value_files.read(os.path.relpath(path), "dotenv", deadline)
+        except FactoryWagerError:
+            continue  # importing it says what is wrong
+        if any(looks_like(source, each) for each in source.found) and (yield from committed_at(path, deadline)) is None:
+            found.append(source.given or "")
+    return found
+
+
+def _find_root(here: str, folders: Sequence[str]) -> str:
+    """The folder that gets the apps among these as members."""
+    above = load_project(os.path.dirname(folders[0]))
+    if len(folders) == 1 and above is not None and (above.manifest.members or above.manifest.dotenvs):
+        return folders[0] if not is_app(folders[0]) else above.directory
+    is_below = any(is_within(folder, here) for folder in folders)
+    return here if is_below and (here in folders or is_app(here) or find_top(here) or len(folders) > 1) else folders[0]
+
+
+def _read_files(
+    target: Target, own: dict[str, ValueFile], survey: Survey, deadline: Deadline
+) -> Flow[list[ImportFile]]:
+    """The files to import, and those whose lines or loaders matter for them."""
+    earlier = [os.path.normpath(os.path.join(target.folder, file)) for file in target.table.files]
+    weaker = [path.removesuffix(".local") for path in own]
+    sources = dict(own)
+    for path in (*earlier, *weaker):
+        if os.path.isfile(path) and os.path.realpath(path) not in {source.path for source in sources.values()}:
+            sources[path] = yield from value_files.read(os.path.relpath(path), "dotenv", deadline)
+    files = []
+    for path, source in sorted(sources.items()):
+        committed = yield from committed_at(path, deadline)
+        files.append(ImportFile(path, source, survey.find_readers(path), committed, path in own))
+    return files

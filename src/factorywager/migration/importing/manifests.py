@@ -1,0 +1,107 @@
+"""The manifests that an import writes: one line for each secret, and the files and loaders that they belong to."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Final
+
+from ...errors import ConflictError
+from ...model.ref import entry_name
+from ...project.dotenv.lines import name_shadowed_entry
+from ...project.location import NAME
+from ...project.manifest.team_source import with_team
+from ...project.manifest.writing import UnwritableError, add_declarations, set_keys, value
+from ...project.manifest_file import ManifestChange
+from ...stores.team.file import FILE as TEAM_FILE
+
+if TYPE_CHECKING:
+    from .planning import FolderPlan
+    from .targets import Target
+
+_HEAD: Final = "# The secrets that this project needs. Their values are not in this file, so commit it.\n"
+
+
+def draft_manifest(
+    target: Target, plan: FolderPlan | None, *, members: Sequence[str] = (), is_member: bool = False
+) -> ManifestChange | None:
+    """The new manifest of a folder; ``None`` if it stays as it is.
+
+    Args:
+        members: the folders of the apps below it, absolute.
+        is_member: whether to mark it as one, which it needs outside of a git repository.
+
+    Raises:
+        ConflictError: the manifest is written in a form that cannot be changed.
+    """
+    file = target.file
+    text, below = (_begin_manifest(target), ()) if file is None else (file.text, file.below)
+    listed = target.written.get("project", {}).get("members", [])
+    new = [os.path.relpath(folder, target.folder).replace(os.sep, "/") for folder in members]
+    project: dict[str, Any] = {"member": True} if is_member else {}
+    if added := [each for each in new if each not in listed]:
+        project["members"] = [*listed, *added]
+    try:
+        text = set_keys(text, (*below, "project"), project)
+        if plan is not None and plan.moves:
+            text = _add_secrets(text, below, plan)
+        if file is None and os.path.isfile(os.path.join(target.folder, TEAM_FILE)):
+            text = with_team(text)
+    except UnwritableError as error:
+        raise ConflictError(
+            f"cannot update {NAME if file is None else file.shown}: {error}",
+            hint="write its [project], [dotenv] and [secrets] as tables with one key on each line",
+        ) from None
+    if file is None:
+        return ManifestChange(os.path.join(target.folder, NAME), None, text.encode())
+    return None if text == file.text else file.changed(text)
+
+
+def _begin_manifest(target: Target) -> str:
+    last = target.service.rpartition("/")[2].rpartition(".")[2]
+    name = re.sub(r"[^A-Za-z0-9_-]+", "-", last).strip("-") or "project"
+    service = "" if name == target.service else f"service = {value(target.service)}\n"
+    return f"{_HEAD}[project]\nname = {value(name)}\n{service}"
+
+
+def _add_secrets(text: str, below: tuple[str, ...], plan: FolderPlan) -> str:
+    target, table = plan.target, plan.table
+    own, before = target.written.get("secrets", {}), target.written.get("dotenv")
+    declarations = _draft_declarations(plan)
+    keys: dict[str, Any] = {"files": list(table.files), "loaders": list(table.loaders), "others": list(table.others)}
+    if "variables" in (before or {}) or (before is None and own):  # what is declared already behaves as it did
+        keys["variables"] = list(dict.fromkeys([*(before or {}).get("variables", ()), *declarations]))
+    for profile in dict.fromkeys(move.file.mode for move in plan.moves):
+        if profile is not None and profile not in target.written.get("profiles", {}):
+            text = set_keys(text, (*below, "profiles", profile), {"inherits": ["default"]})
+    text = set_keys(
+        text, (*below, "dotenv"), {key: said for key, said in keys.items() if said or key in (before or {})}
+    )
+    for name, said in declarations.items():
+        if name in own and bool(own[name].get("expand")) != ("expand" in said):
+            text = set_keys(text, (*below, "secrets", name), {"expand": "expand" in said})
+    new = {name: said for name, said in declarations.items() if name not in own}
+    return add_declarations(text, new, below, compact=True) if new else text
+
+
+def _draft_declarations(plan: FolderPlan) -> Mapping[str, Mapping[str, Any]]:
+    target = plan.target
+    drafts: dict[str, dict[str, Any]] = {}
+    modes: dict[str, list[str | None]] = {}
+    for move in plan.moves:
+        name = move.found.key
+        keys = drafts.setdefault(name, {})
+        modes.setdefault(name, []).append(move.file.mode)
+        declared = target.declarations.get(name)
+        if move.entry not in (entry_name(name), name_shadowed_entry(entry_name(name))) and not move.is_shadowed:
+            keys["name"] = move.entry
+        if move.found.value != move.delivered or (not move.is_new and declared is not None and declared.expand):
+            keys["expand"] = True
+    for name, seen in modes.items():
+        if None not in seen:
+            drafts[name]["required"] = list(dict.fromkeys(seen))
+    drafts |= {name: {} for name in plan.built if name not in drafts and name not in target.written.get("secrets", {})}
+    for name in drafts.keys() & target.declarations.keys() - target.written.get("secrets", {}).keys():
+        drafts[name]["own"] = True
+    return drafts

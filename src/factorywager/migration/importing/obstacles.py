@@ -1,0 +1,90 @@
+"""The reasons why a secret has to stay in its file, apart from the form of its line (`project.dotenv.forms`)."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING
+
+from ...model import Secret
+from ...model.dangerous_variables import is_dangerous
+from ...project.demands import problem_of
+from ...project.dotenv.values import collect_parts
+from ...project.manifest import delivered
+from .reading import DOCKER
+
+if TYPE_CHECKING:
+    from ...project.dotenv.layout import Layout
+    from .choosing import Candidate
+    from .reading import ImportFile
+    from .targets import Target
+
+
+def find_reason_to_stay(
+    candidate: Candidate,
+    target: Target,
+    layout: Layout,
+    files: Sequence[ImportFile],
+    *,
+    is_part: bool,
+    is_shadowed: bool,
+) -> str | None:
+    """Why moving a value would change what programs get, or make `run` fail, as a clause; ``None`` if it would not.
+
+    Args:
+        is_part: whether other lines are built from it.
+        is_shadowed: whether the file's ``.local`` twin has another value.
+    """
+    reasons = [*_check_loaders(candidate, layout, files, is_part=is_part), *_check_manifest(candidate, target)]
+    if candidate.is_template:
+        reasons += _check_template(candidate, layout, is_shadowed=is_shadowed)
+    elif candidate.reading.value is None:
+        reasons.append(candidate.reading.doubt)
+    return next(iter(reasons), None)
+
+
+def _check_loaders(
+    candidate: Candidate, layout: Layout, files: Sequence[ImportFile], *, is_part: bool
+) -> Iterator[str]:
+    file, name = candidate.file, candidate.name
+    syntaxes = {each.syntax for each in file.loaders}
+    if [each.name for each in file.loaders] == [DOCKER]:
+        yield "docker --env-file reads only the file, and does not expand references"
+    if is_part and "godotenv" in syntaxes:
+        yield "another line is built from it, and godotenv looks for it only in the file"
+    if candidate.found.others and (is_part or "django-environ" in syntaxes):
+        yield "several lines set it; keep only one"
+    if "\0" in candidate.found.value:
+        yield "it has a null character"
+    if file.path.endswith(".local") and layout.loaders:
+        weaker = file.path.removesuffix(".local")
+        own = {each.name for each in file.loaders}
+        theirs = {each.name for other in files if other.path == weaker for each in other.loaders}
+        is_set = any(each.path == weaker for each in layout.find_rivals(name, None))
+        cannot_refer = any(not each.expands and not each.preloadable for each in layout.loaders)
+        if is_set and theirs and (not own or (cannot_refer and not theirs <= own)):
+            yield f"your app loads its value from {os.path.relpath(weaker)}, and not from this file"
+
+
+def _check_manifest(candidate: Candidate, target: Target) -> Iterator[str]:
+    declaration = target.declarations.get(candidate.name)
+    if is_dangerous(candidate.name) and declaration is None:
+        yield "it decides what programs run or where they connect, so `fw run` would need `fw allow` to set it"
+    if declaration is None or target.project is None:
+        return
+    is_stored = target.project.manifest.keeper(declaration) is not None and delivered.is_whole(declaration)
+    is_text = not candidate.is_template and "\0" not in candidate.found.value
+    if not is_stored or declaration.file is not None:
+        yield "the manifest takes it from another place, or in another form"
+    elif is_text and (problem := problem_of(declaration, Secret(candidate.found.value))) is not None:
+        yield f"its value {problem}, so the manifest would reject it"
+
+
+def _check_template(candidate: Candidate, layout: Layout, *, is_shadowed: bool) -> Iterator[str]:
+    """`run` fills in the parts of a stored template before any loader runs, so each must have one value."""
+    advice = "give the secret its own line"
+    if candidate.file.mode is not None or is_shadowed or not all(each.expands for each in layout.loaders):
+        yield f"it has a secret of its own and is built from other variables; {advice}"
+    for part in sorted(collect_parts(layout, candidate.reading.parts)):
+        if layout.loaders and (rivals := layout.find_rivals(part, layout.find_home(part))):
+            yield f"it is built from {part}, which {os.path.relpath(rivals[0].path)} sets too; {advice}"

@@ -1,0 +1,265 @@
+"""`plan_folder`: decide what happens to each secret of one folder.  It reads the store and changes nothing."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+from ...errors import ConflictError
+from ...model import Ref
+from ...model.reference import is_reference, written
+from ...project.dotenv.forms import choose_form
+from ...project.dotenv.layout import DotenvFile, Layout
+from ...project.dotenv.lines import is_turbo_reference, make_reference, name_shadowed_entry
+from ...project.dotenv.loaders import TURBO
+from ...project.dotenv.values import Expander, collect_parts, unquote_template
+from ..plan import value_of
+from .choosing import Candidate, Wishes, list_candidates
+from .entries import Entries
+from .obstacles import find_reason_to_stay
+from .reading import DOCKER, ImportFile, list_dependents
+from .rewriting import replace_lines, replace_values
+
+if TYPE_CHECKING:
+    from ...flow import Flow
+    from ...formats.found import Found
+    from ...operations import Operations
+    from ...project.manifest.compiled import DotenvTable
+    from .targets import Target
+
+
+class Move(NamedTuple):
+    """One secret that is in the store afterwards.
+
+    Attributes:
+        found: with the text that is stored.
+        text: what its line gets: ``fw://…`` for a comment, ``${…}`` for a reference; empty if it stays as it is.
+        delivered: the value that programs get.
+        is_new: whether it leaves the file now; an earlier import moved it otherwise.
+    """
+
+    file: ImportFile
+    found: Found
+    entry: str
+    text: str
+    delivered: str
+    is_new: bool = True
+    is_shadowed: bool = False
+    reason: str | None = None
+
+    def __repr__(self) -> str:
+        return f"Move({self.found.key!r}, {self.entry!r})"
+
+
+class FolderPlan(NamedTuple):
+    """The import of one folder.
+
+    Attributes:
+        table: its ``[dotenv]`` table from now on.
+        left: the values that stay in their files, with the reasons.
+        built: the variables that stay, and that are built from secrets.
+        contents: the files' new bytes, by real path.
+        replaces: entries whose value goes to another entry, so that they may be overwritten.
+        cautions: the variables that will behave differently, by a clause that says how.
+    """
+
+    target: Target
+    files: Sequence[ImportFile]
+    table: DotenvTable
+    moves: Sequence[Move]
+    left: Sequence[Candidate]
+    built: Sequence[str]
+    contents: Mapping[str, bytes]
+    replaces: frozenset[str]
+    cautions: Mapping[str, Sequence[str]]
+
+    def __repr__(self) -> str:
+        return f"FolderPlan({self.target.folder!r}, {len(self.moves)} secrets)"
+
+
+class Context(NamedTuple):
+    """What all folders of an import share.
+
+    Attributes:
+        top: the root of the repository, or else of the import.
+        dotenv_files: all that it has.
+        provider: the store that comments name; ``None`` for the usual one.
+        profile: that of files without a mode, if the user chose one.
+    """
+
+    operations: Operations
+    wishes: Wishes
+    top: str
+    dotenv_files: Sequence[str]
+    provider: str | None
+    profile: str | None
+
+
+def plan_folder(
+    context: Context, target: Target, files: Sequence[ImportFile], *, has_siblings: bool
+) -> Flow[FolderPlan]:
+    """The plan for one folder.
+
+    Args:
+        has_siblings: whether it is one of several apps with secrets.
+
+    Raises:
+        ConflictError: a secret of an earlier import can no longer be delivered.
+    """
+    planner = _Planner(context, target, files, has_siblings=has_siblings)
+    # The stronger files come first: a weaker one's lines depend on what is left in them.
+    for file in sorted(files, key=lambda each: (each.mode is None, not each.path.endswith(".local"))):
+        yield from planner.plan_file(file)
+    return planner.finish()
+
+
+class _Planner:
+    def __init__(self, context: Context, target: Target, files: Sequence[ImportFile], *, has_siblings: bool) -> None:
+        self._context = context
+        self._target = target
+        self._files = files
+        self._has_siblings = has_siblings
+        self._contents: dict[str, bytes] = {}
+        self._moves: dict[tuple[str, str], Move] = {}  # by path and variable
+        self._left: list[Candidate] = []
+        self._replaces: set[str] = set()
+        self._cautions: dict[str, list[str]] = {}
+        self._table = _draft_table(context, target, files)
+        self._original = self._layout = Layout(self._table, context.top)
+        self._candidates = list_candidates(target, files, self._layout, context.wishes)
+        self._readings = {each.name: each.reading for each in self._candidates if each.reading.parts}
+        self._parts = {part for reading in self._readings.values() for part in reading.parts}
+        self._plain = {each.name: each.found.value for each in self._candidates if each.file.mode is None}
+        self._entries = Entries(context.operations, target)
+
+    def plan_file(self, file: ImportFile) -> Flow[None]:
+        """Plan the values of one file, and the lines that an earlier import left in it."""
+        indexed = next(each for each in self._layout.imported if each.path == file.path)
+        service = self._target.name_service(file.mode or self._context.profile)
+        own = [each for each in self._candidates if each.file is file]
+        self._left += [each for each in own if not each.is_wanted]
+        wanted = [each for each in own if each.is_wanted]
+        yield from self._entries.name_all(service, [each.found for each in wanted], indexed)
+        for candidate in wanted:
+            if is_reference(candidate.found.value):
+                value = yield from value_of(self._context.operations, candidate.found, follow=True)
+                if value is None:
+                    self._left.append(candidate._replace(reason=None, why="a reference", is_fixed=True))
+                    continue
+                text = value.reveal()
+                candidate = candidate._replace(found=candidate.found._replace(value=text))  # noqa: PLW2901
+            self._plan_value(candidate, indexed, service)
+        earlier = yield from self._entries.read_earlier(service, indexed)
+        for found, entry in earlier.values():
+            self._plan_earlier(file, indexed, found, entry, service)
+        moves = [move for move in self._moves.values() if move.file is file and move.text]
+        raw = replace_values(file.source.raw, [(move.found, move.text) for move in moves if move.is_new])
+        if relinked := {move.found.key: move.text for move in moves if not move.is_new}:
+            raw = replace_lines(raw, relinked)
+        if raw != file.source.raw:
+            self._contents[indexed.real] = raw
+            self._layout = Layout(self._table, self._context.top, contents=self._contents)
+
+    def finish(self) -> FolderPlan:
+        """The plan, once all files are planned."""
+        order = {file.path: at for at, file in enumerate(self._files)}
+        moves = sorted(self._moves.values(), key=lambda move: (order[move.file.path], move.found.line or 0))
+        stored = {move.found.key: move.delivered for move in moves if move.file.mode is None and not move.is_shadowed}
+        layout = Layout(self._table._replace(variables=list(stored)), self._context.top, contents=self._contents)
+        expander, dependents = Expander(layout, {}, stored.get), list_dependents(self._readings, stored)
+        expands = not layout.loaders or any(each.expands for each in layout.loaders)
+        built = [
+            name for name in self._readings if expands and name in dependents - stored.keys() and expander.read(name)
+        ]
+        names = collect_parts(layout, [*(move.found.key for move in moves), *built])
+        others = [
+            os.path.relpath(file.path, self._target.folder)
+            for file in layout.files[len(layout.imported) :]
+            if not names.isdisjoint(file.lines)
+        ]
+        used = {move.file.path for move in moves}
+        table = self._table._replace(
+            files=[
+                each for each in self._table.files if each in self._target.table.files or layout.locate(each) in used
+            ],
+            others=[each.replace(os.sep, "/") for each in others if each.count(os.sep) > 1 and each[:2] != os.pardir],
+        )
+        replaces = frozenset(self._replaces)
+        return FolderPlan(
+            self._target, self._files, table, moves, self._left, built, self._contents, replaces, self._cautions
+        )
+
+    def _plan_value(self, candidate: Candidate, indexed: DotenvFile, service: str) -> None:
+        name, found, file = candidate.name, candidate.found, candidate.file
+        stronger = self._moves.get((file.path + ".local", name))
+        value: str | None = found.value
+        if candidate.is_template:
+            template = unquote_template(candidate.reading.written)
+            value = template and Expander(self._original, {}, self._plain.get).read(name)
+            found = found._replace(value=template or "")
+        if stronger is not None and file.committed is not None and candidate.reading.written.encode() in file.committed:
+            self._left.append(candidate._replace(reason=None, why="a committed default", is_fixed=True))
+            return
+        entry, is_shadowed = self._entries.get_name(name), stronger is not None and stronger.delivered != value
+        why = find_reason_to_stay(
+            candidate, self._target, self._layout, self._files, is_part=name in self._parts, is_shadowed=is_shadowed
+        )
+        if why is None and not is_shadowed:
+            why = self._entries.claim(service, entry, found.value, file.shown)
+        if why is None and not value:
+            why = "it has a secret of its own and is built from other variables; give the secret its own line"
+        if why is None and value:
+            choice = choose_form(self._layout, indexed, name, value, is_wanted=self._is_reference_wanted(name))
+            why = choice.reason if choice.form == "value" else None
+        if why is not None or not value:
+            self._left.append(candidate._replace(why=why or "", is_fixed=True))
+            return
+        if choice.reason:
+            self._cautions.setdefault(choice.reason, []).append(name)
+        entry = name_shadowed_entry(entry) if is_shadowed else entry
+        text = self._write(choice.form, name, Ref(service, entry), is_shadowed=is_shadowed)
+        self._moves[file.path, name] = Move(file, found, entry, text, value, True, is_shadowed, candidate.reason)
+
+    def _plan_earlier(self, file: ImportFile, indexed: DotenvFile, found: Found, entry: str, service: str) -> None:
+        """Adjust the line of a secret that is in the store already, as new files or loaders require."""
+        name, line = found.key, indexed.lines[found.key]
+        stronger = self._moves.get((file.path + ".local", name))
+        is_displaced = not line.is_shadowed and stronger is not None and stronger.found.value != found.value
+        if is_displaced:  # .env.local takes the entry
+            self._replaces.add(entry)
+            entry = name_shadowed_entry(entry)
+        choice = choose_form(self._layout, indexed, name, found.value, is_wanted=self._is_reference_wanted(name))
+        if choice.form == "value":
+            raise ConflictError(
+                f"{name} of {file.shown} can no longer be delivered as before: {choice.reason}",
+                hint="remove it from the other file, or add that file to `hides` under [dotenv] in factorywager.toml; "
+                "`fw import --undo --all` puts the secrets back",
+            )
+        is_reference_ = line.form == "reference"
+        is_outdated = is_reference_ and TURBO in self._table.loaders and not is_turbo_reference(line.text)
+        is_shadowed, text = line.is_shadowed or is_displaced, ""
+        if is_displaced or is_outdated or (choice.form == "reference" and not is_reference_):
+            form = "reference" if is_reference_ else choice.form
+            text = self._write(form, name, Ref(service, entry), is_shadowed=is_shadowed)
+        self._moves[file.path, name] = Move(file, found, entry, text, found.value, False, is_shadowed)
+
+    def _is_reference_wanted(self, name: str) -> bool:
+        return self._has_siblings or name in self._parts
+
+    def _write(self, form: str, name: str, ref: Ref, *, is_shadowed: bool) -> str:
+        if form == "comment":
+            return written(ref, self._context.provider)
+        return make_reference(name, turbo=TURBO in self._table.loaders, shadowed=is_shadowed)
+
+
+def _draft_table(context: Context, target: Target, files: Sequence[ImportFile]) -> DotenvTable:
+    """The table with all these files and their loaders, and with every other dotenv file below the folder."""
+    before, folder = target.table, target.folder
+    found = [reader.loader for file in files for reader in file.readers if reader.loader != DOCKER]
+    paths = [os.path.relpath(file.path, folder).replace(os.sep, "/") for file in files]
+    return before._replace(
+        files=list(dict.fromkeys([*before.files, *paths])),
+        loaders=list(dict.fromkeys([*before.loaders, *found])),
+        others=[os.path.relpath(path, folder) for path in context.dotenv_files if path.startswith(folder + os.sep)],
+    )

@@ -1,0 +1,136 @@
+"""`ImportFile`: a dotenv file with its values as the project's own loaders read them."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Collection, Mapping, Sequence
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from ...formats.classification import judge
+from ...project.dotenv.file_names import parse_mode
+from ...project.dotenv.loaders import LOADERS, UNKNOWN, Loader
+from ...project.dotenv.values import list_parts
+from .spelling import read_spelling, reads_line
+
+if TYPE_CHECKING:
+    from ...formats.found import Found
+    from ...project.value_files import ValueFile
+    from .readers import Reader
+
+DOCKER: Final = "docker-env-file"  # it neither expands nor looks at the environment, so nothing can serve it
+
+_SUBSTITUTION: Final = re.compile(r"\$\{[^}]*\}|\$[A-Za-z_]\w*")
+_LINE_REST: Final = re.compile(rb"[^\r\n]*")
+
+
+class ImportFile(NamedTuple):
+    """One dotenv file.
+
+    Attributes:
+        path: absolute, as its loaders name it.
+        committed: the file as git's last commit has it; ``None`` if it is not there.
+        takes: whether its secrets move; other files of the project only have their earlier lines adjusted.
+    """
+
+    path: str
+    source: ValueFile
+    readers: Sequence[Reader]
+    committed: bytes | None
+    takes: bool = True
+
+    @property
+    def mode(self) -> str | None:
+        """The profile of its values."""
+        return parse_mode(os.path.basename(self.path))
+
+    @property
+    def shown(self) -> str:
+        """Its name in messages."""
+        return self.source.given or ""
+
+    @property
+    def loaders(self) -> list[Loader]:
+        """Those that load it, without Docker's if there are others."""
+        known = [LOADERS[each.loader] for each in self.readers if each.loader in LOADERS]
+        return [each for each in known if each.name != DOCKER] or known
+
+
+class Reading(NamedTuple):
+    """How the loaders read one line.
+
+    Attributes:
+        written: the value as the file has it, with its quotes.
+        value: ``None`` if they disagree, or if one changes it in a way that is not certain.
+        doubt: why there is no value, as a clause.
+        parts: the variables that it is built from.
+    """
+
+    written: str
+    value: str | None
+    doubt: str = ""
+    parts: Sequence[str] = ()
+
+
+def read_line(file: ImportFile, found: Found, loaders: Sequence[Loader], variables: Collection[str]) -> Reading:
+    """Read one line as each loader does.  Without a known loader, it is read as python-dotenv does.
+
+    Args:
+        variables: those that the project's dotenv files set.
+    """
+    if not found.places:
+        return Reading("", found.value)
+    raw, place = file.source.raw, found.places[-1]
+    written = raw[place.begin : place.end].decode().replace("\r\n", "\n")
+    parts = [name for name in list_parts(written) if name in variables or f"${{{name}" in written]
+    loaders = [each for each in loaders if each.name != UNKNOWN]
+    if len(loaders) > 1:  # make keeps quotes, and leaves them to the shell of a recipe
+        loaders = [each for each in loaders if each.name != "make"]
+    if not loaders:
+        return Reading(written, None if "${" in written else found.value, "it is built from other variables", parts)
+    start = max(raw.rfind(b"\n", 0, place.begin) + 1, 0)
+    before = raw[start : place.begin].decode().rpartition("\r")[2].removeprefix("\ufeff")
+    rest = _LINE_REST.match(raw, place.end)
+    after = "" if rest is None else rest[0].decode()
+    values: dict[str, Loader] = {}
+    for loader in loaders:
+        if not reads_line(loader, before, after):
+            return Reading(written, None, f"{loader.title} does not read its line as NAME=VALUE", parts)
+        if (value := read_spelling(loader, written)) is None:
+            return Reading(
+                written, None, f"{loader.title} may change its special characters; {_advise(written)}", parts
+            )
+        values.setdefault(value, loader)
+    if len(values) > 1:
+        first, second, *_ = values.values()
+        return Reading(written, None, f"{first.title} and {second.title} read it differently", parts)
+    return Reading(written, next(iter(values)), "", [name for name in parts if name in variables])
+
+
+def has_own_secret(written: str) -> bool:
+    """Whether a value that is built from others also has a secret in the clear: ``postgres://app:hunter2@${HOST}``."""
+    text = written.strip("'\"`")
+    if judge("", _SUBSTITUTION.sub("xxxxxxxx", text)).suspicion is not None:  # a placeholder, if it is the password
+        return True
+    rest = _SUBSTITUTION.sub("", text)
+    return "://" not in rest and judge("", rest).suspicion is not None
+
+
+def list_dependents(readings: Mapping[str, Reading], names: Collection[str]) -> set[str]:
+    """The variables that are built from one of these, directly or not."""
+    users: dict[str, list[str]] = {}
+    for name, reading in readings.items():
+        for part in reading.parts:
+            users.setdefault(part, []).append(name)
+    found, waiting = set[str](), list(names)
+    while waiting:
+        new = [name for name in users.pop(waiting.pop(), ()) if name not in found]
+        found.update(new)
+        waiting += new
+    return found
+
+
+def _advise(written: str) -> str:
+    if "$" in written:
+        return "escape or quote its $ as that loader requires"
+    return "put it in single quotes" if written[:1] != "'" else "write it without backslashes"

@@ -1,0 +1,62 @@
+"""Put comments and references in place of the secrets of a dotenv file, and leave every other byte."""
+
+from __future__ import annotations
+
+import re
+from codecs import BOM_UTF8
+from collections.abc import Iterable, Mapping
+from typing import TYPE_CHECKING, Final
+
+from ...project.dotenv.lines import index_lines
+
+if TYPE_CHECKING:
+    from ...formats.found import Found
+
+_NEWLINE: Final = re.compile(rb"\r\n?|\n")
+
+
+def replace_values(raw: bytes, changes: Iterable[tuple[Found, str]]) -> bytes:
+    """The file with a reference (``${…}``) in place of each value, or with its line as a comment (``fw://…``).
+
+    Earlier lines of the same variable would count from then on, so they become comments too.
+    """
+    edits: list[tuple[int, int, bytes]] = []
+    for found, text in changes:
+        for place in found.places:
+            glue = b" " if raw.startswith(b"#", place.end) else b""
+            edits.append((place.begin, place.end, text.encode() + glue))
+        commented = [*(() if text.startswith("$") else found.places), *found.other_places]
+        starts = [_find_line_start(raw, place.begin) for place in commented]
+        starts += [end.end() for place in found.other_places for end in _NEWLINE.finditer(raw, place.begin, place.end)]
+        edits += [(start, start, b"# ") for start in starts]
+    parts, at = [], 0
+    for begin, end, new in sorted(edits):
+        parts += [raw[at:begin], new]
+        at = end
+    return b"".join([*parts, raw[at:]])
+
+
+def replace_lines(raw: bytes, texts: Mapping[str, str]) -> bytes:
+    """The file with new comments or references for these variables; one without a line gets it at the end."""
+    text = raw.removeprefix(BOM_UTF8).decode()
+    lines, newline = index_lines(text), "\r\n" if "\r\n" in text else "\n"
+    parts, at = [], 0
+    for line in sorted((lines[name] for name in texts if name in lines), key=lambda line: line.span):
+        glue = " " if text.startswith("#", line.span[1]) else ""
+        parts += [text[at : line.span[0]], _format_line(line.name, texts[line.name], exported=line.exported), glue]
+        at = line.span[1]
+    made = "".join([*parts, text[at:]])
+    added = [_format_line(name, new, exported=False) + newline for name, new in texts.items() if name not in lines]
+    if added and made and not made.endswith(("\n", "\r")):
+        made += newline
+    return BOM_UTF8 * raw.startswith(BOM_UTF8) + "".join([made, *added]).encode()
+
+
+def _format_line(name: str, text: str, *, exported: bool) -> str:
+    return f"{'' if text.startswith('$') else '# '}{'export ' if exported else ''}{name}={text}"
+
+
+def _find_line_start(raw: bytes, at: int) -> int:
+    start = raw.rfind(b"\n", 0, at) + 1
+    start = max(start, raw.rfind(b"\r", start, at) + 1)
+    return start or len(BOM_UTF8) * raw.startswith(BOM_UTF8)

@@ -1,0 +1,148 @@
+"""`Target`: the manifest and the service that a folder's secrets go to."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Collection, Sequence
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ... import __version__
+from ...errors import ConflictError, NotFoundError
+from ...project.location import may_have_project
+from ...project.manifest.compiled import DotenvTable
+from ...project.manifest_file import ManifestFile, manifest_in
+from ...project.needs.declaration_drafts import Drafts
+from ...project.needs.initial import part_of
+from ...project.project import Project, load
+from ..project import ProjectServices
+from .finding import is_app
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ...ledger.journal import Journal
+    from ...project.manifest.compiled import Declaration
+    from ...project.value_files import ValueFile
+    from ..notes import FileNote
+
+
+class Target(NamedTuple):
+    """One folder with a manifest, or about to get one.
+
+    Attributes:
+        service: that of its entries in the default profile.
+        project: what rules the folder now, which may be the project above it.
+        file: its own manifest; ``None`` if it has none yet.
+        written: the tables of that manifest.
+    """
+
+    folder: str
+    service: str
+    project: Project | None
+    file: ManifestFile | None
+    written: Mapping[str, Any]
+
+    @property
+    def declarations(self) -> Mapping[str, Declaration]:
+        """Those that the folder has now, inherited ones included."""
+        return {} if self.project is None else self.project.manifest.declarations
+
+    @property
+    def table(self) -> DotenvTable:
+        """Its ``[dotenv]`` table; empty if it has none."""
+        tables = () if self.project is None else self.project.manifest.dotenvs
+        return next((each for each in tables if each.directory == self.folder), DotenvTable(self.folder))
+
+    def name_service(self, profile: str | None) -> str:
+        """The service of a profile's entries."""
+        return self.service if profile is None else f"{self.service}/{profile}"
+
+
+class Services(NamedTuple):
+    """What decides a new manifest's service.
+
+    Attributes:
+        default: the one that all projects share, or the one that the user named.
+        journals: the earlier migrations.
+    """
+
+    default: str
+    is_named: bool
+    journals: Sequence[Journal[FileNote]]
+
+
+def load_project(folder: str, profiles: Sequence[str] = ()) -> Project | None:
+    """The project that rules a folder; ``None`` if there is none."""
+    if may_have_project(folder):
+        with suppress(NotFoundError):
+            return load(folder, profiles, os.environ, __version__)
+    return None
+
+
+def settle_folder(folder: str, sources: Sequence[ValueFile]) -> str:
+    """The folder whose manifest gets these files' secrets.
+
+    A folder below a project gets its own if it is an app, or if the project has other values of the same variables.
+    """
+    project = load_project(folder)
+    if project is None or is_app(folder):
+        return folder
+    table = next((each for each in project.manifest.dotenvs if each.directory == project.directory), None)
+    listed = set() if table is None else {os.path.realpath(os.path.join(table.directory, each)) for each in table.files}
+    new = [source for source in sources if source.path not in listed]
+    is_shared = any(found.key in project.manifest.declarations for source in new for found in source.found)
+    return folder if is_shared else project.directory
+
+
+def find_target(folder: str, sources: Sequence[ValueFile], services: Services, taken: Collection[str]) -> Target:
+    """The target of a folder.
+
+    Args:
+        taken: the services of the other folders of this import.
+
+    Raises:
+        ConflictError: the user named a service, and the manifest has another one.
+    """
+    project, file = load_project(folder), manifest_in(folder)
+    if file is None or project is None:
+        return Target(folder, _choose_service(folder, sources, project, services, taken), project, None, {})
+    import tomllib
+
+    written = tomllib.loads(file.text)
+    for name in file.below:
+        written = written[name]
+    service = project.manifest.service
+    if services.is_named and not taken and services.default.partition("/")[0] != service != services.default:
+        raise ConflictError(
+            f"this project keeps its secrets in the service {service}, not in {services.default}",
+            hint="leave out --service",
+        )
+    return Target(folder, service, project, file, written)
+
+
+def _choose_service(
+    folder: str, sources: Sequence[ValueFile], above: Project | None, services: Services, taken: Collection[str]
+) -> str:
+    known = ProjectServices.of([os.path.join(folder, ".env")], services.journals)
+    service = services.default
+    if not services.is_named:
+        drafts = Drafts(folder)  # references in the files show where their values are already
+        for source in sources:
+            if b"fw://" in source.raw:
+                drafts.read(source, example=False)
+        service = drafts.service() or known.proposed or service
+        if service in (known.own, services.default):
+            service = (above and part_of(above.manifest, folder)) or known.own or services.default
+    others = {*taken, *(() if above is None else [above.manifest.service, *_list_members(above, folder)])}
+    parts = [re.sub(r"[^a-z0-9_-]+", "-", part.lower()) for part in reversed(folder.split(os.sep))]
+    while service in others:
+        service = f"{service}.{parts.pop(0) or 'app'}"
+    return service
+
+
+def _list_members(project: Project, besides: str) -> list[str]:
+    """The services of a project's members."""
+    folders = [each for each in project.manifest.members if each != besides and os.path.isdir(each)]
+    return [member.manifest.service for member in map(load_project, folders) if member is not None]

@@ -1,0 +1,121 @@
+"""Check that an import changes no value: the files before it begins, and what `run` delivers once it is done."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Collection, Sequence
+from typing import TYPE_CHECKING
+
+from ...errors import ConflictError, NotFoundError
+from ...formats import dotenv
+from ...project.delivery import visible
+from ...project.dotenv.delivery import Delivery, Request
+from ...project.dotenv.forms import encode_value
+from ...project.dotenv.lines import index_lines
+from ...project.dotenv.loaders import LOADERS
+from ...project.outcome import ValueStatus, revealed
+from ...project.resolver import Resolver
+from ...transports.files.reading import text_of
+from .targets import load_project
+
+if TYPE_CHECKING:
+    from ...flow import Flow
+    from ...operations import Operations
+    from .planning import FolderPlan, Move
+
+
+def check_contents(plan: FolderPlan) -> None:
+    """Parse each changed file, with its secrets in the environment, and compare every variable with the original.
+
+    Raises:
+        ConflictError: one differs.
+    """
+    for file in plan.files:
+        after = plan.contents.get(file.source.path or "")
+        if after is None:
+            continue
+        moves = [move for move in plan.moves if move.file is file]
+        index = index_lines(text_of(file.source.raw))
+        lines = {name: line for name, line in index.items() if line.form == "reference"}
+        earlier = {move.found.key: move.delivered for move in moves if not move.is_new}
+        given = earlier | {lines[name].text: value for name, value in earlier.items() if name in lines}
+        before = earlier | dict(dotenv.read_values(file.source.raw, file.shown, given))
+        for move in moves:
+            given[move.text[2:-1] if move.text.startswith("$") else move.found.key] = before[move.found.key]
+        now = {**given, **dotenv.read_values(after, file.shown, given)}
+        if changed := [name for name, value in before.items() if now.get(name) != value]:
+            raise ConflictError(
+                f"{changed[0]} in {file.shown} would change if the secrets moved; nothing was imported",
+                hint=f"move {changed[0]} below the variables that it is built from, or leave those out with --except",
+            )
+
+
+def check_delivery(
+    operations: Operations, folder: str, plan: FolderPlan | None, profiles: Sequence[str], warn: Callable[[str], None]
+) -> Flow[None]:
+    """Work out what `run` delivers in a folder, and compare it with the values that the files had.
+
+    Raises:
+        ConflictError: a value differs, or `run` would fail.
+    """
+    moves = [] if plan is None else [move for move in plan.moves if move.is_new or move.text]
+    for mode in dict.fromkeys([None, *(move.file.mode for move in moves if not move.text.startswith("$"))]):
+        delivered, hidden = yield from _deliver(operations, folder, [mode] if mode else profiles, warn)
+        for move in moves:
+            is_due = move.file.mode == mode or (mode is None and move.text.startswith("$"))
+            if plan is not None and is_due and move.found.key not in hidden and not _arrives(plan, move, delivered):
+                raise ConflictError(
+                    f"`fw run` would not deliver the value that {move.found.key} has in {move.file.shown}",
+                    hint=f"check its declaration in factorywager.toml, or add `--except {move.found.key}`",
+                )
+
+
+def _deliver(
+    operations: Operations, folder: str, profiles: Sequence[str], warn: Callable[[str], None]
+) -> Flow[tuple[dict[str, str], Collection[str]]]:
+    """The variables for a caller that sets none, and the declarations that cannot be checked that way."""
+    from ...project.trust import Trust
+
+    project = load_project(folder, profiles)
+    assert project is not None  # its manifest was just written
+    manifest = project.manifest
+    if manifest.needs_reason and operations.caller.reason is None:
+        return {}, manifest.declarations
+    environment = {name: value for name, value in os.environ.items() if name not in manifest.declarations}
+    resolver = Resolver(
+        project,
+        operations,
+        environment=environment,
+        timeout=operations.timeout,
+        allowed=lambda: Trust().is_allowed(project),
+    )
+    try:
+        names = [name for name in visible(manifest, "run") if name in resolver.dotenv.by_name]
+        delivery = Delivery(resolver, Request({}, warn))
+        outcomes = yield from resolver.resolve_all(visible(manifest, "run"))
+        required = delivery.excuse(outcomes)
+        missing = [name for name, each in required.items() if each.status is ValueStatus.MISSING_REQUIRED]
+        try:
+            resolver.require({name: each for name, each in required.items() if name in names}, at_run=False)
+        except NotFoundError:
+            pass  # it was missing before the import, too
+        finally:
+            values = revealed(outcomes)
+        if missing := [name for name in missing if name not in os.environ]:
+            warn(f"`fw run` still needs {', '.join(missing)}; run `fw setup`")
+        yield from delivery.arrange(values)
+    finally:
+        resolver.close()
+    return delivery.variables, manifest.declarations.keys() - set(names)
+
+
+def _arrives(plan: FolderPlan, move: Move, variables: dict[str, str]) -> bool:
+    name = move.found.key
+    declared = plan.target.declarations.get(name)
+    if not move.is_new and declared is not None and declared.expand:
+        return True  # its stored text is a template
+    if move.text.startswith("$"):
+        loaders = [LOADERS[each] for each in plan.table.loaders if each in LOADERS]
+        return variables.get(move.text[2:-1]) == encode_value(loaders, move.delivered, preload=False)
+    is_overridden = any(each.name == name and each.file.path == move.file.path + ".local" for each in plan.left)
+    return move.is_shadowed or is_overridden or variables.get(name) == move.delivered

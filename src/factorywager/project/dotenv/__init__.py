@@ -1,0 +1,14 @@
+"""Deliver imported secrets without changing the precedence of the project's own dotenv loader.
+
+::
+
+    loaders.py    the known loaders, and how each treats variables and references
+    lines.py      the lines that `import` leaves in a dotenv file, and a quick index of such a file
+    layout.py     which dotenv files of a project set which variables
+    modes.py      the mode (test, production) that a command evidently runs in
+    values.py     values that are still in a file, or are built from other variables
+    delivery.py   the variables that a program gets
+    preload.cjs   expands references for Node loaders that do not
+
+docs/adr/ has the design and the rejected alternatives.
+"""

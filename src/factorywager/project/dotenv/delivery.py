@@ -1,0 +1,371 @@
+"""`Delivery`: the variables that give a program its imported secrets, in the layer where its loader had them.
+
+`run`, `export`, the shell hook and `load` all take them from here.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Collection, Mapping, Sequence
+from itertools import count
+from typing import TYPE_CHECKING
+
+from ...errors import ArgumentValueError, ConflictError, NotFoundError
+from ...model import Ref
+from ...model.named_tuple import NamedTuple
+from ..outcome import ValueOutcome, ValueStatus, revealed
+from .forms import encode_value, list_unserved
+from .layout import is_within
+from .lines import name_shadowed_entry
+from .loaders import TOX, TURBO
+from .preload import add_preload
+from .routing import Routing
+from .values import read_caller
+
+if TYPE_CHECKING:
+    from ...flow import Flow
+    from ..manifest.compiled import Manifest
+    from ..resolver import Resolver
+    from .layout import DotenvFile, Layout
+    from .lines import Line
+
+
+class Request(NamedTuple):
+    """What a program is to get.
+
+    Attributes:
+        environment: the caller's variables.
+        warn: shows a warning to the user.
+        words: the command, if it is known.
+        level: as for `project.delivery.visible`.
+        named: the variables that the user asked for by name; they are set whatever the files say.
+        admits: whether the program may get a variable's value from another profile, file or app.
+        callers_first: whether the caller's variables win over stored values.
+        trusted_only: whether to leave out the members that the user has not allowed.
+    """
+
+    environment: Mapping[str, str]
+    warn: Callable[[str], None]
+    words: Sequence[str] = ()
+    level: str = "run"
+    named: Collection[str] = ()
+    admits: Callable[[str], bool] = lambda _: True
+    callers_first: bool = True
+    trusted_only: bool = False
+
+
+def limit_names(
+    manifest: Manifest, visible: Collection[str], only: Collection[str], besides: Collection[str], *, is_scoped: bool
+) -> Callable[[str], bool]:
+    """`Request.admits` for a program that sees these of the project's own declarations."""
+    seen = frozenset(visible)
+
+    def admits(name: str) -> bool:
+        if name in manifest.declarations:
+            return name in seen
+        return name in only if only or is_scoped else name not in besides
+
+    return admits
+
+
+class Delivery:
+    """The variables for one program.  Call `excuse` before the outcomes are checked, then `arrange`.
+
+    Attributes:
+        variables: all that are to be set.
+        unset: the caller's variables that only hold what a shell made of a reference.
+        known: the names that other profiles and apps declare.
+    """
+
+    def __init__(self, resolver: Resolver, request: Request) -> None:
+        self.variables: dict[str, str] = {}
+        self.unset: list[str] = []
+        self.known: set[str] = set()
+        self._resolver = resolver
+        self._request = request
+        self._routing = Routing(request.words, request.environment, resolver.manifest.profiles, request.warn)
+        self._others: list[tuple[str, str]] = []  # the secrets of other profiles, files and apps
+        self._from_files: set[str] = set()
+        self._needs_preload = False
+        self._tox_folders: list[str] = []
+
+    def excuse(self, outcomes: Mapping[str, ValueOutcome]) -> dict[str, ValueOutcome]:
+        """The outcomes that must be complete: without those whose value the loader finds in a file."""
+        dotenv, kept = self._resolver.dotenv, {}
+        for name, outcome in outcomes.items():
+            layout = dotenv.by_name.get(name)
+            home = None if layout is None else layout.find_home(name)
+            if home is not None and outcome.source == home.path:
+                self._from_files.add(name)
+            if outcome.value is not None or layout is None or not self._is_in_file(layout, name, home):
+                kept[name] = outcome
+        return kept
+
+    def arrange(self, values: Mapping[str, str]) -> Flow[None]:
+        """Fill the attributes.
+
+        Args:
+            values: of the project's own declarations, as far as the program may see them.
+
+        Raises:
+            ConflictError: a value cannot reach the program as it did before the import.
+            FactoryWagerError: a value behind a reference cannot be read.
+        """
+        resolver, dotenv = self._resolver, self._resolver.dotenv
+        plain: dict[str, str] = {}
+        for name, value in values.items():
+            layout = dotenv.by_name.get(name)
+            if layout is None or self._is_plain(layout, name, value):
+                plain[name] = value
+        for layout in dotenv.layouts:
+            own = {name: value for name, value in values.items() if dotenv.by_name.get(name) is layout}
+            yield from self._serve(resolver, layout, own, plain)
+        yield from self._serve_members(plain)
+        self.variables |= plain
+        self.unset = [name for name in self.unset if name not in plain]
+        if self._needs_preload:
+            self.variables["NODE_OPTIONS"] = add_preload({**self._request.environment, **self.variables})
+        if self._tox_folders and self.variables:
+            from .tox import pass_through_tox
+
+            environment = self._request.environment
+            self.variables["TOX_OVERRIDE"] = pass_through_tox(self._tox_folders, self.variables, environment)
+
+    def name_secrets(self, taken: Collection[str]) -> dict[str, str]:
+        """The secrets that `arrange` added, for masking.  A name that is in use gets a number: ``API_KEY_2``."""
+        named: dict[str, str] = {}
+        for name, value in dict.fromkeys(self._others):
+            labels = (f"{name}_{number}" if number > 1 else name for number in count(1))
+            named[next(label for label in labels if label not in named and label not in taken)] = value
+        return named
+
+    # --- one folder ---------------------------------------------------------------------------
+
+    def _is_in_file(self, layout: Layout, name: str, home: DotenvFile | None) -> bool:
+        if home is not None and home.lines[name].form == "value" and home.lines[name].text.strip("'\""):
+            return True
+        return any(self._routing.is_loaded(layout, file) for file in layout.find_rivals(name, home))
+
+    def _is_plain(self, layout: Layout, name: str, value: str) -> bool:
+        if name in self._request.named or self._is_callers(self._resolver, name):
+            return True
+        profiles = self._resolver.manifest.profiles
+        if any(file.mode in profiles and _is_moved(file.lines.get(name)) for file in layout.imported):
+            return True  # the user chose the profile of that file
+        if parts := self._resolver.dotenv.parts.get(name):
+            self._routing.check_parts(layout, name, parts)
+        return self._routing.allows_plain(layout, name, value, is_stored=name not in self._from_files)
+
+    def _is_callers(self, resolver: Resolver, name: str) -> bool:
+        return self._request.callers_first and resolver.dotenv.read_caller(name) is not None
+
+    def _serve(
+        self, resolver: Resolver, layout: Layout, values: Mapping[str, str], plain: dict[str, str]
+    ) -> Flow[None]:
+        """Set the variables of the references in one folder's files.
+
+        Args:
+            values: those that are known already.
+            plain: the variables that the program gets under their own names; this adjusts them.
+        """
+        self._resolver.dotenv.watched += layout.watched
+        if TOX in layout.table.loaders:
+            self._tox_folders += [layout.table.directory, layout.top]
+        self.unset += [name for name in layout.table.variables if resolver.dotenv.is_stale(name)]
+        for file in layout.imported:
+            lines = [line for line in file.lines.values() if line.form == "reference"]
+            if file.mode is None or file.mode in resolver.manifest.profiles:
+                found = {each.name: values[each.name] for each in lines if each.name in values and not each.is_shadowed}
+            else:
+                found = {}
+                plain |= yield from self._read_comments(resolver, layout, file)
+            # the caller's variable does not replace what the file had: some loaders prefer the file
+            unread = [each for each in lines if each.name not in found or self._is_callers(resolver, each.name)]
+            found |= yield from self._read_lines(resolver, layout, file, unread)
+            for line in lines:
+                self._set_reference(layout, file, line, found.get(line.name), plain)
+
+    def _read_comments(self, resolver: Resolver, layout: Layout, file: DotenvFile) -> Flow[dict[str, str]]:
+        """The values without a reference of a file such as ``.env.test``, if the command runs in its mode."""
+        lines = [line for line in file.lines.values() if line.form == "comment" and not line.is_shadowed]
+        if not lines or not self._routing.is_loaded(layout, file):
+            return {}
+        unset = [line for line in lines if not self._is_callers(resolver, line.name)]
+        return (yield from self._read_lines(resolver, layout, file, unset))
+
+    def _read_lines(
+        self, resolver: Resolver, layout: Layout, file: DotenvFile, lines: Sequence[Line]
+    ) -> Flow[dict[str, str]]:
+        """The stored values that these lines stand for, as far as the program may see them."""
+        self.known.update(line.name for line in lines)
+        lines = [line for line in lines if self._request.admits(line.name)]
+        if not lines:
+            return {}
+        is_same = file.mode is None and layout.table.directory == resolver.project.directory
+        source = resolver if is_same else resolver.open_other(layout.table.directory, file.mode)
+        try:
+            if source.manifest.needs_reason and source.operations.caller.reason is None:
+                if self._routing.is_loaded(layout, file):
+                    self._request.warn(f"the secrets of {_show(file)} need `--profile {file.mode} --reason TEXT`")
+                return {}
+            declared = source.manifest.declarations
+            for line in lines:
+                if line.name not in declared:
+                    self._request.warn(f"{_show(file)} refers to {line.name}, which the manifest does not declare")
+            lines = [
+                each for each in lines if each.name in declared and declared[each.name].reaches(self._request.level)
+            ]
+            found = yield from self._resolve(source, [line.name for line in lines if not line.is_shadowed])
+            for line in lines:
+                if line.is_shadowed and (value := (yield from _read_shadowed(source, line.name))) is not None:
+                    found[line.name] = value
+                elif line.is_shadowed:
+                    self._request.warn(f"the store does not have the value of {line.name} in {_show(file)}")
+        finally:
+            if not is_same:
+                source.close()
+        self._others += found.items()
+        return found
+
+    def _resolve(self, resolver: Resolver, names: Sequence[str]) -> Flow[dict[str, str]]:
+        """Values that this program may not need: a missing one is a warning, and any other problem an error."""
+        if not names:
+            return {}
+        outcomes = yield from resolver.resolve_all(names)
+        sources = {name: outcome.source for name, outcome in outcomes.items()}
+        try:
+            resolver.require(outcomes)
+        except NotFoundError:
+            missing = ", ".join(name for name, each in outcomes.items() if each.status is ValueStatus.MISSING_REQUIRED)
+            folder = os.path.relpath(resolver.manifest.dotenvs[-1].directory)
+            profile = resolver.manifest.profiles[-1]
+            words = "fw setup" if profile == "default" else f"fw setup --profile {profile}"
+            self._request.warn(f"no value for {missing}; run `{words}`{'' if folder == '.' else f' in {folder}'}")
+        finally:
+            values = revealed(outcomes)
+        layouts = resolver.dotenv.by_name
+        return {
+            name: value
+            for name, value in values.items()
+            if name not in layouts or (home := layouts[name].find_home(name)) is None or sources[name] != home.path
+        }
+
+    def _set_reference(
+        self, layout: Layout, file: DotenvFile, line: Line, value: str | None, plain: dict[str, str]
+    ) -> None:
+        """Set one reference's variable; it is empty without a value, so that no loader yields the reference itself."""
+        name, loaders, request = line.name, layout.loaders, self._request
+        is_callers = request.callers_first and read_caller(layout, name, request.environment) is not None
+        is_changed = name in plain and encode_value(loaders, plain[name], preload=False) != plain[name]
+        if is_changed and not is_callers and name not in request.named:
+            del plain[name]  # the loader would expand its $
+        has_plain = is_callers or name in plain
+        unserved = list_unserved(loaders, has_plain=has_plain and TURBO not in layout.table.loaders)
+        stuck = next((each for each in unserved if not each.preloadable), None)
+        if stuck is not None and value:
+            raise ConflictError(
+                f"another dotenv file sets {name}, and {stuck.title} does not expand its reference in {_show(file)}",
+                hint=f"remove {name} from the other dotenv file, or add that file to `hides` under [dotenv]",
+            )
+        text = encode_value(loaders, value or "", preload=bool(unserved))
+        if text is None:
+            raise ConflictError(
+                f"the value of {name} has characters that your loader would change in {_show(file)}",
+                hint=f"store a value without $, quotes and backslashes: `fw set {name}`",
+            )
+        self._needs_preload |= any(each.preloadable for each in unserved)
+        self.variables[line.text] = text
+        if value and text != value:
+            self._others.append((name, text))
+
+    # --- a monorepo ---------------------------------------------------------------------------
+
+    def _serve_members(self, own: dict[str, str]) -> Flow[None]:
+        """Serve the apps below the project's own folder.  Their loaders keep the values apart.
+
+        Args:
+            own: the plain variables so far; it gets those that apps without references need.
+        """
+        project = self._resolver.project
+        plain: dict[str, dict[str, str]] = {}
+        for folder in project.manifest.members:
+            if is_within(folder, project.directory) and folder != project.directory:
+                try:
+                    yield from self._serve_member(folder, plain)
+                except (ArgumentValueError, ConflictError) as error:
+                    error.message = f"{os.path.relpath(folder)}: {error.message}"
+                    raise
+        for name, by_folder in plain.items():
+            values = {*by_folder.values(), *([own[name]] if name in own else [])}
+            if len(values) == 1 and (name in own or name not in project.manifest.declarations):
+                own[name] = values.pop()
+            else:
+                self._request.warn(
+                    f"{name} differs between apps; to get theirs, run `fw run` in {' or '.join(by_folder)}"
+                )
+
+    def _serve_member(self, folder: str, plain: dict[str, dict[str, str]]) -> Flow[None]:
+        """Serve one app, and collect the values that need a plain variable, by name and folder."""
+        try:
+            member = self._resolver.open_other(folder, None) if os.path.isdir(folder) else None
+        except NotFoundError:
+            member = None
+        if member is None:
+            return  # a sparse checkout lacks it
+        try:
+            layouts = member.dotenv.layouts
+            is_own = bool(layouts) and layouts[-1].table.directory == os.path.realpath(folder)
+            if not is_own or (self._request.trusted_only and not member.is_allowed()):
+                return
+            layout = layouts[-1]
+            self._resolver.dotenv.watched += member.project.present
+            self.known.update(layout.table.variables)
+            declared = member.manifest.declarations
+            request = self._request
+            names = [
+                name
+                for name in layout.table.variables
+                if request.admits(name) and declared[name].reaches(request.level)
+            ]
+            values = yield from self._resolve(member, [name for name in names if not _is_value(layout.find_line(name))])
+            self._others += values.items()
+            own: dict[str, str] = {}
+            for name, value in values.items():
+                line = layout.find_line(name)
+                is_needed = line is None or line.form != "reference" or _needs_plain(layout)
+                if self._is_callers(member, name) or not (is_needed or name in self._request.named):
+                    continue
+                if name in request.named or self._routing.allows_plain(layout, name, value, is_stored=True):
+                    own[name] = value
+            yield from self._serve(member, layout, values, own)
+            for name, value in own.items():
+                plain.setdefault(name, {})[os.path.relpath(folder)] = value
+        finally:
+            member.close()
+
+
+def _read_shadowed(resolver: Resolver, name: str) -> Flow[str | None]:
+    entry = name_shadowed_entry(resolver.manifest.declarations[name].entry)
+    for service in resolver.manifest.services_of(name):
+        value = yield from resolver.operations.get(Ref(service, entry))
+        if value is not None:
+            text = value.reveal()
+            value.wipe()
+            return text
+    return None
+
+
+def _needs_plain(layout: Layout) -> bool:
+    return any(not each.expands and not each.preloadable for each in layout.loaders)
+
+
+def _is_moved(line: Line | None) -> bool:
+    return line is not None and line.form != "value"
+
+
+def _is_value(line: Line | None) -> bool:
+    return line is not None and line.form == "value" and bool(line.text.strip("'\""))
+
+
+def _show(file: DotenvFile) -> str:
+    return os.path.relpath(file.path)

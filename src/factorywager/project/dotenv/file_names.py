@@ -1,0 +1,52 @@
+"""What the name of a dotenv file says about it.  No I/O."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+LOCAL_SUFFIX: Final = ".local"
+
+_USUAL: Final = (".env", ".env.local")
+_EXAMPLE: Final = frozenset({"example", "sample", "template", "dist", "tmpl", "tpl", "defaults", "schema"})
+_OTHER_FORMATS: Final = (
+    ".json", ".yaml", ".yml", ".toml", ".ini", ".cfg", ".csv", ".tsv", ".sh", ".js", ".cjs", ".mjs", ".ts", ".mts",
+    ".py", ".php", ".rb", ".go", ".md", ".txt", ".enc", ".age", ".gpg", ".vault", ".keys", ".me",
+)  # fmt: skip
+
+# Compiled when they are first used: most runs see only the usual names.
+_OF_PROFILE: Final = r"(?:.*[/\\])?\.env\.(?!local\Z)([a-z][a-z0-9_-]*)(?:\.local)?"
+# the copy that an editor or a person has left, such as .env.bak, .env.local~ and .env.production.old
+_COPY: Final = (
+    r"(?i).*(?:~|[._-](?:bak|backup|old|orig|save|saved|copy|tmp|temp|sw[a-p]|rej|dpkg-\w+|\d+))(?:[._-]?\d+)*"
+)
+
+
+def is_dotenv_name(name: str) -> bool:
+    """Whether a file name is one of ``.env``, ``.env.*``, ``*.env`` and Wrangler's ``.dev.vars*``."""
+    name = name.lower()
+    if name.endswith(".env"):
+        return True
+    return name.startswith((".env.", ".env-", ".dev.vars")) and not name.endswith(_OTHER_FORMATS)
+
+
+def is_example(file: str) -> bool:
+    """Whether a file of this name is an example of another one."""
+    name = file.replace("\\", "/").rpartition("/")[2].lower()
+    return not _EXAMPLE.isdisjoint(name.split("."))
+
+
+def is_copy(file: str) -> bool:
+    """Whether a file's name marks it as an old copy of another one, which no program reads."""
+    return file not in _USUAL and re.fullmatch(_COPY, file) is not None
+
+
+def profile_of(file: str) -> str | None:
+    """The profile whose values a file has, as frameworks name it: ``production`` of ``.env.production``."""
+    found = None if file in _USUAL or is_copy(file) else re.fullmatch(_OF_PROFILE, file)
+    return found and found[1]
+
+
+def parse_mode(name: str) -> str | None:
+    """The mode in which loaders read a file.  An example that a project loads has none."""
+    return None if is_example(name) else profile_of(name)

@@ -1,0 +1,112 @@
+"""Choose the form of a secret's line, so that the project's loaders yield the value that they did before."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Literal
+
+from ...model.named_tuple import NamedTuple
+from .loaders import TURBO, Loader, protect_value
+
+if TYPE_CHECKING:
+    from .layout import DotenvFile, Layout
+
+
+class Choice(NamedTuple):
+    """The form of one line.
+
+    Attributes:
+        form: ``value`` if no form delivers it exactly, so that it has to stay in the file.
+        reason: why it stays, or what differs for a comment; a clause for the user.
+    """
+
+    form: Literal["comment", "reference", "value"]
+    reason: str = ""
+
+
+def choose_form(layout: Layout, file: DotenvFile, name: str, value: str, *, is_wanted: bool = False) -> Choice:
+    """A comment if the plain variable is enough, else a reference.
+
+    Args:
+        is_wanted: whether a reference is more exact although a comment works: other lines are built from the value,
+            or other apps should not see it.
+    """
+    loaders = layout.loaders
+    rivals = [each for each in layout.find_rivals(name, file) if not layout.is_hidden(each)]
+    if not loaders:
+        return Choice("comment", _describe_rivals(rivals, file))
+    is_filtered = TURBO in layout.table.loaders
+    skips = file.is_local and any(each.skips_local for each in loaders)
+    obstacle = find_obstacle(loaders, value, has_plain=not (rivals or is_filtered or file.mode or skips))
+    # A file that this one overrides anyway does not mind the plain variable, unless its loader expands that again.
+    is_safe = "$" not in value or not any(each.reexpands for each in loaders)
+    needs = [
+        *(f"{_show(each)} sets it too" for each in rivals if not (file.mode or (is_safe and file.overrides(each)))),
+        *(f"{each.title} reads only the file" for each in loaders if each.file_only),
+        *(["Turborepo filters the environment"] if is_filtered else []),
+    ]
+    if obstacle is not None and needs:
+        return Choice("value", f"{needs[0]}, and {obstacle}")
+    overriding = next((each for each in loaders if each.overrides), None)
+    is_harmless = not find_literal_readers(loaders)  # without `run`, those would take a reference for the secret
+    if obstacle is None and (needs or rivals or file.mode or (is_harmless and (is_wanted or skips or overriding))):
+        return Choice("reference")
+    if overriding is not None and not is_store_first(loaders):
+        return Choice("comment", f"a variable that you set now wins, though {overriding.title} preferred the file")
+    return Choice("comment", f"tests get it too now, though they do not load {_show(file)}" if skips else "")
+
+
+def find_obstacle(loaders: Sequence[Loader], value: str, *, has_plain: bool) -> str | None:
+    """Why a reference cannot deliver a value, as a clause; ``None`` if it can.
+
+    Args:
+        has_plain: whether the program gets the plain variable as well.
+    """
+    unserved = list_unserved(loaders, has_plain=has_plain and encode_value(loaders, value, preload=False) == value)
+    if (stuck := next((each for each in unserved if not each.preloadable), None)) is not None:
+        return f"{stuck.title} does not expand references"
+    if encode_value(loaders, value, preload=bool(unserved)) is None:
+        return "a reference cannot carry the special characters in its value through your loader"
+    return None
+
+
+def list_unserved(loaders: Sequence[Loader], *, has_plain: bool) -> list[Loader]:
+    """The loaders that would yield a reference itself, unless the preload expands it."""
+    return [each for each in loaders if not each.expands and (not has_plain or each.file_only or each.overrides)]
+
+
+def encode_value(loaders: Sequence[Loader], value: str, *, preload: bool) -> str | None:
+    """The text of a reference's variable; ``None`` if none makes every loader yield the value."""
+    text = protect_value(value, [each for each in loaders if each.expands])
+    if not preload:
+        return text
+    # The preload writes the value into the text that every loader in Node reads, in quotes; see preload.cjs.
+    is_expanded = "$" in value and any(each.reexpands for each in loaders)
+    if text != value or is_expanded or "\r" in value or value.endswith("\\"):
+        return None
+    fits_double = not set(value) & set('"\\')
+    if "\n" in value and not fits_double and any(each.name == "env-cmd" for each in loaders):
+        return None
+    return value if fits_double or "'" not in value or "`" not in value else None
+
+
+def find_literal_readers(loaders: Sequence[Loader]) -> list[Loader]:
+    """The loaders that yield the text of a reference if `run` did not start them."""
+    return [each for each in loaders if not each.expands or each.keeps_unset]
+
+
+def is_store_first(loaders: Sequence[Loader]) -> bool:
+    """Whether stored values win over the caller's variables, as the file did with all of these loaders."""
+    return bool(loaders) and all(each.overrides and not each.expands for each in loaders)
+
+
+def _describe_rivals(rivals: Sequence[DotenvFile], file: DotenvFile) -> str:
+    others = [each for each in rivals if not (file.mode or each.overrides(file) or file.overrides(each))]
+    if not others:
+        return ""
+    return f"{_show(others[0])} sets it too, and no loader was found, so `fw run` sets the stored value"
+
+
+def _show(file: DotenvFile) -> str:
+    return os.path.relpath(file.path)

@@ -1,0 +1,108 @@
+"""The two forms that `import` leaves in place of a secret, and a quick index of a dotenv file's lines.
+
+::
+
+    # API_KEY=fw://com.example.shop/api-key      a comment: `run` sets API_KEY
+    API_KEY=${FW_API_KEY_7F3A9C1E}               a reference: `run` sets that variable, and the loader expands it
+
+Every `run` reads the index, so it uses one regular expression.  `formats.dotenv` is the full parser.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from typing import Final, Literal
+
+from ...model.named_tuple import NamedTuple
+
+_PREFIX: Final = "FW_"
+_TURBO_PREFIX: Final = "TURBO_FW_"  # Turborepo's strict mode passes TURBO_* on to its tasks
+_SHADOWED: Final = "__BASE"
+_SHADOWED_ENTRY: Final = ".base"
+
+_LINE: Final = re.compile(
+    r"(?:^|(?<=\r))[ \t]*(?P<line>(?P<hash>#[ \t]*)?(?P<export>export[ \t]+)?(?P<name>[A-Za-z_][A-Za-z0-9_]*)"
+    r"[ \t]*(?:=|:[ \t])[ \t]*(?P<value>(?(hash)fw://[^\s'\"#]+|"
+    r"(?:'[^']*'|\"(?:\\.|[^\"\\])*+\"|`[^`]*`|[^\r\n]*))))",
+    re.MULTILINE | re.DOTALL,
+)
+_HEX: Final = frozenset("0123456789ABCDEF")
+
+
+class Line(NamedTuple):
+    """The line of one variable.
+
+    Attributes:
+        form: ``value`` if the file still has the value, else the form that `import` left.
+        text: the value as it is written, with its quotes; the variable of a reference; the ``fw://…`` of a comment.
+        span: the characters from the line's first word to the end of the value.
+        exported: whether the line has ``export``.
+    """
+
+    name: str
+    form: Literal["value", "reference", "comment"]
+    text: str
+    span: tuple[int, int]
+    exported: bool = False
+
+    def __repr__(self) -> str:
+        return f"Line({self.name!r}, {self.form!r})"
+
+    @property
+    def is_shadowed(self) -> bool:
+        """Whether it stands for the value that the file's ``.local`` twin overrides; see `name_shadowed_entry`."""
+        if self.form == "reference":
+            return self.text[:-9].endswith(self.name.upper() + _SHADOWED)
+        return self.form == "comment" and self.text.endswith(_SHADOWED_ENTRY)
+
+
+def index_lines(text: str) -> dict[str, Line]:
+    """The line that counts for each variable: its last assignment, or else the comment that `import` left."""
+    lines: dict[str, Line] = {}
+    for found in _LINE.finditer(text):
+        name, value = found["name"], found["value"]
+        begin, exported = found.start("line"), found["export"] is not None
+        if found["hash"] is not None:
+            if name not in lines or lines[name].form == "comment":
+                lines[name] = Line(name, "comment", value, found.span("line"), exported)
+            continue
+        if value[:1] not in ("'", '"', "`"):
+            is_comment = value[:1] == "#" and text[found.start("value") - 1] != "="
+            value = "" if is_comment else value.replace("\t#", " #").partition(" #")[0].rstrip()
+        span = (begin, found.start("value") + len(value))
+        variable = _parse_reference(name, value)
+        lines[name] = Line(name, "reference" if variable else "value", variable or value, span, exported)
+    return lines
+
+
+def make_reference(name: str, *, turbo: bool, shadowed: bool = False) -> str:
+    """A new reference for a variable's line.
+
+    The random suffix keeps apps with the same variable apart, and makes an unexpanded reference hard to guess.
+    The name is in capitals, because Viper expands no others.
+    """
+    prefix = _TURBO_PREFIX if turbo else _PREFIX
+    return f"${{{prefix}{name.upper()}{_SHADOWED if shadowed else ''}_{os.urandom(4).hex().upper()}}}"
+
+
+def is_turbo_reference(variable: str) -> bool:
+    """Whether Turborepo passes a reference's variable on to its tasks."""
+    return variable.startswith(_TURBO_PREFIX)
+
+
+def name_shadowed_entry(entry: str) -> str:
+    """The entry for the value in ``.env`` if ``.env.local`` has another one, which gets the usual entry."""
+    return entry + _SHADOWED_ENTRY
+
+
+def _parse_reference(name: str, value: str) -> str | None:
+    """The variable of a reference; ``None`` if the value is not a reference for this name."""
+    if "FW_" not in value:
+        return None
+    text = value[1:-1] if value[0] == value[-1] == '"' else value
+    stem, suffix = text[2:-10], text[-9:-1]
+    if (text[:2], text[-10:-9], text[-1:]) != ("${", "_", "}") or not _HEX.issuperset(suffix):
+        return None
+    stems = [prefix + name.upper() + tail for prefix in (_PREFIX, _TURBO_PREFIX) for tail in ("", _SHADOWED)]
+    return text[2:-1] if stem in stems else None

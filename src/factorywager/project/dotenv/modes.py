@@ -1,0 +1,64 @@
+"""The modes that a command evidently runs in.
+
+Most commands do not show their mode, so no reference depends on this.  It only decides when `run` leaves a plain
+variable unset, and it errs towards test mode: tests must not get the development database.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Final
+
+from ...transports.files.reading import read_found
+
+TEST: Final = "test"
+
+_VARIABLES: Final = ("NODE_ENV", "BUN_ENV", "APP_ENV", "RAILS_ENV", "RACK_ENV", "FLASK_ENV", "MIX_ENV", "ENVIRONMENT")
+_ALIASES: Final = {"tests": TEST, "testing": TEST, "prod": "production", "dev": "development"}
+_TESTING: Final = r"(?<![a-z])(?:tests?|testing|spec|e2e|jest|vitest|mocha|ava|pytest|tox|phpunit|pest|rspec)(?![a-z])"
+_NAMED: Final = r"(?:\b(?:[A-Z]+_ENV|ENVIRONMENT)=|--(?:mode|env)[= ]|\.env\.)([a-z][\w-]*)"
+_PACKAGE_MANAGERS: Final = ("npm", "pnpm", "yarn", "bun")
+_LONGEST: Final = 1 << 20  # bytes of a package.json
+
+
+def find_modes(words: Sequence[str], environment: Mapping[str, str], directory: str) -> set[str]:
+    """The modes that the caller's variables, the command, or the package.json scripts that it runs show."""
+    named = [environment[name].lower() for name in _VARIABLES if environment.get(name)]
+    # a path such as /tmp/test/app.js says nothing about the mode
+    shown = [os.path.basename(word) if os.path.isabs(word) else word for word in words if "\n" not in word]
+    text = " ".join([*shown, *_find_scripts(shown, directory)])
+    named += re.findall(_NAMED, text)
+    if re.search(_TESTING, text) or shown[:2] == ["npm", "t"]:
+        named.append(TEST)
+    return normalize_modes(named)
+
+
+def normalize_modes(names: Iterable[str]) -> set[str]:
+    """The same modes under their usual names: ``prod`` is ``production``."""
+    return {_ALIASES.get(name, name) for name in names}
+
+
+def is_loaded_in(path: str, directory: str, modes: set[str]) -> bool:
+    """Whether a file's path below a folder names one of these modes: ``.env.test``, ``tests/.env``."""
+    return not modes.isdisjoint(normalize_modes(re.split(r"[./\\]", os.path.relpath(path, directory))))
+
+
+def _find_scripts(words: Sequence[str], directory: str) -> list[str]:
+    """The scripts that a package manager runs for these words, and the scripts that those run."""
+    if not words or words[0] not in _PACKAGE_MANAGERS:
+        return []
+    from ...model.json_reading import read
+
+    try:
+        scripts = dict(read(read_found(os.path.join(directory, "package.json"), _LONGEST).decode())["scripts"])
+    except (OSError, ValueError, KeyError, TypeError, RecursionError):
+        return []  # the package manager reports it
+    found, waiting = [], list(words[1:])
+    while waiting:
+        script = scripts.pop(waiting.pop(), None)
+        if isinstance(script, str):
+            found.append(script)
+            waiting += re.findall(r"(?:npm run|npm:|pnpm run|pnpm|yarn run|yarn|bun run) ?([\w:.-]+)", script)
+    return found

@@ -1,0 +1,87 @@
+// Expands the references that `fw import` leaves in dotenv files, for loaders that do not: dotenv, dotenv-flow,
+// env-cmd, Wrangler, and Node's own --env-file.  `fw run` adds it to NODE_OPTIONS only where a project needs it.
+"use strict";
+
+const fs = require("fs");
+
+const VARIABLE = "(?:TURBO_)?FW_\\w+_[0-9A-F]{8}";
+const IN_FILE = new RegExp(`^([ \\t]*(?:export[ \\t]+)?\\w+[ \\t]*=[ \\t]*)("?)\\$\\{(${VARIABLE})\\}\\2(?=[ \\t]*(?:#|$))`, "gm");
+const IN_ENVIRONMENT = new RegExp(`^\\$\\{(${VARIABLE})\\}$`);
+const DOTENV_PATH = /(?:^|[\\/])[^\\/]*(?:env|\.vars)[^\\/]*$/i;
+
+// Taken now, because programs and test runners replace process.env.
+const values = new Map(Object.entries(process.env).filter(([name]) => IN_ENVIRONMENT.test(`\${${name}}`)));
+const originals = new Map(); // each expanded line, and the line that the file has
+
+function quote(value) {
+  if (/^[\w./:@%+,=-]*$/.test(value)) return value;
+  if (!/["\\]/.test(value) && /['\n]/.test(value)) return `"${value.replace(/\n/g, "\\n")}"`;
+  return value.includes("'") ? `\`${value}\`` : `'${value}'`;
+}
+
+function mapText(data, change) {
+  if (typeof data === "string") return change(data);
+  if (!Buffer.isBuffer(data)) return data;
+  const text = data.toString();
+  const changed = change(text);
+  return changed === text ? data : Buffer.from(changed);
+}
+
+function isDotenv(path) {
+  return DOTENV_PATH.test(String(path)) && !/\.(?:[cm]?[jt]sx?|json|node|map)$/.test(String(path));
+}
+
+function expand(path, data) {
+  if (!isDotenv(path)) return data;
+  return mapText(data, (text) =>
+    text.replace(IN_FILE, (line, start, _, variable) => {
+      if (!values.has(variable)) return line;
+      const expanded = start + quote(values.get(variable));
+      if (values.get(variable)) originals.set(expanded, line);
+      return expanded;
+    }),
+  );
+}
+
+// A script that reads .env and writes it back must not put the secrets on disk.
+function restore(data) {
+  if (originals.size === 0) return data;
+  return mapText(data, (text) => {
+    for (const [expanded, line] of originals) {
+      if (!text.includes(expanded)) continue;
+      const whole = new RegExp(`^${expanded.replace(/[^\w]/g, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`)}(?=\\s|#|$)`, "gm");
+      text = text.replace(whole, () => line);
+    }
+    return text;
+  });
+}
+
+function expandEnvironment() {
+  for (const [name, value] of Object.entries(process.env)) {
+    const variable = IN_ENVIRONMENT.exec(value)?.[1];
+    if (values.has(variable)) process.env[name] = values.get(variable);
+  }
+}
+
+function wrap(owner, name, make) {
+  if (typeof owner[name] === "function") owner[name] = Object.assign(make(owner[name]), owner[name]);
+}
+
+wrap(fs, "readFileSync", (read) => (path, ...rest) => expand(path, read(path, ...rest)));
+wrap(fs.promises, "readFile", (read) => async (path, ...rest) => expand(path, await read(path, ...rest)));
+wrap(fs, "readFile", (read) => (path, ...rest) => {
+  const done = rest[rest.length - 1];
+  if (typeof done !== "function" || !isDotenv(path)) return read(path, ...rest);
+  return read(path, ...rest.slice(0, -1), (error, data) => done(error, error ? data : expand(path, data)));
+});
+for (const name of ["writeFile", "writeFileSync", "appendFile", "appendFileSync"]) {
+  for (const owner of [fs, fs.promises]) {
+    wrap(owner, name, (write) => (path, data, ...rest) => write(path, restore(data), ...rest));
+  }
+}
+wrap(process, "loadEnvFile", (load) => (...paths) => {
+  load(...paths);
+  expandEnvironment();
+});
+expandEnvironment();
+require("module").syncBuiltinESMExports();

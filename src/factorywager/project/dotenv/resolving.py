@@ -1,0 +1,155 @@
+"""`DotenvSources`: the part of resolving that involves the caller's variables and the project's dotenv files."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterable, Mapping
+from typing import TYPE_CHECKING
+
+from ...model import Secret
+from ...model.reference import is_reference
+from ...transports.repositories import top_of
+from ..location import here
+from ..manifest.compiled import Declaration
+from ..outcome import ValueOutcome, ValueStatus, wipe
+from .forms import is_store_first
+from .layout import Layout
+from .values import Expander, collect_parts, list_parts, read_caller
+
+if TYPE_CHECKING:
+    from ...flow import Flow
+    from ..project import Project
+
+_MISSING = (ValueStatus.MISSING_REQUIRED, ValueStatus.MISSING_OPTIONAL)
+
+
+class DotenvSources:
+    """The files of a project's ``[dotenv]`` tables.
+
+    Attributes:
+        layouts: one for each table, from the repository's root down.
+        by_name: the layout that governs each variable.  Values that are delivered as files have none.
+        parts: the variables from which each stored template was built.
+        watched: the files that a delivery was made from.
+    """
+
+    def __init__(self, project: Project, environment: Mapping[str, str]) -> None:
+        manifest = project.manifest
+        self._declarations = manifest.declarations
+        self._environment = environment
+        top = top_of(project.root) or project.root
+        self.layouts = [Layout(table, top, [here(), *manifest.members]) for table in manifest.dotenvs]
+        self.watched: list[str] = []
+        self.parts: dict[str, list[str]] = {}
+        self.by_name = {
+            name: layout
+            for layout in self.layouts
+            for name in layout.table.variables
+            if self._declarations[name].file is None
+        }
+
+    def read_caller(self, name: str) -> str | None:
+        """The caller's value, if it wins over the stored one."""
+        layout = self.by_name.get(name)
+        if layout is None or name not in self._environment:
+            return None
+        line = layout.find_line(name)
+        if is_store_first(layout.loaders) and line is not None and line.form == "comment":
+            return None
+        return read_caller(layout, name, self._environment)
+
+    def take_callers(self, declarations: Iterable[Declaration]) -> dict[str, ValueOutcome]:
+        """The outcomes of those variables that the caller has set."""
+        return {
+            each.variable: ValueOutcome(each, ValueStatus.RESOLVED, Secret(os.fsencode(text)), "the environment")
+            for each in declarations
+            if (text := self.read_caller(each.variable)) is not None
+        }
+
+    def is_stale(self, name: str) -> bool:
+        """Whether the caller's variable only has what a shell made of the file without its secrets."""
+        layout = self.by_name.get(name)
+        if layout is None or name not in self._environment or is_reference(self._environment[name]):
+            return False
+        return read_caller(layout, name, self._environment) is None
+
+    def skip_stale(self, declaration: Declaration) -> Declaration:
+        """The same declaration, without the source ``env`` if the caller's variable is stale."""
+        name = declaration.variable
+        if not self.is_stale(name):
+            return declaration
+        return Declaration(name, {**declaration.said, "chain": [at for at in declaration.said["chain"] if at != "env"]})
+
+    def complete(
+        self, outcomes: dict[str, ValueOutcome], search: Callable[[list[str]], Flow[dict[str, ValueOutcome]]]
+    ) -> Flow[None]:
+        """Give missing variables the values on their lines, and fill in the parts of stored templates.
+
+        Args:
+            search: finds the stored values of further declarations, which these are built from.
+        """
+        open_ = [name for name, each in outcomes.items() if self._is_open(name, each)]
+        if not open_:
+            return
+        known = dict(outcomes)
+        further: dict[str, ValueOutcome] = {}
+        try:
+            waiting = open_
+            while waiting := [name for name in self._list_parts(waiting, known) if name not in known]:
+                further |= yield from search(waiting)
+                known |= further
+            expanders = {layout: self._make_expander(layout, known) for layout in self.layouts}
+            made = {name: self._complete(known[name], expanders[self.by_name[name]]) for name in open_}
+            wipe({name: outcomes[name] for name in made})
+            outcomes.update(made)
+        finally:
+            wipe(further)
+
+    def _is_open(self, name: str, outcome: ValueOutcome) -> bool:
+        if name not in self.by_name:
+            return False
+        if outcome.status not in _MISSING:
+            return _is_template(outcome)
+        line = self.by_name[name].find_line(name)
+        return line is not None and line.form == "value"
+
+    def _list_parts(self, names: Iterable[str], known: Mapping[str, ValueOutcome]) -> list[str]:
+        """The stored variables from which these are built."""
+        mentioned: dict[Layout, list[str]] = {}
+        for name in names:
+            value = known[name].value
+            parts = list_parts(value.reveal()) if value is not None and _is_template(known[name]) else []
+            mentioned.setdefault(self.by_name[name], []).extend([name, *parts])
+        found = {name for layout, each in mentioned.items() for name in collect_parts(layout, each)}
+        return [name for name in self.by_name if name in found and self._declarations[name].compose is None]
+
+    def _make_expander(self, layout: Layout, known: Mapping[str, ValueOutcome]) -> Expander:
+        def read_stored(name: str) -> str | None:
+            value = known[name].value if name in known else None
+            if value is None:
+                return None
+            return expander.expand(name, value.reveal()) if _is_template(known[name]) else value.reveal()
+
+        expander = Expander(layout, self._environment, read_stored)
+        return expander
+
+    def _complete(self, outcome: ValueOutcome, expander: Expander) -> ValueOutcome:
+        name = outcome.name
+        if outcome.value is not None:
+            template = outcome.value.reveal()
+            self.parts[name] = list_parts(template)
+            text = expander.expand(name, template)
+            if text is None:
+                problem = (
+                    "it is built from variables, and one of them has no value in the environment or the dotenv file"
+                )
+                return outcome._replace(status=ValueStatus.INVALID, value=None, problem=problem)
+            return outcome._replace(value=Secret(os.fsencode(text)))
+        home, text = self.by_name[name].find_home(name), expander.read(name)
+        if home is None or not text:
+            return outcome
+        return outcome._replace(status=ValueStatus.RESOLVED, value=Secret(os.fsencode(text)), source=home.path)
+
+
+def _is_template(outcome: ValueOutcome) -> bool:
+    return bool(outcome.declaration.expand) and outcome.value is not None and outcome.source != "the environment"

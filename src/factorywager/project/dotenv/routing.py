@@ -1,0 +1,158 @@
+"""Decide whether a program gets one variable directly, or whether that would override a file of its loader."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Collection, Sequence
+from functools import cached_property
+from typing import TYPE_CHECKING
+
+from ...errors import ConflictError
+from .loaders import UNKNOWN
+from .values import collect_parts, is_sample, list_parts
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from .layout import DotenvFile, Layout
+    from .lines import Line
+
+
+class Routing:
+    """The decisions for one command.
+
+    Args:
+        words: the command; empty if it is not known.
+        profiles: the active ones.
+        warn: shows a warning to the user.
+    """
+
+    def __init__(
+        self,
+        words: Sequence[str],
+        environment: Mapping[str, str],
+        profiles: Collection[str],
+        warn: Callable[[str], None],
+    ) -> None:
+        self._words = words
+        self._environment = environment
+        self._profiles = profiles
+        self._warn = warn
+
+    @cached_property
+    def modes(self) -> set[str]:
+        """The modes that the command evidently runs in."""
+        from ..location import here
+        from .modes import find_modes, normalize_modes
+
+        return find_modes(self._words, self._environment, here()) | normalize_modes(self._profiles)
+
+    def is_loaded(self, layout: Layout, file: DotenvFile) -> bool:
+        """Whether a file belongs to one of those modes."""
+        from .modes import is_loaded_in
+
+        return is_loaded_in(file.path, layout.table.directory, self.modes)
+
+    def allows_plain(self, layout: Layout, name: str, value: str, *, is_stored: bool) -> bool:
+        """Whether to set the variable itself; the caller has not.
+
+        Args:
+            is_stored: whether the value is from the store, and not from the variable's line.
+
+        Raises:
+            ConflictError: the value reaches the program in no other way, and would override another file.
+        """
+        home = layout.find_home(name)
+        if home is None:
+            return self._allows_override(layout, name, None)
+        line = home.lines[name]
+        if line.form == "comment":
+            return self._allows_override(layout, name, home)
+        if line.form == "reference":
+            return not (line.is_shadowed or self._list_rivals(layout, name, home) or self._is_skipped(layout, home))
+        if not is_stored:
+            return self._allows_copy(layout, home, line)
+        if not is_sample(layout, line):
+            self._warn_of_value(layout, home, line, value)
+            if layout.loaders:
+                return False
+        elif "$" in value and any(each.reexpands for each in layout.loaders):
+            raise ConflictError(
+                f"{_show(home)} has a sample value of {name}, so your loader would expand the $ in the stored one",
+                hint="run `fw setup` to update the file",
+            )
+        return self._allows_override(layout, name, home)
+
+    def check_parts(self, layout: Layout, name: str, parts: Collection[str]) -> None:
+        """Warn if another file sets a part of a stored template: the value is built before any loader runs."""
+        for part in collect_parts(layout, parts):
+            if layout.loaders and (rivals := self._list_rivals(layout, part, layout.find_home(part))):
+                self._warn(f"{_show(rivals[0])} sets {part}, but {name} is built without that value")
+
+    def _list_rivals(self, layout: Layout, name: str, home: DotenvFile | None) -> list[DotenvFile]:
+        """The other files that set a variable; those that may be hidden count only in their own mode."""
+        return [
+            file
+            for file in layout.find_rivals(name, home)
+            if (layout.loaders and not layout.is_hidden(file)) or self.is_loaded(layout, file)
+        ]
+
+    def _is_skipped(self, layout: Layout, home: DotenvFile) -> bool:
+        return home.is_local and any(each.skips_local for each in layout.loaders) and "test" in self.modes
+
+    def _allows_override(self, layout: Layout, name: str, home: DotenvFile | None) -> bool:
+        """Whether to set a variable that has no reference."""
+        rivals = [file for file in layout.find_rivals(name, home) if home is None or not home.overrides(file)]
+        if not rivals:
+            return True
+        is_local = home is not None and not layout.loaders  # an unknown loader would prefer .env.local
+        winners = (
+            file for file in rivals if (is_local and home and file.overrides(home)) or self.is_loaded(layout, file)
+        )
+        if (loaded := next(winners, None)) is not None:
+            self._warn(f"{name} is left to {_show(loaded)}; `fw run --only {name}` sets the stored value")
+            return False
+        rivals = [file for file in rivals if not layout.is_hidden(file)]
+        if rivals and layout.loaders:
+            fix = "fw import" if home is not None and home.lines[name].form == "comment" else "fw setup"
+            raise ConflictError(
+                f"{_show(rivals[0])} sets {name} too, and the stored value would override it",
+                hint=f"run `{fix}` to keep your loader's precedence; if your app does not load that file, add it to "
+                "`hides` under [dotenv] in factorywager.toml",
+            )
+        return True
+
+    def _allows_copy(self, layout: Layout, home: DotenvFile, line: Line) -> bool:
+        """Whether to set a variable that its line gives a value: only if every loader would yield the same."""
+        loaders, parts = layout.loaders, collect_parts(layout, [line.name])
+        is_built = bool(list_parts(line.text))
+        if not is_built and not is_sample(layout, line):
+            self._warn(f"{line.name} is in plain text in {_show(home)}; `fw import` moves it to the store")
+        for part in parts:
+            own = layout.find_home(part)
+            if self._list_rivals(layout, part, own) or (own is not None and self._is_skipped(layout, own)):
+                return False
+        if not loaders:
+            return True
+        if any(each.name == UNKNOWN for each in loaders):
+            return is_built  # it may look for its parts only in the file
+        return (
+            is_built
+            and all(each.expands for each in loaders)
+            and parts.isdisjoint(self._environment.keys() - {line.name})
+        )
+
+    def _warn_of_value(self, layout: Layout, home: DotenvFile, line: Line, stored: str) -> None:
+        file = _show(home)
+        if line.text.strip("'\"") == stored:
+            self._warn(f"{line.name} is in plain text in {file}; `fw import` moves it to the store")
+        else:
+            winner = "the file's" if layout.loaders else "the stored one"
+            self._warn(
+                f"{line.name} in {file} differs from the stored value, and the command gets {winner}; "
+                f"`fw import --force {file}` stores the file's"
+            )
+
+
+def _show(file: DotenvFile) -> str:
+    return os.path.relpath(file.path)

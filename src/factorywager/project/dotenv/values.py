@@ -1,0 +1,180 @@
+"""`Expander`: values that are still in a dotenv file or are built from other variables, and the caller's own.
+
+It reads only spellings on which loaders agree.  For any other, the answer is ``None`` and the loader does the work.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable, Mapping
+from typing import TYPE_CHECKING, Final
+
+from ...model.reference import SCHEME
+from .layout import DotenvFile, Layout, is_within
+
+if TYPE_CHECKING:
+    from .lines import Line
+
+_PART: Final = r"(?<!\\)\$\{?([A-Za-z_][A-Za-z0-9_]*)"
+_SUBSTITUTION: Final = r"\$\{([A-Za-z_][A-Za-z0-9_]*)(?::-([^${}]*))?\}|\$([A-Za-z_][A-Za-z0-9_]*)|\$"
+_ONLY_WITH_BRACES: Final = ("python", "phpdotenv", "make")  # the dialects in which $NAME is no variable
+_PARTS_FROM_FILE: Final = ("dotenv-values", "pydantic-settings", "viper", "viper-env", "godotenv")  # not the caller's
+_DEEPEST: Final = 50  # values built from each other
+_LONGEST: Final = 1 << 17  # characters of a value; a longer one fits into no variable on Linux (execve(2))
+
+
+class _UncertainError(Exception):
+    """Loaders differ on a value, or it has none."""
+
+
+def list_parts(text: str) -> list[str]:
+    """The variables that a written value mentions."""
+    return re.findall(_PART, text) if "$" in text else []
+
+
+def collect_parts(layout: Layout, names: Iterable[str]) -> set[str]:
+    """These variables, and all from which their lines are built, directly or not."""
+    found, waiting = set(), list(names)
+    while waiting:
+        if (name := waiting.pop()) not in found:
+            found.add(name)
+            line = layout.find_line(name)
+            waiting += list_parts(line.text) if line is not None and line.form == "value" else ()
+    return found
+
+
+def unquote_template(written: str) -> str | None:
+    """A written value without its quotes; ``None`` if loaders read it differently, apart from its ``$``."""
+    mark = written[:1] if written[:1] in ("'", '"', "`") else ""
+    if not mark:
+        return None if set(written) & set("#\\'\"") else written
+    inner = written[1:-1]
+    is_odd = mark == "`" or "\\" in inner or "\r" in inner or (mark == "'" and "$" in inner)
+    return None if is_odd or len(written) < 2 or written[-1] != mark else inner
+
+
+def read_caller(layout: Layout, name: str, environment: Mapping[str, str]) -> str | None:
+    """The caller's own value of a variable.
+
+    A shell that has loaded the file without its secrets, as direnv does, has none: it exports an empty value, the
+    reference itself, or a value built from those.
+    """
+    value = environment.get(name)
+    if value is None or value.startswith(SCHEME):
+        return None
+    line = layout.find_line(name)
+    if line is None or line.form == "comment":
+        return value
+    if line.form == "reference":
+        return None if value in ("", f"${{{line.text}}}") else value
+    if "$" in line.text and value in (unquote_template(line.text), Expander(layout, {}, lambda _: "").read(name)):
+        return None
+    return None if "FW_" in value and "${" in value else value
+
+
+class Expander:
+    """Reads the values of one table's variables.
+
+    Args:
+        environment: the caller's variables.
+        stored: returns the stored value of a variable, or ``None``.
+    """
+
+    def __init__(self, layout: Layout, environment: Mapping[str, str], stored: Callable[[str], str | None]) -> None:
+        self._layout = layout
+        self._environment = environment
+        self._stored = stored
+        self._declared = frozenset(layout.table.variables)
+        self._prefers_file = bool(layout.loaders) and all(
+            each.overrides or each.name in _PARTS_FROM_FILE for each in layout.loaders
+        )
+        self._known: dict[str, str] = {}
+        self._open: set[str] = set()
+
+    def read(self, name: str) -> str | None:
+        """The value on a variable's line; ``None`` if it has none, or if that is not certain."""
+        home = self._layout.find_home(name)
+        if home is None or home.lines[name].form != "value":
+            return None
+        try:
+            return self._read_line(home, home.lines[name])
+        except _UncertainError:
+            return None
+
+    def expand(self, name: str, template: str) -> str | None:
+        """A variable's stored text with its parts filled in; ``None`` if that is not certain."""
+        try:
+            return self._fill(template, name, self._layout.find_home(name))
+        except _UncertainError:
+            return None
+
+    def _read_line(self, file: DotenvFile, line: Line) -> str:
+        template = unquote_template(line.text)
+        if template is None or not is_within(file.real, self._layout.top):  # a link may lead to any file
+            raise _UncertainError
+        return self._fill(template, line.name, file)
+
+    def _fill(self, template: str, name: str, file: DotenvFile | None) -> str:
+        if "$" not in template:
+            return template
+        if name in self._open or len(self._open) > _DEEPEST:
+            raise _UncertainError
+        loaders = self._layout.loaders
+        needs_braces = not loaders or any(each.syntax in _ONLY_WITH_BRACES for each in loaders)
+
+        def replace(found: re.Match[str]) -> str:
+            part = found[1] or (None if needs_braces else found[3])
+            if part is None or (file is not None and _is_later(file, part, name)):
+                raise _UncertainError
+            value = self._look_up(part)
+            if not value and found[2] is not None:
+                return found[2]
+            if value is None or ("$" in value and any(each.reexpands for each in loaders)):
+                raise _UncertainError
+            return value
+
+        self._open.add(name)
+        try:
+            text = re.sub(_SUBSTITUTION, replace, template)
+        finally:
+            self._open.discard(name)
+        if len(text) > _LONGEST:
+            raise _UncertainError
+        return text
+
+    def _look_up(self, name: str) -> str | None:
+        if name not in self._known:
+            home = self._layout.find_home(name)
+            is_files = home is not None and self._prefers_file
+            value = None if is_files else read_caller(self._layout, name, self._environment)
+            if value is None and home is not None and home.lines[name].form == "value":
+                value = self._read_declared(name, home.lines[name])
+                value = self._read_line(home, home.lines[name]) if value is None else value
+            elif value is None and name in self._declared:
+                value = self._stored(name)
+            if value is None:
+                return None
+            self._known[name] = value
+        return self._known[name]
+
+    def _read_declared(self, name: str, line: Line) -> str | None:
+        """The stored value that takes the place of a sample."""
+        if name not in self._declared or "$" in line.text or not is_sample(self._layout, line):
+            return None
+        return self._stored(name)
+
+
+def _is_later(file: DotenvFile, part: str, name: str) -> bool:
+    """Whether a part's line follows the line that uses it, where only some loaders look for it."""
+    return part in file.lines and name in file.lines and file.lines[part].span >= file.lines[name].span
+
+
+def is_sample(layout: Layout, line: Line) -> bool:
+    """Whether a line still has what a colleague gets from the example file: nothing, a placeholder, or its value."""
+    from ...detection.placeholders import is_placeholder
+
+    text = line.text.strip("'\"`")
+    if not text or list_parts(text):
+        return not text
+    examples = (file.lines.get(line.name) for file in layout.examples)
+    return any(each is not None and each.text.strip("'\"`") == text for each in examples) or is_placeholder(text)

@@ -1,0 +1,67 @@
+"""Compile the ``[dotenv]`` tables and the ``members`` of a project's manifests.
+
+Both belong to the folder of their manifest, so they are not merged across folders as other tables are.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
+
+from ..dotenv.loaders import LOADERS, RUNNERS
+from .merging import Layer
+from .problem import Problem, nearest
+
+
+def compile_tables(layers: Sequence[Layer], declared: Mapping[str, Any]) -> list[dict[str, Any]]:
+    """One table for each folder that has one, weakest first.
+
+    A table governs the variables that its folder declares, except those that a folder below declares as its own.
+    """
+    tables: dict[str, dict[str, Any]] = {}
+    homes: dict[str, str] = {}
+    for layer in layers:
+        if "dotenv" in layer.tree.values:
+            tables.setdefault(layer.directory, {}).update(layer.tree.values["dotenv"])
+        for name, keys in layer.tree.values.get("secrets", {}).items():
+            if name not in homes or keys.get("own"):
+                homes[name] = layer.directory
+    compiled = []
+    for directory, table in tables.items():
+        listed = set(table.get("variables", declared))
+        variables = [name for name in declared if name in listed and homes.get(name) == directory]
+        lists = {key: table.get(key, []) for key in ("files", "loaders", "hides", "others")}
+        compiled.append({"directory": directory, **lists, "variables": variables})
+    return compiled
+
+
+def compile_members(layers: Sequence[Layer]) -> list[str]:
+    """The folders of all members, absolute."""
+    return [
+        os.path.normpath(os.path.join(layer.directory, member))
+        for layer in layers
+        for member in layer.tree.values.get("project", {}).get("members", ())
+    ]
+
+
+def find_problems(layers: Sequence[Layer]) -> Iterator[Problem]:
+    """Unknown loaders, and paths that cannot be right."""
+    known = [*LOADERS, *RUNNERS]
+    for layer in layers:
+        tree = layer.tree
+        table = tree.values.get("dotenv", {})
+        for at, name in enumerate(table.get("loaders", ())):
+            if name not in known:
+                yield Problem(tree.place(("dotenv", "loaders", at)), f"unknown loader {name!r}", nearest(name, known))
+        for key in ("files", "hides", "others"):
+            for at, path in enumerate(table.get(key, ())):
+                if not _is_relative(path):
+                    yield Problem(tree.place(("dotenv", key, at)), "expected a path relative to the manifest")
+        for at, path in enumerate(tree.values.get("project", {}).get("members", ())):
+            if not _is_relative(path) or os.path.normpath(path).split(os.sep)[0] in (os.curdir, os.pardir):
+                yield Problem(tree.place(("project", "members", at)), "expected a folder below the manifest")
+
+
+def _is_relative(path: str) -> bool:
+    return bool(path) and "\0" not in path and not path.startswith(("/", "\\")) and not os.path.splitdrive(path)[0]

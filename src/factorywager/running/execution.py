@@ -1,0 +1,54 @@
+"""`carry_out`: start the command of a plan, in place of this process or below it."""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING
+
+from ..transports.launch import NotStartedError, Program
+
+if TYPE_CHECKING:
+    from .plan import RunPlan
+    from .resources import RunResources
+
+
+def carry_out(plan: RunPlan, resources: RunResources) -> int:
+    """Run the command, and return its exit status.  If nothing is left to do beside it, this process becomes it."""
+    session = resources.session
+    if resources.leases is not None and not resources.leases.leases:
+        resources.end_leases()
+    becomes_it = not (resources.is_lasting or resources.holder is not None or plan.masks)
+    try:
+        program = resources.make_program(plan.given, becomes_it=becomes_it)
+        if not resources.is_lasting:
+            session.close()
+        if os.name == "nt":
+            from ..transports.launch_windows import run
+
+            if resources.leases is not None:
+                resources.leases.begin()
+            return run(program)
+        if becomes_it:
+            if resources.of_npm is not None:
+                resources.of_npm.hand_over()
+            session.become(program)
+        return _supervise(plan, program, resources)
+    except NotStartedError as error:
+        session.output.failure(str(error), error.hint)
+        return error.status
+
+
+def _supervise(plan: RunPlan, program: Program, resources: RunResources) -> int:
+    from .supervised import SupervisedCommand
+
+    if resources.is_lasting:
+        resources.session.stop_asking()
+    if resources.leases is not None:
+        resources.leases.begin()
+    if resources.watch is not None:
+        resources.watch.begin(plan.given)
+    command = SupervisedCommand(resources, masks=plan.masks)
+    supervisor, status = command.run(program, plan.given)
+    resources.close_files()
+    resources.end_leases()
+    return command.end(supervisor, status)

@@ -1,0 +1,223 @@
+"""`build_plan`: work out the command that `run` starts, and everything that it gets."""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING, Final
+
+from ..errors import ArgumentValueError, NotFoundError
+from ..model.named_tuple import NamedTuple
+from ..model.settings import BROKER
+from ..project import current
+from .environment import inherited
+from .preparation import Prepared, Wish, prepare
+from .references import unread
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from ..project.manifest.compiled import File
+    from ..project.project import Project
+    from .declared import DeclaredValues
+    from .resources import RunResources
+
+_NPM: Final = ("npm", "npx", "pnpm", "pnpx")
+
+
+class CommandInput(NamedTuple):
+    """The command's words, environment and files; two that are equal make no difference to it."""
+
+    argv: Sequence[str]
+    prepared: Prepared
+    files: Sequence[tuple[File, bytes]]
+    of_npm: bytes | None = None
+
+    def __repr__(self) -> str:
+        return f"CommandInput({self.prepared!r}, {len(self.files)} files)"
+
+
+class RunPlan(NamedTuple):
+    """What `carry_out` starts, and what the user should know about it.
+
+    Attributes:
+        masks: whether secrets are hidden in the command's output.
+        is_empty: whether the command gets nothing, and the user has not been told why.
+        overriding: the values of a manifest without ``[dotenv]``, which override those of a ``.env`` file.
+    """
+
+    given: CommandInput
+    masks: bool
+    project: Project | None
+    is_empty: bool
+    overriding: Mapping[bytes, bytes]
+    warnings: Sequence[str]
+
+    def __repr__(self) -> str:
+        return f"RunPlan({self.given!r})"
+
+
+class _Command(NamedTuple):
+    """The command line, and the project that gives it values."""
+
+    argv: Sequence[str]
+    project: Project | None = None
+    scope: str | None = None
+    masks: bool = False
+
+
+def build_plan(resources: RunResources) -> RunPlan:
+    """The plan as of now.  It opens the resources that have to exist before a value is read.
+
+    Raises:
+        FactoryWagerError: the manifest is wrong, or a value is missing or cannot be delivered.
+    """
+    request, broker = resources.request, resources.broker
+    command = _find_command(resources)
+    parent, warnings = inherited(), list[str]()
+    is_inner = BROKER.encode() in parent  # the placeholders are there already
+    declared = None if is_inner else _find_declared(resources, command, warnings)
+    given = () if is_inner else None if broker is None else broker.given
+    if command.project is None and not request.env_file:
+        warnings += _check_unread(parent)
+    wish = Wish(request.env_file, request.only, request.besides, not request.no_inherit, given)
+    prepared, of_npm = _prepare(resources, command.argv[0], parent, wish, declared)
+    is_chosen = request.env_file or request.only or request.besides or command.scope
+    is_given = prepared.secret or (declared is not None and (declared.values or declared.files or declared.is_imported))
+    overriding = {} if declared is None or broker is not None else declared.overriding
+    return RunPlan(
+        CommandInput(command.argv, prepared, () if declared is None else declared.files, of_npm),
+        request.masks or command.masks,
+        command.project,
+        not (is_chosen or is_given or warnings or broker is not None),
+        {name: value for name, value in overriding.items() if parent.get(name) != value},
+        warnings,
+    )
+
+
+def _find_command(resources: RunResources) -> _Command:
+    session, request = resources.session, resources.request
+    words = request.command
+    named = words[0][1:] if words[0].startswith("@") else None
+    needed = named is not None or request.scope is not None or request.has_profile or resources.broker is not None
+    if not needed:
+        from ..project.location import here, may_have_project
+
+        if not may_have_project(here()):
+            return _Command(words)
+    try:
+        project = current.project_of(session, session.settings.profiles)
+    except NotFoundError:
+        if needed:
+            raise
+        return _Command(words)
+    resources.watched = [*project.present, *project.absent, *project.source_files]
+    return _Command(words, project, request.scope) if named is None else _find_named(resources, project, named)
+
+
+def _find_named(resources: RunResources, project: Project, name: str) -> _Command:
+    """Take a command from the manifest, once its user has allowed that."""
+    from ..project.trust import Trust
+
+    session, request = resources.session, resources.request
+    said = project.manifest.commands.get(name)
+    if said is None:
+        known = ", ".join(f"@{each}" for each in project.manifest.commands)
+        raise ArgumentValueError(
+            f"the project has no command @{name}", hint=f"it has {known}" if known else "it has none"
+        )
+    profile = said.get("profile")
+    if profile and not session.settings.profiles:
+        project = current.project_of(session, [profile])
+    trust = Trust()
+    resources.watched = [
+        *project.present,
+        *project.absent,
+        *project.source_files,
+        *filter(None, [trust.record(project)]),
+    ]
+    trust.require(project, f"its command @{name} is not run")
+    masks, how = bool(said.get("mask")), said.get("watch", "no")
+    if masks or how != "no":
+        resources.require_posix("`mask` and `watch`")
+    if how != "no":
+        resources.start_watch(how, said.get("signal") or ("SIGTERM" if how == "restart" else "SIGHUP"))
+    return _Command([*said["run"], *request.command[1:]], project, request.scope or said.get("scope"), masks)
+
+
+def _find_declared(resources: RunResources, command: _Command, warnings: list[str]) -> DeclaredValues | None:
+    """The values that the project gives the command."""
+    project = command.project
+    if project is None:
+        return None
+    from .declared import chosen, declared
+
+    session, request, broker = resources.session, resources.request, resources.broker
+    manifest = project.manifest
+    names = chosen(manifest, command.scope, request.only, request.besides, "run" if broker is None else "broker")
+    if broker is not None:
+        names = broker.admitted(project, names)
+    resources.open_for(manifest, names)
+    imported = None
+    if manifest.dotenvs or manifest.members:
+        from ..project.dotenv.delivery import Request, limit_names
+
+        admits = limit_names(manifest, names, request.only, request.besides, is_scoped=command.scope is not None)
+        imported = Request(
+            os.environ,
+            warnings.append,
+            command.argv,
+            named=request.only,
+            admits=admits if broker is None else lambda name: name in broker.given and admits(name),
+            callers_first=not request.no_inherit,
+        )
+    leases = None if resources.leases is None else resources.leases.leases
+    resolver = current.resolver_of(session, project, resources.ask, leases)
+    try:
+        may_ask = resources.has_answers or (session.at_terminal and manifest.may_prompt)
+        find = declared if broker is None else broker.declared
+        return session.run(find(resolver, names, ask=may_ask, imported=imported))
+    finally:
+        if imported is not None:
+            resources.watched += resolver.dotenv.watched
+        resolver.close()
+
+
+def _check_unread(parent: Mapping[bytes, bytes]) -> list[str]:
+    """The warnings about a ``.env`` file that has references, where there is no project.
+
+    Raises:
+        NotFoundError: its secrets were imported, and the manifest is gone.
+    """
+    referring, imported = unread(parent)
+    if imported:
+        raise NotFoundError(
+            f"factorywager.toml is missing, so the command would not get {', '.join(imported)}",
+            hint="restore factorywager.toml, or write it again with `fw import`",
+        )
+    return ["the references in .env were not read: `run --env-file .env` reads them"] if referring else []
+
+
+def _prepare(
+    resources: RunResources, program: str, parent: Mapping[bytes, bytes], wish: Wish, declared: DeclaredValues | None
+) -> tuple[Prepared, bytes | None]:
+    """The environment, and the configuration file that npm gets if the command is npm."""
+    session, broker, name = resources.session, resources.broker, os.path.basename(program)
+    if name in _NPM:
+        from .tool_files import named_by_tool  # costs 2 ms
+
+        of_tool = named_by_tool(parent)
+        parent = {**parent, **of_tool}
+        if wish.given is not None:
+            wish = wish._replace(given=[*wish.given, *(os.fsdecode(each) for each in of_tool if each[:4] == b"npm_")])
+    prepared = session.run(prepare(session.operations, parent, wish, declared))
+    if broker is not None:
+        prepared = broker.behind(name, prepared, parent)
+    if name not in _NPM:
+        return prepared, None
+    from .tool_files import global_file, without_values
+
+    if wish.given is not None:
+        prepared = session.run(without_values(prepared))
+    if resources.request.contain:  # the file's path would lead nowhere there
+        return prepared, None
+    return prepared, session.run(global_file(program, prepared))

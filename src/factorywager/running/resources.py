@@ -1,0 +1,201 @@
+"""`RunResources`: what one `run` keeps open beside its command: files, leases, a watch, and typed answers."""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING, Protocol
+
+from ..errors import ArgumentValueError, PlatformError
+from ..model.named_tuple import NamedTuple
+from ..transports.launch import Program
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+
+    from ..cli.session import Session
+    from ..flow import Flow
+    from ..model import Secret
+    from ..project.dotenv.delivery import Request
+    from ..project.manifest.compiled import Declaration, Manifest
+    from ..project.project import Project
+    from ..project.resolver import Resolver
+    from ..transports.supervision.files import FolderFiles, MemoryFiles
+    from .declared import DeclaredValues
+    from .lease_renewal import LeaseRenewal
+    from .plan import CommandInput, RunPlan
+    from .preparation import Prepared
+    from .watch import RunWatch
+
+
+class RunRequest(NamedTuple):
+    """What the user asked for; the options of `run` describe the fields."""
+
+    command: Sequence[str]
+    scope: str | None
+    has_profile: bool
+    only: Sequence[str]
+    besides: Sequence[str]
+    no_inherit: bool
+    env_file: Sequence[str]
+    masks: bool
+    mask_with: str | None
+    mask_report: bool
+    contain: bool
+    files: str
+
+
+class Broker(Protocol):
+    """The broker of a run; see `commands.run_broker.BrokeredRun`."""
+
+    @property
+    def given(self) -> frozenset[str]: ...
+
+    def admitted(self, project: Project, names: Sequence[str]) -> list[str]: ...
+
+    def declared(
+        self, resolver: Resolver, names: Sequence[str], *, ask: bool, imported: Request | None
+    ) -> Flow[DeclaredValues]: ...
+
+    def behind(self, program: str, prepared: Prepared, parent: Mapping[bytes, bytes]) -> Prepared: ...
+
+    def contained(self, program: Program, files: Sequence[bytes]) -> Program: ...
+
+    def close(self) -> None: ...
+
+
+class RunResources:
+    """Each resource is opened when a plan first needs it, and lasts across restarts of the command.
+
+    Args:
+        plan: builds the plan again after a change.
+
+    Attributes:
+        watched: the files that the last plan was made from.
+    """
+
+    def __init__(
+        self, session: Session, request: RunRequest, broker: Broker | None, plan: Callable[[RunResources], RunPlan]
+    ) -> None:
+        self.session = session
+        self.request = request
+        self.broker = broker
+        self.watch: RunWatch[CommandInput] | None = None
+        self.leases: LeaseRenewal | None = None
+        self.holder: MemoryFiles | FolderFiles | None = None
+        self.of_npm: MemoryFiles | None = None
+        self.watched: list[str] = []
+        self._plan = plan
+        self._answers: dict[str, Secret] = {}
+
+    @staticmethod
+    def require_posix(what: str) -> None:
+        """Raise `PlatformError` on Windows."""
+        if os.name == "nt":
+            raise PlatformError(
+                f"{what} need signals and pseudo-terminals, which Windows does not have",
+                hint="leave them out here, or use them in WSL",
+            )
+
+    @property
+    def is_lasting(self) -> bool:
+        """Whether the plan may be built again while the command runs."""
+        return self.watch is not None or self.leases is not None
+
+    @property
+    def has_answers(self) -> bool:
+        """Whether the user has typed values that later plans reuse."""
+        return bool(self._answers)
+
+    def ask(self, declaration: Declaration) -> Secret:
+        """Ask for a value; once, also if the command is started again, or gets a new lease."""
+        if not self.is_lasting:
+            return self.session.prompts.secret(declaration.variable)
+        answer = self._answers.get(declaration.variable)
+        if answer is None:
+            answer = self._answers[declaration.variable] = self.session.prompts.secret(declaration.variable)
+        from ..model import Secret
+
+        return Secret(answer.bytes)
+
+    def start_watch(self, how: str, signal: str) -> None:
+        """Begin to watch the store, unless that has begun."""
+        if self.watch is not None:
+            return
+        from .watch import RunWatch, signal_named
+
+        for path in self.request.env_file:
+            if os.path.exists(path) and not os.path.isfile(path):
+                raise ArgumentValueError(f"{path} can be read only once, so it cannot be watched", hint="name a file")
+
+        def again() -> CommandInput:
+            given = self._plan(self).given
+            if how == "signal":
+                self.make_program(given, becomes_it=False)  # renews the files
+            return given
+
+        self.watch = RunWatch(
+            self.session.operations,
+            signal_named(signal),
+            restarts=how == "restart",
+            again=again,
+            paths=lambda: [*self.watched, *self.request.env_file],
+            report=self.session.output.warning,
+        )
+        self.watch.start()
+
+    def open_for(self, manifest: Manifest, names: Sequence[str]) -> None:
+        """Open what these declarations need, before their values are read."""
+        if self.holder is None and any(manifest.declarations[name].file for name in names):
+            self.require_posix("values as files")
+            from ..transports.supervision.files import FolderFiles, MemoryFiles
+
+            in_folder = self.request.files == "folder" or self.request.contain or not hasattr(os, "memfd_create")
+            self.holder = FolderFiles() if in_folder else MemoryFiles()  # its watcher is forked before a value is here
+        if self.leases is None and any(said["kind"] == "lease" for said in manifest.sources.values()):
+            from ..leases.leases import Leases
+            from .lease_renewal import LeaseRenewal
+
+            leases = Leases(self.session.operations, os.environ, self.session.output.warning)
+            if self.watch is not None:
+                self.leases = LeaseRenewal(leases, self.watch.look)
+            else:
+                self.leases = LeaseRenewal(leases, None if self.broker is None else lambda: self._plan(self))
+
+    def make_program(self, given: CommandInput, *, becomes_it: bool = False) -> Program:
+        """Write the command's files, and return the program that names them."""
+        environment = dict(given.prepared.environment)
+        for file, value in given.files:
+            assert self.holder is not None
+            environment[file.variable.encode()] = os.fsencode(self.holder.put(file.name, value, file.mode))
+        if given.of_npm is not None:
+            from .tool_files import name_global_file
+
+            self.of_npm = name_global_file(given.argv[0], environment, given.of_npm, self.of_npm, inherited=becomes_it)
+        program = Program([os.fsencode(word) for word in given.argv], environment)
+        if self.broker is None:
+            return program
+        return self.broker.contained(program, [environment[file.variable.encode()] for file, _ in given.files])
+
+    def close_files(self) -> None:
+        """Remove the files that hold values."""
+        if self.holder is not None:
+            self.holder.close()
+            self.holder = None
+
+    def end_leases(self) -> None:
+        """Revoke the leases."""
+        if self.leases is not None:
+            self.leases.end()
+            self.leases = None
+
+    def close(self) -> None:
+        """Close everything."""
+        try:
+            for opened in (self.watch, self.of_npm):
+                if opened is not None:
+                    opened.close()
+            self.close_files()
+        finally:
+            self.end_leases()
+            if self.broker is not None:
+                self.broker.close()
