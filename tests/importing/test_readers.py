@@ -190,6 +190,8 @@ def test_a_workspace_library_loads_the_file_of_the_app_that_imports_it(tmp_path:
         ({"requirements.txt": "python-dotenv", "tox.ini": "[testenv]"}, "python-dotenv tox"),
         ({"requirements.txt": "python-dotenv", "tox.ini": "[flake8]"}, "python-dotenv"),
         ({"turbo.json": "{}"}, ""),
+        ({"a.ts": "Bun.env.PORT", "compose.yaml": "services: {}"}, "bun compose"),
+        ({"A.java": "import a.Dotenv;", "compose.yaml": "services: {}"}, "compose"),
     ],
 )
 def test_files_are_weighed_together(tmp_path: Path, files: dict[str, str], loaders: str) -> None:

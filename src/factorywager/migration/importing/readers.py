@@ -65,7 +65,7 @@ class Survey:
         target = os.path.realpath(path)
         names = {os.path.normpath(path), *(link for link, real in self._targets.items() if real == target)}
         uses = [use for use in self._uses if any(match_path(name, each) for each in use.paths for name in names)]
-        loading = [use for use in uses if use.loader and not use.weak] or [use for use in uses if use.loader]
+        loading = _drop_weak_uses([use for use in uses if use.loader])
         readers: dict[str, Reader] = {}
         for use in loading:
             if use.loader not in readers or (use.caveat and not readers[use.loader].caveat):
@@ -101,6 +101,13 @@ class Survey:
         old = '"pipeline"' in text and "passthroughenv" not in text.lower()  # version 1 filters only on request
         loose = re.search(r'(?m)^[ \t{]*"envMode": *"loose"', text) is not None
         return (old or loose) and "--env-mode" not in scripts
+
+
+def _drop_weak_uses(uses: list[Use]) -> list[Use]:
+    """Keep a guess at the app's loader only if no such loader is certain, and `unknown` only if none is known."""
+    certain = {use.loader for use in uses if not use.weak}
+    kept = [use for use in uses if not use.weak or (use.loader != UNKNOWN and certain <= _OUTSIDE)]
+    return kept or uses
 
 
 def is_project_folder(folder: str) -> bool:

@@ -53,7 +53,9 @@ _WRITES: Final = (
 )
 _TEST_FILE: Final = re.compile(r"[._](?:test|spec)\.\w+$|^test_|Test\.\w+$")
 # Options with which the file wins over the environment, in libraries for which `LOADERS` has no such variant.
-_OVERRIDES: Final = r"overwrite=True|\.Over[lL]oad\(|create\w*Mutable\(|Dotenv\.over|->overload\(|_override\("
+_OVERRIDES: Final = (
+    r"read_env\(.*overwrite=True|\.Over[lL]oad\(|create\w*Mutable\(|Dotenv\.over|->overload\(|dotenv_override\("
+)
 _OVERRIDDEN: Final = (
     "{evidence} lets {file} override the environment, but a variable that you set will now beat its secrets."
 )

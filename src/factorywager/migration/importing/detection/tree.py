@@ -35,7 +35,7 @@ class Use(NamedTuple):
         evidence: the file that shows it, absolute.
         paths: the files that it loads, absolute; ``*`` in a file name stands for any text.
         caveat: as in `Reader`, with ``{evidence}`` and ``{file}`` in place of the names.
-        weak: whether it counts only if nothing else loads the file.
+        weak: whether it is a guess that better evidence replaces.
     """
 
     loader: str
