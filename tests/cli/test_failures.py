@@ -77,7 +77,7 @@ def test_a_migration_that_fails_halfway_reports_it_and_resumes(
     variables = ["DATABASE_HOST", "DATABASE_USER", "TIER_API_TOKEN"]
     expected = dict(zip(variables, ["migrated"] * room + ["not-written"] * (3 - room), strict=True))
     assert _outcomes(out) == expected
-    assert "error: memory: local.project/" in err
+    assert "error: memory: com.factorywager.cli/" in err
     assert "still holds" not in err
     store.room = 1000
     assert module.main(["migrate", env_file, "--json"]) == 0
@@ -94,7 +94,8 @@ def test_a_store_that_alters_values_is_found_out(
     if force:
         assert module.main(["set", "database-host", "before", "--quiet", "--service", "local.project"]) == 0
     store.alter = True
-    assert module.main(["migrate", env_file, *(["--force"] if force else [])]) == (17 if force else 12)
+    options = ["--force", "--only", "DATABASE_HOST"] if force else []
+    assert module.main(["migrate", env_file, "--service", "local.project", *options]) == (17 if force else 12)
     out, err = capfd.readouterr()
     assert "migrated" not in out
     assert "replaced" not in out
@@ -104,7 +105,7 @@ def test_a_store_that_alters_values_is_found_out(
 def test_a_conflict_writes_nothing_at_all(serve: Any, env_file: str, capfd: pytest.CaptureFixture[str]) -> None:
     serve(Faulty())
     module.main(["store-token", "before", "--service", "local.project"])
-    assert module.main(["migrate", env_file, "--json"]) == 12
+    assert module.main(["migrate", env_file, "--json", "--service", "local.project"]) == 12
     outcomes = _outcomes(capfd.readouterr().out)
     assert outcomes == {"DATABASE_HOST": "not-written", "DATABASE_USER": "not-written", "TIER_API_TOKEN": "conflict"}
     assert module.main(["list", "--all", "--json"]) == 0

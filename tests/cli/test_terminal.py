@@ -326,8 +326,8 @@ def test_colours_are_for_terminals_and_for_those_who_want_them(start: Start, com
 @pytest.mark.parametrize(
     ("answer", "taken"),
     [
-        ("", ["database-host", "stripe-key"]),
-        ("all", ["database-host", "log-level", "stripe-key"]),
+        ("", ["db-host", "stripe-key"]),
+        ("all", ["db-host", "log-level", "stripe-key"]),
         ("none", []),
         ("LOG_LEVEL", ["log-level"]),
     ],
@@ -345,7 +345,7 @@ def test_which_values_go_is_asked(answer: str, taken: list[str], start: Start, c
     assert terminal.end() == 0
     assert "rk_made_up" not in terminal.screen
     listed = json.loads(command("list", "--json").out)
-    assert all(entry["service"].startswith("local.") for entry in listed)
+    assert all(entry["service"] == "com.factorywager.cli" for entry in listed)
     assert sorted(entry["name"] for entry in listed) == taken
 
 
@@ -376,8 +376,8 @@ def test_white_space_is_an_empty_answer(start: Start, command: CommandLine) -> N
     terminal.type("  \n")
     assert terminal.end() == 0
     (entry,) = json.loads(command("list", "--all", "--json").out)
-    assert entry["name"] == "database-host"
-    assert entry["service"].startswith("local.")
+    assert entry["name"] == "db-host"
+    assert entry["service"] == "com.factorywager.cli"
 
 
 def test_the_tools_are_named_before_the_question(start: Start, command: CommandLine) -> None:

@@ -29,7 +29,8 @@ def test_a_variable_s_name_is_led_to_its_entry(line: str, migrated: CommandLine)
 
 def test_the_seven_names_of_the_default_service_are_known(command: CommandLine) -> None:
     command("store-token", stdin=b"made-up")
-    assert "did you mean tier-api-token?" in command("get", "TIER_API_TOKEN").err
+    assert command("get", "TIER_API_TOKEN").out == b"made-up\n"
+    assert "did you mean tier-api-token?" in command("delete", "TIER_API_TOKEN").err
 
 
 @pytest.mark.long

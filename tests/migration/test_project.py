@@ -29,6 +29,11 @@ def shop(command: CommandLine) -> CommandLine:
     return command
 
 
+def _occupy(command: CommandLine, name: str) -> None:
+    """Put another value into the shared service, so that `migrate` gives the folder its own."""
+    assert command("set", name, "--service", "com.factorywager.cli", stdin=b"of another folder").status == 0
+
+
 def _file(command: CommandLine) -> str:
     return (command.directory / "factorywager.toml").read_text()
 
@@ -36,6 +41,7 @@ def _file(command: CommandLine) -> str:
 def test_init_and_migrate_write_the_same_file_in_each_order(shop: CommandLine) -> None:
     env = shop.directory / ".env"
     made = []
+    _occupy(shop, "database-url")
     for lines in (["init", "migrate --replace"], ["migrate --replace", "init"], ["migrate --replace --declare"]):
         for line in lines:
             assert shop(*line.split()).status == 0
@@ -105,6 +111,7 @@ def test_undo_takes_the_project_file_back_unless_it_has_changed(shop: CommandLin
 
 
 def test_a_folder_without_a_project_file_has_its_own_entries_too(shop: CommandLine) -> None:
+    _occupy(shop, "database-url")
     assert shop("migrate", "--secrets").status == 0
     assert shop("get", "database-url").out == b"postgres://app:made-up@db/shop\n"
     assert "stored local." in shop("set", "other", stdin=b"x").err
@@ -117,13 +124,15 @@ def test_a_folder_without_a_project_file_has_its_own_entries_too(shop: CommandLi
 
 
 def test_undo_gives_the_folder_its_former_place(shop: CommandLine) -> None:
+    _occupy(shop, "database-url")
     assert shop("migrate", "--secrets").status == 0
     assert shop("migrate", "--undo").status == 0
     assert "stored com.factorywager.cli/other" in shop("set", "other", stdin=b"x").err
 
 
+@pytest.mark.parametrize("shared", ["made-up", "of another folder"])
 def test_a_program_without_a_service_finds_what_was_migrated(
-    monkeypatch: pytest.MonkeyPatch, own_environment: None, tmp_path: Path
+    shared: str, monkeypatch: pytest.MonkeyPatch, own_environment: None, tmp_path: Path
 ) -> None:
     from factorywager.cli.main import main
 
@@ -131,8 +140,9 @@ def test_a_program_without_a_service_finds_what_was_migrated(
     monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
     (tmp_path / ".env").write_text(
         "TIER_API_TOKEN=made-up\nDATABASE_HOST=db\nDATABASE_USER=me\nDATABASE_PASSWORD=x\nDATABASE_NAME=shop\n"
-        "DATABASE_PORT=5432\n"
+        "DATABASE_PORT=5432\nOTHER_TOKEN=made-up\n"
     )
+    assert main(["set", "other-token", shared, "--quiet"]) == 0  # another value gives the folder its own service
     assert main(["migrate", "--secrets", "--quiet"]) == 0
     config = HybridConfig()
     assert (config.get_api_token(), config.get_database_url()) == ("made-up", "postgresql://me:x@db:5432/shop")
@@ -181,13 +191,14 @@ def test_the_work_trees_of_a_repository_share_its_entries(command: CommandLine) 
         "git init -q app && git -C app -c user.name=a -c user.email=a@example.com commit -q --allow-empty -m a"
     )
     command.shell("git -C app worktree add -q ../other")
+    _occupy(command, "api-token")
     for name in ("app", "other"):
         folder = command.directory / name
         (folder / "package.json").write_text('{"name": "app"}')
         (folder / ".env").write_text("API_TOKEN=made-up-token\n")
         assert CommandLine(folder)("migrate", "--secrets").status == 0
-    (listed,) = json.loads(command("list", "--all", "--json").out)
-    assert listed["service"] == "local.app"
+    listed = json.loads(command("list", "--all", "--json").out)
+    assert sorted(each["service"] for each in listed) == ["com.factorywager.cli", "local.app"]
 
 
 def test_a_new_secret_beside_older_references_reaches_the_program(command: CommandLine) -> None:
@@ -203,6 +214,7 @@ def test_a_folder_keeps_its_place_while_another_migration_has_values_there(comma
     (command.directory / "factorywager.toml").write_text('[project]\nname = "outer"\n')
     (command.directory / "inner/.git").mkdir(parents=True)
     inner = CommandLine(command.directory / "inner")
+    _occupy(inner, "one-token")
     for file, name in ((".env", "ONE_TOKEN"), (".env.local", "TWO_TOKEN")):
         (inner.directory / file).write_text(f"{name}={_TOKEN}\n")
         assert inner("migrate", "--secrets", file).status == 0
@@ -213,6 +225,7 @@ def test_a_folder_keeps_its_place_while_another_migration_has_values_there(comma
 
 
 def test_a_folder_whose_record_could_have_no_name_has_none(shop: CommandLine) -> None:
+    _occupy(shop, "database-url")
     assert shop("migrate", "--secrets").status == 0
     inner = shop.directory / ("x" * 255)
     inner.mkdir()

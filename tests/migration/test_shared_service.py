@@ -92,14 +92,12 @@ def test_equal_values_are_shared_until_one_folder_changes_its_own(command: Comma
     assert _shared_password(command) == "made-up-1"
 
 
-@pytest.mark.parametrize("since", [("migrate", "--forget"), ("set", "db-password")])
-def test_a_value_that_cannot_be_shown_to_be_the_folders_is_kept(command: CommandLine, since: tuple[str, ...]) -> None:
+def test_an_entry_whose_migration_is_forgotten_is_kept(command: CommandLine) -> None:
     shop = _folder(command, "shop", "made-up-1")
     assert _migrate(shop) == SHARED
-    assert shop(*since, stdin=b"made-up-0").status == 0
-    before = _shared_password(command)
+    assert shop("migrate", "--forget").status == 0
     assert _migrate(_folder(command, "shop", "made-up-2"), "--force") == "local.shop"
-    assert _shared_password(command) == before
+    assert _shared_password(command) == "made-up-1"
 
 
 def test_a_later_import_makes_a_project_with_its_own_service(command: CommandLine) -> None:

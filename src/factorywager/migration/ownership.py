@@ -1,42 +1,29 @@
-"""`find_foreign`: which values in the shared service a folder's migration must not overwrite."""
+"""`find_foreign`: which entries of the shared service a folder's migration must not overwrite."""
 
 from __future__ import annotations
 
 import os
 from collections.abc import Sequence
 
-from ..flow import Flow
-from ..operations import Operations
-from .migrations import Job, Migrations
-from .selection import ChosenValue
+from ..ledger.journal import Journal
+from .notes import FileNote
+from .plan import MigrationPlan
 
 
-def find_foreign(
-    operations: Operations, migrations: Migrations, service: str, chosen: Sequence[ChosenValue]
-) -> Flow[list[str]]:
-    """The variables whose entries hold a different value that does not belong to their folder alone.
+def find_foreign(plan: MigrationPlan, journals: Sequence[Journal[FileNote]]) -> list[str]:
+    """The variables whose entries hold a different value and do not belong to their folder alone.
 
-    A value belongs to a folder if a recorded migration of that folder wrote it, and no migration of another folder had
-    the same value.  Without a record its owner is unknown, so it counts as foreign.
+    An entry belongs to a folder if a recorded migration of that folder wrote it, and no other folder's migration uses
+    it.  Without a record its owner is unknown, so it counts as foreign.
     """
-    plan = yield from migrations.plan(Job(service, chosen))
-    if not plan.conflicts:
-        return []
-    journals = yield from migrations.journals()
-    folders = {os.path.dirname(one.source.path) for one in chosen if one.source.path is not None}
-    held = yield from operations.get_many(service, plan.conflicts)
+    folders = {os.path.dirname(step.source.path) for step in plan.steps if step.source.path is not None}
     written: set[str] = set()
     shared: set[str] = set()
-    for file in (file for journal in journals for file in journal.items if file.service == service):
-        for note in file.entries:
-            if note.name in held and plan.fingerprints.fit_value(note.hash, held[note.name]):
-                if os.path.dirname(file.path or "") not in folders:
-                    shared.add(note.name)
-                elif note.state != "unchanged":
-                    written.add(note.name)
-    for value in held.values():
-        value.wipe()
+    for file in (file for journal in journals for file in journal.items if file.service == plan.service):
+        if os.path.dirname(file.path or "") in folders:
+            written.update(note.name for note in file.entries if note.state != "unchanged")
+        else:
+            shared.update(note.name for note in file.entries)
     own = written - shared
-    return list(
-        dict.fromkeys(step.found.key for step in plan.steps if step.state == "conflict" and step.name not in own)
-    )
+    conflicts = (step for step in plan.steps if step.state == "conflict")
+    return list(dict.fromkeys(step.found.key for step in conflicts if step.name not in own))

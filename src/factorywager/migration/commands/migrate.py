@@ -195,7 +195,7 @@ def _migrate(
             return Result()
     journals = session.run(migrations.journals())
     paths = {source.path for source in read if source.path is not None}
-    _heed_interrupted(session, paths, journals)
+    heed_interrupted(session, paths, journals)
     place = destination_of(session, options, read, journals)
     read = [of_service(source, place.service) for source in read]
     told = [source for source in read if not (options.declare and source.format and source.format.name == "dotenv")]
@@ -250,7 +250,8 @@ def _would_overwrite(
         return False
     if options.force and not options.dry_run:
         session.run(migrations.hold())  # or another folder's migration could write between this check and ours
-    foreign = session.run(find_foreign(session.operations, migrations, choice.service, choice.chosen))
+    plan = session.run(migrations.plan(Job(choice.service, choice.chosen)))
+    foreign = find_foreign(plan, session.run(migrations.journals())) if plan.conflicts else []
     if foreign:
         session.output.warning(
             f"{choice.service} already has a different value for {list_names(foreign)}, so this folder uses its own "
@@ -279,7 +280,7 @@ def _on_record(session: Session, place: Destination) -> list[ManifestChange]:
     return [] if record is None else [record]
 
 
-def _heed_interrupted(session: Session, paths: set[str], journals: Sequence[Journal[FileNote]]) -> None:
+def heed_interrupted(session: Session, paths: set[str], journals: Sequence[Journal[FileNote]]) -> None:
     """Refuse files that an interrupted migration has begun to change, and warn of other interrupted migrations.
 
     Raises:
