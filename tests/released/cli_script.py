@@ -53,6 +53,13 @@ COMMANDS: Final = {
     "generate-jwt": "generate-jwt *; generate-jwt --show --json; generate-jwt --force --json",
     "delete": "set old made_up_old_1; delete old *; delete missing; delete missing --missing-ok",
     "purge": "set old made_up_old_1; purge old *; purge missing",
+    "find": "set drawn --generate --words 6 --show | find drawn *; find missing",
+    "copy": "delete copied --missing-ok; copy entry copied *; copy missing copied; copy entry",
+    "rename": """set old made_up_old_1; delete renamed --missing-ok; rename old renamed *; rename missing renamed;
+        rename entry""",
+    "edit": "EDITOR=true edit entry *; EDITOR=false edit entry",
+    "otp": "set code MADEUPMADEUP2345 | otp code *; otp entry; otp missing",
+    "revoke": "set ended made_up_ended_1; set ended made_up_ended_2; revoke ended *; revoke missing",
     "adopt": "adopt *; adopt name; adopt --all name; adopt --all --from nothing",
     "migrate": """> .env DATABASE_HOST=db.example API_TOKEN=made_up_token_7Qb2aZ93 COLOUR=blue;
         migrate --service com.example.migrated *; migrate --all --only COLOUR; migrate --except MISSING;
@@ -66,6 +73,13 @@ COMMANDS: Final = {
     "prove": """prove leak *; prove clean; prove leak --json > report.json; prove --verify report.json;
         prove leak --html > report.html; prove --verify report.html --unknown; prove --verify leak;
         prove leak --html --json""",
+    "import": """> factorywager.toml; > .env COLOUR=blue IMPORTED_TOKEN=made_up_token_8Rc3bY04; import *;
+        > factorywager.toml; > .env COLOUR=blue IMPORTED_TOKEN=made_up_token_8Rc3bY04; import --dry-run;
+        import --all; import --undo; import; import;
+        run -- printenv IMPORTED_TOKEN; get IMPORTED_TOKEN; check; import --undo --dry-run; import --undo --json;
+        import missing.env; import --undo --all; > .env IMPORTED_TOKEN=made_up_token_8Rc3bY04; import;
+        > .env IMPORTED_TOKEN=made_up_token_9Sd4cX15; import; import --force --json;
+        > .env COLOUR=blue API_TOKEN=made_up_token_7Qb2aZ93""",
     "init": "> factorywager.toml; init --service com.example.project *; init",
     "add": "> factorywager.toml PROJECT; add NEW *; add NEW --default text; add TOKEN",
     "allow": "> factorywager.toml PROJECT | allow *",
@@ -78,6 +92,10 @@ COMMANDS: Final = {
     "env-file": "env-file .env *",
     "inject": "> template {{TOKEN}} | inject template *; inject missing",
     "run": "run * -- true; run -- false; run -- no-such-program; run",
+    "rule list": "rule list *",
+    "rule add": "rule add TOKEN api.example.com *; rule add MISSING api.example.com",
+    "mcp": "mcp *; mcp missing",
+    "ui": "ui *",
     "deny": "deny *",
     "status": "status *; status clean",
     "rotate": """set turned made_up_turned_1 | rotate turned --driver generated *; rotate --status; rotate --plan;
@@ -103,6 +121,7 @@ COMMANDS: Final = {
         team add carol nothing""",
     "team list": "team list *",
     "team choose": "set token made_up_token_2 --store team | team choose token alice *",
+    "team repair": "team repair *",
     "team remove": "team remove nobody *; team remove bob",
     "sync plan": """> factorywager.toml PROJECT [sync.company] 'store="team"'; allow;
         set new made_up_new_1 --service shop | sync plan *; sync plan missing""",
@@ -110,6 +129,10 @@ COMMANDS: Final = {
     "sync status": "sync status *",
     "sync watch": "sync watch missing *",
     "sync undo": "sync undo *",
+    "vault backup": """> saved; vault backup saved --sheet *; > saved; vault backup saved --sheet > words;
+        vault backup saved --sheet; vault restore saved --key words; vault restore saved --key clean;
+        vault backup other --to nothing; vault backup other --install-timer cron --dry-run""",
+    "vault repair": "vault repair *",
     "vault rekey": """FACTORYWAGER_VAULT_KEY_FILE=missing get entry;
         FACTORYWAGER_VAULT_PASSPHRASE_FILE=phrase get entry;
         FACTORYWAGER_HOME=second set entry made_up_entry_1 | FACTORYWAGER_HOME=second vault rekey *""",
@@ -137,12 +160,15 @@ VALUES: Final = {
     **dict.fromkeys(
         (f"{name} {flag}" for name in ("export", "run", "env-file") for flag in ("--only", "--except")), "TOKEN"
     ),
-    **dict.fromkeys(("migrate --only", "migrate --except"), "COLOUR"),
+    **dict.fromkeys(("migrate --only", "migrate --except", "import --except"), "COLOUR"),
     **dict.fromkeys(("--since", "--until"), "2020-01-01"),
     **dict.fromkeys(("--output", "-o", "--save", "--cursor", "--write-baseline"), "made"),
     **dict.fromkeys(("--git", "--openbao", "--run"), "missing"),
     **dict.fromkeys(("--key", "--checkpoint", "--plan", "--baseline", "--verify"), "missing"),
     "--adopt": "entry",
+    "--at": "nothing",
+    "--clear": "1",
+    "--column": "1",
     "--deletions": "1",
     "--driver": "generated",
     "--env-file": ".env",
@@ -153,8 +179,10 @@ VALUES: Final = {
     "--for": "5m",
     "--format": "dotenv",
     "--from": "keytar",
+    "--give": "TOKEN",
     "--hook": "pre-commit",
     "--install-timer": "cron",
+    "--keep": "2",
     "--largest": "1000000",
     "--limit": "1",
     "--map": "COLOUR=hue",
@@ -165,12 +193,19 @@ VALUES: Final = {
     "--places": "archive",
     "--profile": "ci",
     "--scope": "web",
+    "--split": "2/3",
     "--stamp": "text",
+    "--symbols": "_",
+    "--to-service": "com.example.other",
+    "--to-store": "nowhere",
     "--type": "int",
     "--unused": "30d",
     "--version": "1",
     "--with": "length=40",
+    "--words": "6",
+    "import --only": "IMPORTED_TOKEN",
     "init --from": ".env",
+    "status --html": "made",
 }
 
 

@@ -11,7 +11,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from . import projects
+from . import imports, projects
 from .checks import BUS, DATES, KEYRING, VALUES, Line
 from .filling import Filling
 from .place import MOUNT, desktop
@@ -179,6 +179,7 @@ def main() -> None:
             migrations(home)
             interrupted(home)
             reports(home)
+            imports.fill(home)
             projects.fill(home)
         home.save(Path(into))
 

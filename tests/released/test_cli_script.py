@@ -72,3 +72,8 @@ def test_the_script_of_the_second_ends_as_it_did(command: CommandLine) -> None:
     """It refused some lines that the first had accepted, and that are accepted again."""
     first = {line: int(status) for status, line in _rows("6cf2ae4") if status != ">"}
     assert "\n".join(_differences(_rows("a3c7766"), {**first, **OWN_ENTRIES}, command)) == ""
+
+
+@pytest.mark.long
+def test_the_script_of_the_third_ends_as_it_did(command: CommandLine) -> None:
+    assert "\n".join(_differences(_rows("5e5f8d5"), {}, command)) == ""

@@ -22,6 +22,7 @@ GONE: dict[str, set[str]] = {
         'vault restore: json .store may be "vault"',
     },
     "a3c7766": set(),
+    "5e5f8d5": set(),
 }
 
 # What documented parts of a document can be besides, and when.
@@ -34,6 +35,7 @@ WIDER: dict[str, set[str]] = {
         "vault restore: json .restored may be null",  # after --dry-run, which did not exist
     },
     "a3c7766": {'status: json .found[].why may be "refused"'},  # by the broker, which did not exist
+    "5e5f8d5": set(),
 }
 
 

@@ -29,6 +29,7 @@ CORRECTED = {
         "factorywager.blocking.SecretsManager(secrets=None, *, service='com.factorywager.cli')",
     },
     "a3c7766": set(),
+    "5e5f8d5": set(),
 }
 
 
