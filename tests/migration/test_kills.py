@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import os
 import random
+import shutil
 import signal
 import time
 from itertools import count, cycle
@@ -190,16 +191,56 @@ def test_an_import_killed_at_many_lines(command: CommandLine) -> None:
             break
 
 
+_MONOREPO = {
+    "package.json": '{"name": "mono", "workspaces": ["apps/*"]}',
+    **{f"apps/{app}/package.json": f'{{"name": "{app}", "dependencies": {{"next": "*"}}}}' for app in ("api", "web")},
+    **{f"apps/{app}/.env": f"API_TOKEN=made-up-{app}-1\nPORT=80\n" for app in ("api", "web")},
+}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("killed", ["import", "override", "undo"])
+def test_a_monorepo_killed_at_many_lines_is_undone_completely(command: CommandLine, killed: str) -> None:
+    """The first import, a later one of `.env.local` that overwrites an entry, and the undoing after a move."""
+    ways = cycle((["import"], ["migrate", "--resume"], ["import", "--undo", "--dry-run"]))
+    step = stride(160)
+    for number in count(random.randint(1, step), step):
+        root, before = command.directory / "mono", dict(_MONOREPO)
+        for name, content in before.items():
+            (root / name).parent.mkdir(parents=True, exist_ok=True)
+            (root / name).write_text(content)
+        if killed != "import":
+            assert CommandLine(root)("import").status == 0
+        if killed == "override":
+            before["apps/web/.env.local"] = "API_TOKEN=made-up-local-1\n"
+            (root / "apps/web/.env.local").write_text(before["apps/web/.env.local"])
+        here = CommandLine(root.rename(root.with_name("moved")) if killed == "undo" else root)
+        status = status_of(fork(lambda: _import(here, number, *["--undo"] * (killed == "undo"))))  # noqa: B023
+        way = next(ways)
+        if killed != "undo" and here(*way).status == 0 and way == ["import"]:
+            web = CommandLine(here.directory / "apps/web")
+            assert web("get", "API_TOKEN").out.strip() == b"made-up-%s-1" % (b"web" if killed == "import" else b"local")
+        done = here("import", "--undo", "--all")
+        assert done.status in (0, 3), (number, done.err)
+        paths = [path for path in here.directory.rglob("*") if path.is_file()]
+        assert {path.relative_to(here.directory).as_posix(): path.read_text() for path in paths} == before, number
+        assert here("list", "--all").out == b"", number
+        shutil.rmtree(here.directory)
+        if status != KILLED:
+            assert status == 0
+            break
+
+
 _PROJECT = "API_TOKEN=made-up-1234567\nPORT=80\n"
 
 
-def _import(command: CommandLine, line: int) -> None:
+def _import(command: CommandLine, line: int, *options: str) -> None:
     from factorywager.cli.main import main
 
     os.chdir(command.directory)
     os.environ.update(command.env)
     die_at_line(line, migration, files)
-    assert main(["import", "--quiet"]) == 0
+    assert main(["import", "--quiet", *options]) == 0
 
 
 def _started(command: CommandLine, env: Path) -> bool:

@@ -27,17 +27,20 @@ class Checkout(NamedTuple):
     Attributes:
         folder: that of the nearest project or app; without one, the folder itself.
         projects: by folder, that project, those above it, and their apps; ``None`` if a manifest cannot be loaded.
+        profiles: those that the user has chosen.
     """
 
     folder: str
     projects: Mapping[str, Project | None]
+    profiles: Sequence[str] = ()
 
     @property
     def own(self) -> list[str]:
         """`folder`, and those of its apps."""
         found = [self.folder]
         for folder in found:
-            found += [each for each in _list_members(self.projects.get(folder)) if each not in found]
+            members = _list_members(self.projects.get(folder))  # an app's manifest has those of the root too
+            found += [each for each in members if each not in found and is_below(each, folder)]
         return found
 
     def find_home(self, service: str) -> str | None:

@@ -11,6 +11,7 @@ from ..flow import Flow, Work
 from ..model import Secret
 from . import drafts, notes
 from .checkout import is_below
+from .kept import keep_move
 from .undo_entries import Prospect, UndoneItem
 
 if TYPE_CHECKING:
@@ -49,6 +50,7 @@ def take_back_manifests(
             act = partial(_rehearse, file, target) if isinstance(target, Prospect) else file.take_back
             outcome = yield Work(act, context.operations.terms().deadline)
         elif not isinstance(target, Prospect):
+            yield from keep_move(target, heir)  # its manifests are kept under their present paths from here on
             own = yield from notes.side_files(records, heir)
             yield from target.keep(heir, notes.BESIDE_NAME, Secret(notes.encoded([*dict.fromkeys([file, *own])])))
         if not file.private and (outcome != "untouched" or file.path not in made):

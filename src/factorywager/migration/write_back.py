@@ -6,16 +6,15 @@ import os
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import cache, partial
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 from zlib import crc32
 
 from ..errors import CorruptError, FactoryWagerError
 from ..model import Ref, Secret
 from ..model.reference import SCHEME, parse
-from ..project.dotenv.layout import is_dotenv_name
+from ..project.dotenv.file_names import is_copy, is_dotenv_name, is_example, parse_mode
 from ..project.dotenv.lines import Line, index_lines, name_shadowed_entry
 from ..project.dotenv.loaders import LOADERS, UNKNOWN, Loader
-from ..project.needs.declaration_drafts import is_copy, profile_of
 from ..project.trust import Trust
 from . import drafts
 from .checkout import Checkout, load_project
@@ -25,8 +24,6 @@ from .merging_edits import Statement, join_statements, split_statements
 if TYPE_CHECKING:
     from ..project.project import Project
     from ..transports.files.exchange import FileDraft
-
-_EXAMPLES: Final = frozenset({"example", "sample", "template", "tpl", "tmpl", "dist", "defaults", "schema"})
 
 
 class Place(NamedTuple):
@@ -121,7 +118,8 @@ def read_dotenvs(
         raw = contents.get(path) or (drafts.read(path) if os.path.isfile(path) else None)
         if raw is not None:
             statements = split_statements(raw)
-            files.append(DotenvFile(path, raw, statements, _find_marks(statements, folder, name), loaders))
+            marks = _find_marks(statements, folder, [mode] if (mode := parse_mode(name)) else checkout.profiles)
+            files.append(DotenvFile(path, raw, statements, marks, loaders))
     return files
 
 
@@ -159,19 +157,17 @@ def _list_files(folder: str, project: Project | None) -> Iterator[tuple[str, Seq
             yield from ((os.path.join(folder, name), table.loaders) for name in table.files)
     with suppress(OSError):
         for name in sorted(os.listdir(folder)):
-            is_example = not _EXAMPLES.isdisjoint(name.lower().replace("-", ".").split("."))
-            if is_dotenv_name(name) and not is_example and not is_copy(name):
+            if is_dotenv_name(name) and not is_example(name.replace("-", ".")) and not is_copy(name):
                 yield os.path.join(folder, name), None
 
 
-def _find_marks(statements: Sequence[Statement], folder: str, name: str) -> list[Mark]:
+def _find_marks(statements: Sequence[Statement], folder: str, profiles: Sequence[str]) -> list[Mark]:
     lines = [(number, one.line) for number, one in enumerate(statements) if one.line is not None]
     assigned = {line.name for _, line in lines if line.form != "comment"}
-    project = None
-    if any(line.form == "reference" or SCHEME in line.text for _, line in lines):
-        profile = profile_of(name)
-        project = (load_project(folder, [profile]) if profile else None) or load_project(folder)
-    is_foreign = cache(partial(_is_foreign, project))
+    if not any(line.form == "reference" or SCHEME in line.text for _, line in lines):
+        return []
+    project = load_project(folder, profiles)
+    is_foreign = cache(partial(_is_foreign, project or load_project(folder)))
     marks = []
     for number, line in lines:
         if line.form == "reference":

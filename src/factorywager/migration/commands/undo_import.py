@@ -14,7 +14,7 @@ from ...errors import FactoryWagerError, NotFoundError
 from ...model import Ref, Secret
 from ...model.ref import entry_name
 from ...operations.follow import check_reachable
-from ...project.dotenv.layout import is_dotenv_name
+from ...project.dotenv.file_names import is_dotenv_name
 from ...transports.repositories import top_of
 from .. import notes
 from ..checkout import Checkout, find_checkout
@@ -63,7 +63,7 @@ def undo_import(session: Session, options: UndoOptions) -> Result[UndoneImport]:
 
 def _undo(session: Session, options: UndoOptions, migrations: Migrations, prospect: Prospect) -> Result[UndoneImport]:
     start = os.path.dirname(os.path.realpath(options.files[0])) if options.files else here()
-    checkout = find_checkout(start)
+    checkout = find_checkout(start)._replace(profiles=session.settings.profiles)
     journals = session.run(migrations.journals() if options.dry_run else migrations.hold())
     which = Which(service=options.service, moves=find_moves(journals, checkout))
     journals = which.of(journals)
@@ -161,7 +161,7 @@ def _ask_or_fail(
         return Which(run=ask_which(session, journals)).of(journals)[0]
     raise NotFoundError(
         "no import to undo in this project",
-        hint="`fw migrate --list` shows the imports of all folders; records are kept for 30 days, in the store used",
+        hint="`fw list` shows the secrets still in the store, and `fw migrate --list` the imports of all folders",
     )
 
 

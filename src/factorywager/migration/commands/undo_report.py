@@ -183,7 +183,8 @@ class UndoReport:
     @cached_property
     def _stored_before(self) -> set[str]:
         notes = (each for journal, _ in self.undone for file in journal.items for each in file.entries)
-        return {each.name for each in notes if each.state == "unchanged"}
+        waiting = {one["name"] for one in self._remaining}  # they have a sentence of their own
+        return {each.name for each in notes if each.state == "unchanged" and each.key not in waiting}
 
     def _say_remaining(self) -> Iterator[str]:
         problems: dict[tuple[str | None, str], list[str]] = {}

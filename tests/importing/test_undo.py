@@ -1,0 +1,285 @@
+"""`import --undo` undoes completely, or says what remains."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+from dotenv import dotenv_values
+
+from harness.command_line import CommandLine
+from harness.parts import require
+
+pytestmark = pytest.mark.long
+
+_ENV = "# the shop\nPORT=80\nexport API_TOKEN='made-up-token-1'  # ours\nDB_PASSWORD=made-up-password-1\n"
+_LATER = "SESSION_SECRET=made-up-session-1\n"
+_UNDO = (("import", "--undo"), ("migrate", "--undo"))
+
+
+def _write(folder: Path, files: dict[str, str]) -> None:
+    for name, text in files.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_text(text)
+
+
+def _read(folder: Path) -> dict[str, str]:
+    files = (path for path in folder.rglob("*") if path.is_file() and ".git" not in path.parts)
+    return {path.relative_to(folder).as_posix(): path.read_text() for path in files}
+
+
+def _append(path: Path, text: str) -> None:
+    path.write_text(path.read_text() + text)
+
+
+def _fw(folder: Path, *arguments: str, status: int = 0, stdin: str = "") -> str:
+    done = CommandLine(folder)(*arguments, stdin=stdin.encode())
+    said = done.out.decode() + done.err
+    assert done.status == status, said
+    assert "--undo" not in arguments or "made-up" not in said
+    return said
+
+
+def _list_stored(folder: Path) -> list[str]:
+    return sorted(each["name"] for each in json.loads(CommandLine(folder)("list", "--all", "--json").out))
+
+
+def _run(folder: Path, variable: str) -> str:
+    return CommandLine(folder)("run", "--", "printenv", variable).out.decode().strip()
+
+
+def _package(name: str, *dependencies: str) -> str:
+    return json.dumps({"name": name, "dependencies": dict.fromkeys(dependencies, "*")})
+
+
+@pytest.fixture
+def shop(tmp_path: Path) -> Path:
+    files = {".env": _ENV, "requirements.txt": "python-dotenv\n", "src/app.py": "from dotenv import load_dotenv\n"}
+    _write(tmp_path / "shop", files | {"package.json": _package("shop")})
+    return tmp_path / "shop"
+
+
+@pytest.fixture
+def monorepo(tmp_path: Path) -> Path:
+    root = tmp_path / "mono"
+    _write(root, {"package.json": json.dumps({"name": "mono", "workspaces": ["apps/*"]})})
+    for app in ("api", "web"):
+        _write(root / "apps" / app, {"package.json": _package(app, "dotenv"), ".env": f"API_TOKEN=made-up-{app}-1\n"})
+    return root
+
+
+def test_each_undo_takes_one_import_and_says_what_remains(shop: Path) -> None:
+    before = _read(shop)
+    _fw(shop, "import")
+    _append(shop / ".env", _LATER)
+    between = _read(shop)
+    _fw(shop, "import")
+    said = _fw(shop, "import", "--undo")
+    assert "Still only in the store: API_TOKEN, DB_PASSWORD. 1 other import remains." in said
+    assert "fw import --undo --all" in said
+    assert (_read(shop), _run(shop, "API_TOKEN")) == (between, "made-up-token-1")
+    assert "only in the store" not in _fw(shop, "import", "--undo").lower()
+    assert (_read(shop), _list_stored(shop)) == (before | {".env": _ENV + _LATER}, [])
+    assert "no import to undo" in _fw(shop, "import", "--undo", status=3)
+
+
+def test_all_undoes_every_import_as_its_dry_run_says(shop: Path) -> None:
+    before = _read(shop)
+    _fw(shop, "import")
+    for name, text in ((".env", _LATER), (".env.local", "API_TOKEN=made-up-token-2\n")):
+        before[name] = before.get(name, "") + text
+        (shop / name).touch()
+        _append(shop / name, text)
+        _fw(shop, "import")
+    imported = _read(shop), _list_stored(shop)
+    planned = json.loads(_fw(shop, "import", "--undo", "--all", "--json", "--dry-run"))
+    assert (_read(shop), _list_stored(shop)) == imported
+    done = json.loads(_fw(shop, "import", "--undo", "--all", "--json"))
+    assert planned == done | {"dry_run": True, "outcome": "would-be-undone"}
+    assert (len(done["runs"]), done["remaining"], done["earlier"]) == (3, [], 0)
+    assert (_read(shop), _list_stored(shop)) == (before, [])
+
+
+def test_undoing_a_local_override_gives_the_entry_its_value_back(shop: Path) -> None:
+    _fw(shop, "import")
+    _write(shop, {".env.local": "API_TOKEN=made-up-token-2\n"})
+    between = _read(shop), _list_stored(shop)
+    _fw(shop, "import")
+    _fw(shop, "import", "--undo")
+    assert (_read(shop), _list_stored(shop)) == between
+    assert _fw(shop, "get", "API_TOKEN").strip() == "made-up-token-1"
+
+
+def test_what_was_changed_since_is_kept_and_named(shop: Path) -> None:
+    _fw(shop, "import")
+    _fw(shop, "set", "API_TOKEN", stdin="made-up-token-2")
+    _fw(shop, "set", "OTHER_TOKEN", stdin="made-up-other-1")
+    _append(shop / "factorywager.toml", "# mine\n")
+    said = _fw(shop, "import", "--undo")
+    assert "API_TOKEN changed after the import: the file got the OLD value" in said
+    assert "Kept factorywager.toml, which was edited" in said
+    assert (shop / ".env").read_text() == _ENV
+    commands = [line.partition(": fw ")[2].split() for line in said.splitlines() if ": fw get" in line]
+    assert [_fw(shop, *words).strip() for words in commands] == ["made-up-token-2", "made-up-other-1"]
+
+
+def test_a_copied_line_that_loses_its_secret_is_named(shop: Path) -> None:
+    _fw(shop, "import")
+    shutil.copy(shop / ".env", shop / ".env.test")
+    shutil.copy(shop / ".env", shop / ".env.example")
+    assert ".env.test still refers to removed secrets" in _fw(shop, "import", "--undo", "--dry-run")
+    _fw(shop, "import", "--undo", "--all")
+    assert dotenv_values(shop / ".env.test") == dotenv_values(shop / ".env")
+    assert "made-up" not in (shop / ".env.example").read_text()
+
+
+# --- monorepos ------------------------------------------------------------------------------------
+
+
+def test_a_monorepo_is_undone_from_its_root_entirely_or_not_at_all(monorepo: Path) -> None:
+    before = _read(monorepo)
+    _fw(monorepo, "import")
+    (monorepo / "apps/api/.env").unlink()
+    broken = _read(monorepo)
+    assert CommandLine(monorepo)("import", "--undo").status != 0
+    assert _read(monorepo) == broken
+    _fw(monorepo, "import", "--undo", "--force")
+    assert (_read(monorepo), _list_stored(monorepo)) == (before, [])
+
+
+@pytest.mark.parametrize("moved", [False, True])
+@pytest.mark.parametrize(("first", "other"), [("api", "web"), ("web", "api")])
+def test_one_app_is_undone_and_the_other_still_runs(monorepo: Path, first: str, other: str, moved: bool) -> None:
+    before = _read(monorepo)
+    _fw(monorepo, "import")
+    root = monorepo.rename(monorepo.with_name("moved")) if moved else monorepo
+    _fw(root / "apps" / first, "import", "--undo")
+    assert _read(root / "apps" / first).keys() == {".env", "package.json"}
+    _fw(root / "apps" / first, "import", "--undo", status=3)
+    assert _run(root / "apps" / other, "API_TOKEN") == f"made-up-{other}-1"
+    _fw(root, "run", "--", "true")
+    _fw(root, "import", "--undo")
+    assert (_read(root), _list_stored(root)) == (before, [])
+
+
+# --- other folders --------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("undo", _UNDO)
+@pytest.mark.parametrize("importing", [("import",), ("migrate", "--secrets", "--replace", "--declare")])
+@pytest.mark.parametrize("moved", [False, True])
+def test_from_a_subfolder(shop: Path, undo: tuple[str, ...], importing: tuple[str, ...], moved: bool) -> None:
+    before = _read(shop)
+    _fw(shop, *importing)
+    folder = shop.rename(shop.with_name("store")) if moved else shop
+    _fw(folder / "src", *undo)
+    assert (_read(folder), _list_stored(folder)) == (before, [])
+    assert shop.exists() != moved
+
+
+@pytest.mark.parametrize("undo", _UNDO)
+def test_a_copy_leaves_the_original_alone(shop: Path, undo: tuple[str, ...]) -> None:
+    _fw(shop, "import")
+    imported, copy = _read(shop), shutil.copytree(shop, shop.with_name("copy"))
+    said = _fw(copy, *undo, status=3)
+    assert undo[0] == "migrate" or "belongs to another checkout" in said
+    _fw(copy, "import", "--undo", "--all")
+    assert dotenv_values(copy / ".env")["API_TOKEN"] == "made-up-token-1"
+    assert (_read(shop), _run(shop, "API_TOKEN")) == (imported, "made-up-token-1")
+
+
+@pytest.mark.parametrize("undo", _UNDO)
+def test_a_copy_keeps_the_entries_of_an_original_that_was_moved(shop: Path, undo: tuple[str, ...]) -> None:
+    _fw(shop, "import")
+    copy = shutil.copytree(shop, shop.with_name("copy"))
+    original = shop.rename(shop.with_name("store"))
+    assert "checkout" in _fw(copy, *undo)
+    assert (copy / ".env").read_text() == _ENV
+    assert _run(original, "API_TOKEN") == "made-up-token-1"
+
+
+@pytest.mark.parametrize("undo", _UNDO)
+def test_a_git_worktree_keeps_its_secrets(shop: Path, undo: tuple[str, ...]) -> None:
+    require("git")
+    _fw(shop, "import")
+    commit = "git add factorywager.toml && git -c user.name=a -c user.email=a@example.com commit -qm a"
+    assert CommandLine(shop).shell(f"git init -q && {commit} && git worktree add -q ../other").status == 0
+    other = shop.with_name("other")
+    _fw(other, *undo, status=3)
+    assert str(other) in _fw(shop, *undo)
+    assert (shop / ".env").read_text() == _ENV
+    assert _run(other, "API_TOKEN") == "made-up-token-1"
+
+
+def test_an_invalid_manifest_does_not_prevent_it(shop: Path) -> None:
+    _fw(shop, "import")
+    _append(shop / "factorywager.toml", "[[[\n")
+    _fw(shop, "import", "--undo")
+    assert (shop / ".env").read_text() == _ENV
+
+
+# --- without a record -----------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("importing", [("import",), ("migrate", "--secrets", "--replace", "--declare")])
+def test_all_writes_the_stored_values_in_place(shop: Path, importing: tuple[str, ...]) -> None:
+    _fw(shop, *importing)
+    _fw(shop, "migrate", "--forget")
+    _append(shop / ".env", "# later\nHOST=localhost")
+    _fw(shop, "set", "DB_PASSWORD", stdin="made-up 'a' #b\nc")
+    assert "fw import --undo --all" in _fw(shop, "import", "--undo", status=3)
+    assert "Wrote 2 secrets back into" in _fw(shop / "src", "import", "--undo", "--all")
+    text = (shop / ".env").read_text()
+    assert text.startswith("# the shop\nPORT=80\nexport API_TOKEN=made-up-token-1  # ours\nDB_PASSWORD=")
+    assert text.endswith("\n# later\nHOST=localhost")
+    assert dotenv_values(shop / ".env")["DB_PASSWORD"] == "made-up 'a' #b\nc"
+    assert _list_stored(shop) == ["api-token", "db-password"]
+
+
+def test_each_file_gets_its_own_value(monorepo: Path) -> None:
+    web = monorepo / "apps/web"
+    files = {".env.local": "API_TOKEN=made-up-local-1\n", ".env.production": "API_TOKEN=made-up-production-1\n"}
+    _write(web, files | {"package.json": _package("web", "next")})
+    before = _read(monorepo)
+    _fw(monorepo, "import")
+    _fw(web, "import", ".env.production")
+    assert "made-up" not in str(_read(monorepo))
+    _fw(monorepo, "migrate", "--forget", "--all")
+    _fw(monorepo, "import", "--undo", "--all")
+    assert before.items() <= _read(monorepo).items()
+
+
+def test_values_that_cannot_be_written_are_named(shop: Path) -> None:
+    _append(shop / ".env", _LATER)
+    _fw(shop, "import")
+    _fw(shop, "migrate", "--forget")
+    _fw(shop, "set", "API_TOKEN", stdin="made-up-${HOME}")  # python-dotenv expands it in any quotes
+    _fw(shop, "delete", "DB_PASSWORD", "--yes")
+    _fw(shop, "set", "key", "--service", "other", stdin="made-up-other-1")
+    _append(shop / ".env", "# OTHER_KEY=fw://other/key\n")
+    said = _fw(shop, "import", "--undo", "--all", status=20)
+    assert "API_TOKEN into .env: no quoting gives python-dotenv the exact value" in said
+    assert "DB_PASSWORD into .env: not found in the store" in said
+    assert "OTHER_KEY into .env: not this project's secret" in said
+    assert dotenv_values(shop / ".env") == {"PORT": "80", "SESSION_SECRET": "made-up-session-1"}
+    _fw(shop, "import", "--undo", "--all", "--service", "other")
+    assert dotenv_values(shop / ".env")["OTHER_KEY"] == "made-up-other-1"
+
+
+def test_a_thousand_secrets_take_a_few_lines(shop: Path) -> None:
+    text = "".join(f"KEY_{number}_TOKEN=made-up-token-{number}\n" for number in range(1000))
+    _write(shop, {".env": text})
+    _fw(shop, "import")
+    _append(shop / ".env", "PORT=80\n")
+    assert len(_fw(shop, "import", "--undo")) < 300
+    assert (shop / ".env").read_text() == f"{text}PORT=80\n"
+
+
+def test_deleting_an_entry_warns_of_the_reference_to_it(monorepo: Path) -> None:
+    _append(monorepo / "apps/web/.env", "URL=https://${API_TOKEN}@example.com\n")
+    _write(monorepo, {"apps/web/package.json": _package("web", "next")})
+    _fw(monorepo, "import")
+    assert "FW_API_TOKEN" in (monorepo / "apps/web/.env").read_text()
+    assert ".env" in _fw(monorepo / "apps/web", "delete", "API_TOKEN", "--yes")
