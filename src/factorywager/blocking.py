@@ -201,6 +201,8 @@ def resolve_all(names: Sequence[str] | None = None, **where: Unpack[Where]) -> d
 def load(directory: str | os.PathLike[str] | None = None, *, override: bool = False, **where: Unpack[More]) -> bool:
     """Set the variables that the project declares in ``os.environ``: a drop-in for ``load_dotenv()``.
 
+    In an imported project, it also sets the settings that stayed in the dotenv files.
+
     Args:
         directory: where the search for the project begins; by default in the current directory, and then beside the
             program's own files, as `load_dotenv()` does.

@@ -13,7 +13,7 @@ import pytest
 
 from factorywager.project.kinds.registry import read
 from factorywager.project.kinds.shapes import type_of
-from factorywager.project.manifest.writing import UnwritableError, added, declaration, value
+from factorywager.project.manifest.writing import UnwritableError, add_declarations, declaration, value
 from harness.command_line import CommandLine
 from harness.parts import require
 
@@ -425,7 +425,7 @@ def test_add_without_a_project(command: CommandLine) -> None:
     ],
 )
 def test_what_is_added_is_read_with_all_that_was_there(text: str) -> None:
-    made = added(text, "B", {"about": "x\x7f\n'", "as": {"file": "f"}, "tags": ["a"]})
+    made = add_declarations(text, {"B": {"about": "x\x7f\n'", "as": {"file": "f"}, "tags": ["a"]}})
     before, after = tomllib.loads(text), tomllib.loads(made)
     assert after["secrets"].pop("B") == {"about": "x\x7f\n'", "as": {"file": "f"}, "tags": ["a"]}
     before.setdefault("secrets", {})
@@ -434,12 +434,12 @@ def test_what_is_added_is_read_with_all_that_was_there(text: str) -> None:
 
 def test_a_table_on_one_line_is_refused() -> None:
     with pytest.raises(UnwritableError):
-        added("secrets = { A = {} }\n", "B", {})
+        add_declarations("secrets = { A = {} }\n", {"B": {}})
 
 
 def test_pyproject_holds_declarations_too() -> None:
     text = '[tool.factorywager.project]\nname = "p"\n[tool.factorywager.secrets.A]\n[tool.ruff]\n'
-    made = added(text, "B", {}, ("tool", "factorywager"))
+    made = add_declarations(text, {"B": {}}, ("tool", "factorywager"))
     assert made.index("secrets.A") < made.index("secrets.B") < made.index("tool.ruff")
 
 

@@ -9,7 +9,7 @@ import tomllib
 
 import pytest
 
-from factorywager.project.manifest.writing import added
+from factorywager.project.manifest.writing import add_declarations
 from harness.command_line import CommandLine
 
 
@@ -84,7 +84,7 @@ def test_add_costs_no_more_than_its_share_of_a_long_file() -> None:
         took = []
         for _ in range(3):
             began = time.process_time()
-            added(text, "NEW", {})
+            add_declarations(text, {"NEW": {}})
             took.append(time.process_time() - began)
         return min(took)
 

@@ -226,6 +226,12 @@ def load(override: bool, environment: MutableMapping[str, str], where: Where) ->
         return False  # as `load_dotenv` without a file: in production, say, the variables are set in a different way
     try:
         names = visible(resolver.manifest, "run")
+        if resolver.manifest.dotenvs:
+            return (
+                yield from _load_imported(
+                    resolver, names, environment, override=override, mint=where.get("mint", False)
+                )
+            )
         there = {} if override else _there(resolver, names, environment)
         outcomes = yield from call.outcomes(resolver, [name for name in names if name not in there])
         try:
@@ -237,6 +243,56 @@ def load(override: bool, environment: MutableMapping[str, str], where: Where) ->
         finally:
             wipe(outcomes)
             wipe(there)
+    finally:
+        call.close(resolver)
+
+
+def _load_imported(
+    resolver: Resolver, names: Sequence[str], environment: MutableMapping[str, str], *, override: bool, mint: bool
+) -> Flow[bool]:
+    """`load` for a project with a ``[dotenv]`` table, whose settings are only in its dotenv files."""
+    from ..project.dotenv.loading import begin_delivery, load_variables
+
+    delivery = begin_delivery(resolver, environment, override=override)
+    there = (
+        {}
+        if override
+        else _there(resolver, [name for name in names if name not in resolver.dotenv.by_name], environment)
+    )
+    outcomes = yield from resolver.resolve_all(
+        [name for name in names if name not in there], mint=mint, callers_first=not override
+    )
+    try:
+        resolver.require({**delivery.excuse(outcomes), **there})
+        given = deliverable(resolver.manifest, outcomes, "run")
+        values = {
+            name: each.value.reveal()
+            for name, each in given.items()
+            if each.value is not None and not each.declaration.file
+        }
+        variables = yield from load_variables(resolver, delivery, values, environment, override=override)
+        for name in delivery.unset:
+            environment.pop(name, None)
+        environment.update(variables)
+        for name in given.keys() - values.keys():
+            _set(environment, name, given[name])
+        return bool(variables or given)
+    finally:
+        wipe(outcomes)
+        wipe(there)
+
+
+def read_imported(path: str) -> Flow[dict[str, str]]:
+    """The stored values that `import` took out of one dotenv file; none if no manifest lists that file."""
+    call = ProjectCall({"directory": os.path.dirname(os.path.abspath(path))})
+    try:
+        resolver = yield from call.resolver()
+    except NotFoundError:
+        return {}
+    try:
+        from ..project.dotenv.loading import begin_delivery
+
+        return (yield from begin_delivery(resolver, os.environ, override=True).read_file(path))
     finally:
         call.close(resolver)
 

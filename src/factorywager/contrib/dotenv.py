@@ -5,7 +5,8 @@
     from factorywager.contrib.dotenv import load_dotenv  # instead of: from dotenv import load_dotenv
 
 They are python-dotenv's own, with its arguments and its way to find the file; a reference is followed when its file is
-read.  `factorywager.load` is for what a project's file declares.
+read, and so are the comments and references that `fw import` leaves.
+`factorywager.load` is for what a project's file declares.
 """
 
 from __future__ import annotations
@@ -17,11 +18,15 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from dotenv import find_dotenv, main
 
+from ..transports.files.reading import read_found
+
 if TYPE_CHECKING:
     import builtins
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterator
 
 F = TypeVar("F", bound="Callable[..., Any]")
+
+_LONGEST = 16 << 20  # bytes of a file, as for `import`
 
 __all__ = ["dotenv_values", "find_dotenv", "load_dotenv"]
 
@@ -37,17 +42,39 @@ class _DotEnv(main.DotEnv):
         """
         return self._read
 
+    def parse(self) -> Iterator[tuple[str, str | None]]:
+        """The file's lines, with the imported secrets first, so that other lines can be built from them."""
+        yield from self._imported.items()
+        yield from ((name, value) for name, value in super().parse() if name not in self._imported)
+
     def set_as_environment_variables(self) -> bool:
         """Set them, also where a reader that follows no references was first: ``flask run``, or an editor."""
         written = super().dict()
+        for name in self._imported:
+            if os.environ.get(name) == "":  # what that reader made of the reference
+                del os.environ[name]
         for name, value in self._read.items():
             if value is not None and value != written[name] == os.environ.get(name):
                 os.environ[name] = value
         return super().set_as_environment_variables()
 
     @cached_property
+    def _imported(self) -> builtins.dict[str, str]:
+        path = os.fspath(self.dotenv_path or "")
+        try:
+            raw = read_found(os.path.realpath(path), _LONGEST)
+        except OSError:
+            return {}  # python-dotenv reports it, or reads a stream
+        if b"fw://" not in raw and b"FW_" not in raw:
+            return {}
+        from ..api.project import read_imported
+        from ..flow import blocking
+
+        return blocking.run(read_imported(path))
+
+    @cached_property
     def _read(self) -> builtins.dict[str, str | None]:
-        values = dict(super().dict())
+        values = {**super().dict(), **self._imported}  # a secret's own ${…} is not expanded
         wanted = {
             os.fsencode(name): os.fsencode(value)
             for name, value in values.items()

@@ -14,7 +14,7 @@ one deadline.
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import cached_property
 from typing import TYPE_CHECKING
@@ -24,7 +24,6 @@ from ..errors import (
     ArgumentValueError,
     ExpiredWarning,
     FactoryWagerError,
-    TooLongError,
     UnreadableWarning,
     warn,
 )
@@ -130,6 +129,18 @@ class Resolver:
             settings=self._settings,
         )
 
+    def open_members(self) -> Iterator[Resolver]:
+        """Resolvers for the imported apps below this project's folder; the caller closes each.
+
+        A folder without its manifest is left out: a sparse checkout lacks some.
+        """
+        below = os.path.join(self.project.directory, "")
+        for folder in self.manifest.members:
+            if folder.startswith(below) and os.path.isdir(folder):
+                member = self.open_other(folder, None)
+                if any(table.directory == os.path.realpath(folder) for table in member.manifest.dotenvs):
+                    yield member
+
     def serve(self, path: str) -> None:
         """Note a file of the values that this process serves itself, so that none is looked for in it."""
         self._sources.served = os.path.realpath(path)
@@ -174,8 +185,13 @@ class Resolver:
 
         outcomes = yield from search(needed.values())
         if self.manifest.dotenvs:
-            yield from self.dotenv.complete(outcomes, lambda more: search(declared[name] for name in more))
-        self._compose(needed, outcomes)
+            yield from self.dotenv.complete(
+                outcomes, lambda more: search(declared[name] for name in more), callers_first=callers_first
+            )
+        if any(name not in outcomes for name in needed):
+            from .composition import Composition
+
+            Composition(self._checked, self._missing).complete(needed, outcomes)
         for name, declaration in wanted.items():
             value = outcomes[name].value
             if value is not None and not self._sources.may_set(declaration, value):
@@ -324,70 +340,6 @@ class Resolver:
             problem = f"it cannot be generated: {error}"
             return ValueOutcome(declaration, ValueStatus.FAILED, None, None, outcome.tried, problem, error)
         return self._checked(declaration, value, place, outcome.tried)
-
-    def _compose(self, needed: Mapping[str, Declaration], outcomes: dict[str, ValueOutcome]) -> None:
-        """Compose values, each after those that it needs; the manifest's check refuses circles."""
-        texts = {
-            name: each.compose for name, each in needed.items() if each.compose is not None and name not in outcomes
-        }
-        if not texts:
-            return
-        from ..model.filters import check_length
-        from .manifest.composing import inputs
-
-        waiting = {name: set(inputs(text)) for name, text in texts.items()}
-        size = 0  # of all of them: a value may be made of the one before twice, and that of the one before it
-        while waiting:
-            ready = [name for name, inner in waiting.items() if inner.isdisjoint(waiting)]
-            for name in ready:
-                try:
-                    outcome = self._composed(needed[name], waiting.pop(name), outcomes)
-                    size += 0 if outcome.value is None else len(outcome.value)
-                    check_length(size)
-                except TooLongError as error:
-                    outcome = ValueOutcome(needed[name], ValueStatus.FAILED, None, None, (), error.message, error)
-                outcomes[name] = outcome
-
-    def _composed(
-        self, declaration: Declaration, names: Iterable[str], outcomes: Mapping[str, ValueOutcome]
-    ) -> ValueOutcome:
-        from .manifest.composing import composed
-
-        values = {}
-        for name in sorted(names):
-            inner = outcomes[name]
-            if inner.value is None:
-                return self._without(declaration, inner)
-            text = _bytes(inner.value)
-            try:
-                values[name] = text.decode()
-            except UnicodeDecodeError:
-                problem = f"it needs {name}, which is not UTF-8 text"
-                return ValueOutcome(declaration, ValueStatus.INVALID, None, None, (), problem)
-        return self._checked(declaration, Secret(composed(declaration.compose, values)), "compose", ())
-
-    def _without(self, declaration: Declaration, inner: ValueOutcome) -> ValueOutcome:
-        """A composed value one of whose inputs has no value."""
-        match inner.status:
-            case ValueStatus.FAILED:
-                problem = f"it needs {inner.name}, which could not be read"
-                return ValueOutcome(declaration, ValueStatus.FAILED, None, None, (), problem, inner.error)
-            case ValueStatus.INVALID:
-                return ValueOutcome(
-                    declaration, ValueStatus.INVALID, None, None, (), f"it needs {inner.name}, which is not valid"
-                )
-            case ValueStatus.WOULD_GENERATE | ValueStatus.WOULD_ASK | ValueStatus.WOULD_LEASE:
-                how = _HOW[inner.status]
-                problem = f"it needs {inner.name}, which would be {how}"
-                return ValueOutcome(declaration, inner.status, None, None, (), problem)
-        return self._missing(declaration, (), f"it needs {inner.name}, which is missing")
-
-
-_HOW = {
-    ValueStatus.WOULD_GENERATE: "generated",
-    ValueStatus.WOULD_ASK: "asked for",
-    ValueStatus.WOULD_LEASE: "made for each run",
-}
 
 
 def _warn_of_end(declaration: Declaration, value: Secret) -> None:

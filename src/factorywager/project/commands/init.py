@@ -22,8 +22,8 @@ from ...errors import FactoryWagerError, StoreError
 from ...flow import Deadline
 from ...model.settings import DEFAULT_SERVICE
 from .. import current
+from ..dotenv.file_names import profile_of
 from ..manifest_file import ManifestChange
-from ..needs.declaration_drafts import profile_of
 from ..needs.discovery import collect
 from ..needs.initial import Initial, initial, part_of, refuse_existing
 

@@ -3,14 +3,17 @@
 Before each prompt it says what the value is for and where it will be stored.  Press Enter to skip a value.  Values
 that the project's file can generate are generated.  With NAMES, it asks for those values, even if they are optional
 or there already.  With one NAME and no terminal, the value is read from standard input.
+
+In an imported project, it first copies `.env.example` to a missing `.env`, and asks only for the secrets.
 """
 
 from __future__ import annotations
 
 import os
 import re
+from contextlib import ExitStack
 from shlex import quote
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, cast
 
 from ...cli.options import ReadingOptions, RehearsedOptions, flag, remaining
 from ...cli.results import Result
@@ -28,6 +31,7 @@ if TYPE_CHECKING:
 
     from ...model import Secret
     from ..manifest.compiled import Declaration
+    from ..resolver import Resolver
     from .documents import SetUp
 
 _TRIES: Final = 3
@@ -41,26 +45,59 @@ class Options(RehearsedOptions, ReadingOptions):
 
 def run(session: Session, options: Options) -> Result[SetUp]:
     resolver = current.resolver(session)
-    names = resolver.inputs_of(options.names)
-    outcomes = session.run(resolver.resolve_all(names or None, mint=False, ask=False))
+    setups = [_set_up(session, options, resolver)]
+    with ExitStack() as stack:
+        for member in () if options.names else resolver.open_members():
+            stack.callback(member.close)
+            session.output.note(f"In {os.path.relpath(member.project.directory)}:")
+            setups.append(_set_up(session, options, member, only=member.dotenv.layouts[-1].table.variables))
+        failures = [setup.find_failure() for setup in setups]
+    stored = [{"name": name, "place": place} for setup in setups for name, place in setup.stored]
+    left = [name for setup in setups for name in setup.left]
+    failure = next(filter(None, failures), None)
+    document = {"schema_version": 1, "stored": stored, "left_out": left, "dry_run": options.dry_run}
+    note = "nothing is missing" if not left and not stored and failure is None else ()
+    return Result(lambda: cast("SetUp", document), note=note, failure=failure)
+
+
+def _set_up(session: Session, options: Options, resolver: Resolver, only: Sequence[str] | None = None) -> _Setup:
+    """Ask for the values of one project.
+
+    Args:
+        only: a member's own variables; the project above it has asked for the others.
+    """
+    has_files = bool(resolver.manifest.dotenvs)
+    if has_files:
+        from .setup_files import copy_examples, heed_lines, link_lines
+
+        copy_examples(session, resolver)
+    names = resolver.inputs_of(options.names) or only
+    outcomes = session.run(resolver.resolve_all(names, mint=False, ask=False))
     wipe(outcomes)
-    setup = _Setup(session, options)
+    setup = _Setup(session, options, resolver, options.names or only)
     for outcome in outcomes.values():
         if outcome.status is ValueStatus.FAILED and outcome.error is not None:
             resolver.require({outcome.name: outcome})  # raises: whether there is a value is not known
-    wanted = list(setup.wanted(outcomes.values()))
+    wanted = list(setup.wanted((heed_lines(resolver, outcomes) if has_files else outcomes).values()))
     if wanted:
         from .team_advice import team_advice
 
         advice = team_advice(session, [outcome.name for outcome in wanted])
         if advice is not None:
             session.output.note(advice)
-    for number, outcome in enumerate(wanted, 1):
-        setup.one(outcome, f"{number} of {len(wanted)}")
-    setup.groups(outcomes)
+    try:
+        for number, outcome in enumerate(wanted, 1):
+            setup.one(outcome, f"{number} of {len(wanted)}")
+        setup.groups(outcomes)
+    finally:
+        if has_files and not options.dry_run:
+            link_lines(session, resolver)
     if options.names:
-        setup.leave([outcome for outcome in outcomes.values() if outcome.status is ValueStatus.RESOLVED])
-    return setup.result()
+        asked = {outcome.name for outcome in wanted}
+        setup.leave(
+            [each for each in outcomes.values() if each.status is ValueStatus.RESOLVED and each.name not in asked]
+        )
+    return setup
 
 
 class _Setup:
@@ -71,10 +108,11 @@ class _Setup:
         left: the variables that are still missing.
     """
 
-    def __init__(self, session: Session, options: Options) -> None:
+    def __init__(self, session: Session, options: Options, resolver: Resolver, names: Sequence[str] | None) -> None:
         self._session = session
         self._options = options
-        self._resolver = current.resolver(session)
+        self._resolver = resolver
+        self._names = names
         self.stored: list[tuple[str, str]] = []
         self.left: list[str] = []
 
@@ -192,30 +230,18 @@ class _Setup:
             return Secret(prompts.line(question))
         return prompts.new_secret(question) if _TYPED.search(declaration.variable) else prompts.secret(question)
 
-    def result(self) -> Result[SetUp]:
-        options = self._options
-        failure: FactoryWagerError | None = None
-        if not options.dry_run:
-            outcomes = self._session.run(self._resolver.resolve_all(options.names or None, mint=False, ask=False))
-            wipe(outcomes)
-            try:
-                self._resolver.require(outcomes, at_run=False)
-            except FactoryWagerError as error:
-                error.hint = (
-                    "`factorywager setup` asks again; `factorywager explain NAME` shows where each is looked for"
-                )
-                failure = error
-        nothing = "nothing is missing" if not self.left and not self.stored else ()
-        return Result(
-            lambda: {
-                "schema_version": 1,
-                "stored": [{"name": name, "place": place} for name, place in self.stored],
-                "left_out": self.left,
-                "dry_run": options.dry_run,
-            },
-            note=nothing if failure is None else (),
-            failure=failure,
-        )
+    def find_failure(self) -> FactoryWagerError | None:
+        """The error that `run` would report now."""
+        if self._options.dry_run:
+            return None
+        outcomes = self._session.run(self._resolver.resolve_all(self._names, mint=False, ask=False))
+        wipe(outcomes)
+        try:
+            self._resolver.require(outcomes, at_run=False)
+        except FactoryWagerError as error:
+            error.hint = "`factorywager setup` asks again; `factorywager explain NAME` shows where each is looked for"
+            return error
+        return None
 
 
 def _hints(declaration: Declaration) -> Sequence[str]:

@@ -10,12 +10,11 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from itertools import count
 from typing import TYPE_CHECKING
 
-from ...errors import ArgumentValueError, ConflictError, NotFoundError
+from ...errors import ConflictError, NotFoundError
 from ...model import Ref
 from ...model.named_tuple import NamedTuple
 from ..outcome import ValueOutcome, ValueStatus, revealed
 from .forms import encode_value, list_unserved
-from .layout import is_within
 from .lines import name_shadowed_entry
 from .loaders import TOX, TURBO
 from .preload import add_preload
@@ -74,6 +73,7 @@ class Delivery:
     Attributes:
         variables: all that are to be set.
         unset: the caller's variables that only hold what a shell made of a reference.
+        routing: decides on the plain variables.
         known: the names that other profiles and apps declare.
     """
 
@@ -83,7 +83,8 @@ class Delivery:
         self.known: set[str] = set()
         self._resolver = resolver
         self._request = request
-        self._routing = Routing(request.words, request.environment, resolver.manifest.profiles, request.warn)
+        environment = resolver.dotenv.select_callers(request.environment, callers_first=request.callers_first)
+        self.routing = Routing(request.words, environment, resolver.manifest.profiles, request.warn)
         self._others: list[tuple[str, str]] = []  # the secrets of other profiles, files and apps
         self._from_files: set[str] = set()
         self._needs_preload = False
@@ -95,7 +96,7 @@ class Delivery:
         for name, outcome in outcomes.items():
             layout = dotenv.by_name.get(name)
             home = None if layout is None else layout.find_home(name)
-            if home is not None and outcome.source == home.path:
+            if dotenv.is_from_file(outcome):
                 self._from_files.add(name)
             if outcome.value is not None or layout is None or not self._is_in_file(layout, name, home):
                 kept[name] = outcome
@@ -131,6 +132,15 @@ class Delivery:
             environment = self._request.environment
             self.variables["TOX_OVERRIDE"] = pass_through_tox(self._tox_folders, self.variables, environment)
 
+    def read_file(self, path: str) -> Flow[dict[str, str]]:
+        """The stored values that the comments and references of one imported file stand for."""
+        for layout in self._resolver.dotenv.layouts:
+            for file in layout.imported:
+                if file.real == os.path.realpath(path):
+                    lines = [line for line in file.lines.values() if line.form != "value"]
+                    return (yield from self._read_lines(self._resolver, layout, file, lines))
+        return {}
+
     def name_secrets(self, taken: Collection[str]) -> dict[str, str]:
         """The secrets that `arrange` added, for masking.  A name that is in use gets a number: ``API_KEY_2``."""
         named: dict[str, str] = {}
@@ -144,7 +154,7 @@ class Delivery:
     def _is_in_file(self, layout: Layout, name: str, home: DotenvFile | None) -> bool:
         if home is not None and home.lines[name].form == "value" and home.lines[name].text.strip("'\""):
             return True
-        return any(self._routing.is_loaded(layout, file) for file in layout.find_rivals(name, home))
+        return any(self.routing.is_loaded(layout, file) for file in layout.find_rivals(name, home))
 
     def _is_plain(self, layout: Layout, name: str, value: str) -> bool:
         if name in self._request.named or self._is_callers(self._resolver, name):
@@ -153,8 +163,8 @@ class Delivery:
         if any(file.mode in profiles and _is_moved(file.lines.get(name)) for file in layout.imported):
             return True  # the user chose the profile of that file
         if parts := self._resolver.dotenv.parts.get(name):
-            self._routing.check_parts(layout, name, parts)
-        return self._routing.allows_plain(layout, name, value, is_stored=name not in self._from_files)
+            self.routing.check_parts(layout, name, parts)
+        return self.routing.allows_plain(layout, name, value, is_stored=name not in self._from_files)
 
     def _is_callers(self, resolver: Resolver, name: str) -> bool:
         return self._request.callers_first and resolver.dotenv.read_caller(name) is not None
@@ -188,7 +198,7 @@ class Delivery:
     def _read_comments(self, resolver: Resolver, layout: Layout, file: DotenvFile) -> Flow[dict[str, str]]:
         """The values without a reference of a file such as ``.env.test``, if the command runs in its mode."""
         lines = [line for line in file.lines.values() if line.form == "comment" and not line.is_shadowed]
-        if not lines or not self._routing.is_loaded(layout, file):
+        if not lines or not self.routing.is_loaded(layout, file):
             return {}
         unset = [line for line in lines if not self._is_callers(resolver, line.name)]
         return (yield from self._read_lines(resolver, layout, file, unset))
@@ -205,7 +215,7 @@ class Delivery:
         source = resolver if is_same else resolver.open_other(layout.table.directory, file.mode)
         try:
             if source.manifest.needs_reason and source.operations.caller.reason is None:
-                if self._routing.is_loaded(layout, file):
+                if self.routing.is_loaded(layout, file):
                     self._request.warn(f"the secrets of {_show(file)} need `--profile {file.mode} --reason TEXT`")
                 return {}
             declared = source.manifest.declarations
@@ -232,7 +242,7 @@ class Delivery:
         if not names:
             return {}
         outcomes = yield from resolver.resolve_all(names)
-        sources = {name: outcome.source for name, outcome in outcomes.items()}
+        in_files = {name for name, outcome in outcomes.items() if resolver.dotenv.is_from_file(outcome)}
         try:
             resolver.require(outcomes)
         except NotFoundError:
@@ -243,12 +253,7 @@ class Delivery:
             self._request.warn(f"no value for {missing}; run `{words}`{'' if folder == '.' else f' in {folder}'}")
         finally:
             values = revealed(outcomes)
-        layouts = resolver.dotenv.by_name
-        return {
-            name: value
-            for name, value in values.items()
-            if name not in layouts or (home := layouts[name].find_home(name)) is None or sources[name] != home.path
-        }
+        return {name: value for name, value in values.items() if name not in in_files}
 
     def _set_reference(
         self, layout: Layout, file: DotenvFile, line: Line, value: str | None, plain: dict[str, str]
@@ -259,6 +264,8 @@ class Delivery:
         is_changed = name in plain and encode_value(loaders, plain[name], preload=False) != plain[name]
         if is_changed and not is_callers and name not in request.named:
             del plain[name]  # the loader would expand its $
+        if value is None and request.level == "shell":
+            return  # `run` sets it
         has_plain = is_callers or name in plain
         unserved = list_unserved(loaders, has_plain=has_plain and TURBO not in layout.table.loaders)
         stuck = next((each for each in unserved if not each.preloadable), None)
@@ -288,13 +295,13 @@ class Delivery:
         """
         project = self._resolver.project
         plain: dict[str, dict[str, str]] = {}
-        for folder in project.manifest.members:
-            if is_within(folder, project.directory) and folder != project.directory:
-                try:
-                    yield from self._serve_member(folder, plain)
-                except (ArgumentValueError, ConflictError) as error:
-                    error.message = f"{os.path.relpath(folder)}: {error.message}"
-                    raise
+        for member in self._resolver.open_members():
+            try:
+                if not self._request.trusted_only or member.is_allowed():
+                    for name, value in (yield from self._serve_member(member)).items():
+                        plain.setdefault(name, {})[os.path.relpath(member.project.directory)] = value
+            finally:
+                member.close()
         for name, by_folder in plain.items():
             values = {*by_folder.values(), *([own[name]] if name in own else [])}
             if len(values) == 1 and (name in own or name not in project.manifest.declarations):
@@ -304,44 +311,26 @@ class Delivery:
                     f"{name} differs between apps; to get theirs, run `fw run` in {' or '.join(by_folder)}"
                 )
 
-    def _serve_member(self, folder: str, plain: dict[str, dict[str, str]]) -> Flow[None]:
-        """Serve one app, and collect the values that need a plain variable, by name and folder."""
-        try:
-            member = self._resolver.open_other(folder, None) if os.path.isdir(folder) else None
-        except NotFoundError:
-            member = None
-        if member is None:
-            return  # a sparse checkout lacks it
-        try:
-            layouts = member.dotenv.layouts
-            is_own = bool(layouts) and layouts[-1].table.directory == os.path.realpath(folder)
-            if not is_own or (self._request.trusted_only and not member.is_allowed()):
-                return
-            layout = layouts[-1]
-            self._resolver.dotenv.watched += member.project.present
-            self.known.update(layout.table.variables)
-            declared = member.manifest.declarations
-            request = self._request
-            names = [
-                name
-                for name in layout.table.variables
-                if request.admits(name) and declared[name].reaches(request.level)
-            ]
-            values = yield from self._resolve(member, [name for name in names if not _is_value(layout.find_line(name))])
-            self._others += values.items()
-            own: dict[str, str] = {}
-            for name, value in values.items():
-                line = layout.find_line(name)
-                is_needed = line is None or line.form != "reference" or _needs_plain(layout)
-                if self._is_callers(member, name) or not (is_needed or name in self._request.named):
-                    continue
-                if name in request.named or self._routing.allows_plain(layout, name, value, is_stored=True):
-                    own[name] = value
-            yield from self._serve(member, layout, values, own)
-            for name, value in own.items():
-                plain.setdefault(name, {})[os.path.relpath(folder)] = value
-        finally:
-            member.close()
+    def _serve_member(self, member: Resolver) -> Flow[dict[str, str]]:
+        """Serve one app; returns the values that need a plain variable."""
+        request, layout, declared = self._request, member.dotenv.layouts[-1], member.manifest.declarations
+        self._resolver.dotenv.watched += member.project.present
+        self.known.update(layout.table.variables)
+        names = [
+            name for name in layout.table.variables if request.admits(name) and declared[name].reaches(request.level)
+        ]
+        values = yield from self._resolve(member, [name for name in names if not _is_value(layout.find_line(name))])
+        self._others += values.items()
+        plain: dict[str, str] = {}
+        for name, value in values.items():
+            line = layout.find_line(name)
+            is_needed = line is None or line.form != "reference" or _needs_plain(layout)
+            if self._is_callers(member, name):
+                continue
+            if name in request.named or (is_needed and self.routing.allows_plain(layout, name, value, is_stored=True)):
+                plain[name] = value
+        yield from self._serve(member, layout, values, plain)
+        return plain
 
 
 def _read_shadowed(resolver: Resolver, name: str) -> Flow[str | None]:

@@ -11,8 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 from ...model.named_tuple import NamedTuple
 from ...transports.files.reading import read_found, text_of
-from .file_names import LOCAL_SUFFIX, is_copy, is_example, parse_mode
-from .file_names import is_dotenv_name as is_dotenv_name  # noqa: PLC0414
+from .file_names import LOCAL_SUFFIX, is_copy, is_dotenv_name, is_example, parse_mode
 from .lines import Line, index_lines
 from .loaders import LOADERS, Loader
 

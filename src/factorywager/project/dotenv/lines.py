@@ -86,6 +86,11 @@ def make_reference(name: str, *, turbo: bool, shadowed: bool = False) -> str:
     return f"${{{prefix}{name.upper()}{_SHADOWED if shadowed else ''}_{os.urandom(4).hex().upper()}}}"
 
 
+def is_reference_variable(name: str) -> bool:
+    """Whether a variable of the environment is that of a reference."""
+    return name.startswith((_PREFIX, _TURBO_PREFIX)) and name[-9:-8] == "_" and _HEX.issuperset(name[-8:])
+
+
 def is_turbo_reference(variable: str) -> bool:
     """Whether Turborepo passes a reference's variable on to its tasks."""
     return variable.startswith(_TURBO_PREFIX)

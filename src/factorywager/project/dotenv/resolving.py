@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from ...flow import Flow
     from ..project import Project
 
+_CALLER = "the environment"
 _MISSING = (ValueStatus.MISSING_REQUIRED, ValueStatus.MISSING_OPTIONAL)
 
 
@@ -58,10 +59,27 @@ class DotenvSources:
             return None
         return read_caller(layout, name, self._environment)
 
+    def select_callers(self, environment: Mapping[str, str], *, callers_first: bool) -> Mapping[str, str]:
+        """The caller's variables that count; a shell may still have values that an earlier `export` gave it."""
+        if callers_first:
+            return environment
+        return {name: value for name, value in environment.items() if name not in self.by_name}
+
+    def is_from_file(self, outcome: ValueOutcome) -> bool:
+        """Whether a value is the one on the variable's line."""
+        layout = self.by_name.get(outcome.name)
+        home = None if layout is None else layout.find_home(outcome.name)
+        return home is not None and outcome.source == home.path
+
+    def is_stored(self, outcome: ValueOutcome) -> bool:
+        """Whether a value is neither from a file nor from the environment."""
+        is_callers = outcome.source in (_CALLER, f"env (${outcome.name})")
+        return outcome.value is not None and not is_callers and not self.is_from_file(outcome)
+
     def take_callers(self, declarations: Iterable[Declaration]) -> dict[str, ValueOutcome]:
         """The outcomes of those variables that the caller has set."""
         return {
-            each.variable: ValueOutcome(each, ValueStatus.RESOLVED, Secret(os.fsencode(text)), "the environment")
+            each.variable: ValueOutcome(each, ValueStatus.RESOLVED, Secret(os.fsencode(text)), _CALLER)
             for each in declarations
             if (text := self.read_caller(each.variable)) is not None
         }
@@ -81,7 +99,11 @@ class DotenvSources:
         return Declaration(name, {**declaration.said, "chain": [at for at in declaration.said["chain"] if at != "env"]})
 
     def complete(
-        self, outcomes: dict[str, ValueOutcome], search: Callable[[list[str]], Flow[dict[str, ValueOutcome]]]
+        self,
+        outcomes: dict[str, ValueOutcome],
+        search: Callable[[list[str]], Flow[dict[str, ValueOutcome]]],
+        *,
+        callers_first: bool,
     ) -> Flow[None]:
         """Give missing variables the values on their lines, and fill in the parts of stored templates.
 
@@ -98,7 +120,8 @@ class DotenvSources:
             while waiting := [name for name in self._list_parts(waiting, known) if name not in known]:
                 further |= yield from search(waiting)
                 known |= further
-            expanders = {layout: self._make_expander(layout, known) for layout in self.layouts}
+            environment = self.select_callers(self._environment, callers_first=callers_first)
+            expanders = {layout: self._make_expander(layout, environment, known) for layout in self.layouts}
             made = {name: self._complete(known[name], expanders[self.by_name[name]]) for name in open_}
             wipe({name: outcomes[name] for name in made})
             outcomes.update(made)
@@ -123,14 +146,16 @@ class DotenvSources:
         found = {name for layout, each in mentioned.items() for name in collect_parts(layout, each)}
         return [name for name in self.by_name if name in found and self._declarations[name].compose is None]
 
-    def _make_expander(self, layout: Layout, known: Mapping[str, ValueOutcome]) -> Expander:
+    def _make_expander(
+        self, layout: Layout, environment: Mapping[str, str], known: Mapping[str, ValueOutcome]
+    ) -> Expander:
         def read_stored(name: str) -> str | None:
             value = known[name].value if name in known else None
             if value is None:
                 return None
             return expander.expand(name, value.reveal()) if _is_template(known[name]) else value.reveal()
 
-        expander = Expander(layout, self._environment, read_stored)
+        expander = Expander(layout, environment, read_stored)
         return expander
 
     def _complete(self, outcome: ValueOutcome, expander: Expander) -> ValueOutcome:
@@ -152,4 +177,4 @@ class DotenvSources:
 
 
 def _is_template(outcome: ValueOutcome) -> bool:
-    return bool(outcome.declaration.expand) and outcome.value is not None and outcome.source != "the environment"
+    return bool(outcome.declaration.expand) and outcome.value is not None and outcome.source != _CALLER

@@ -103,6 +103,8 @@ class Expander:
 
     def expand(self, name: str, template: str) -> str | None:
         """A variable's stored text with its parts filled in; ``None`` if that is not certain."""
+        if "${" not in template and not any(map(self._layout.find_home, list_parts(template))):
+            return template  # a colleague's value, whose $ is only a character
         try:
             return self._fill(template, name, self._layout.find_home(name))
         except _UncertainError:

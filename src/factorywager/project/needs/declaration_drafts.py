@@ -22,6 +22,7 @@ from ...model.dangerous_variables import is_dangerous
 from ...model.ref import entry_name, is_reserved
 from ...model.reference import is_reference, parse
 from ...model.standard_names import name_of
+from ..dotenv.file_names import profile_of
 from ..folders import service_of
 from ..kinds.shapes import type_of
 from ..value_files import ValueFile
@@ -36,39 +37,11 @@ _DESCRIBES: Final = ("about", "docs", "type")
 _STAYS: Final = ".env"  # the file in which `migrate` leaves configuration
 _STAYS_OF_PROFILE: Final = ".env.{profile}"
 _OF_ONE_MACHINE: Final = ".env.local"  # programs that read it prefer its values, and prefer `run`'s to both
-_OF_PROFILE: Final = re.compile(r"(?:.*[/\\])?\.env\.(?!local\Z)([a-z][a-z0-9_-]*)(?:\.local)?")
-# the copy that an editor or a person has left, such as .env.bak, .env.local~ and .env.production.old
-_COPY: Final = re.compile(
-    r"(?i).*(?:~|[._-](?:bak|backup|old|orig|save|saved|copy|tmp|temp|sw[a-p]|rej|dpkg-\w+|\d+))(?:[._-]?\d+)*"
-)
-
-# Parts of the names of example files.
-_EXAMPLE: Final = frozenset({"example", "sample", "template", "dist", "tmpl", "tpl", "defaults", "schema"})
-
-
-def is_example(file: str) -> bool:
-    """Whether a file of this name is an example of another one.
-
-    .. versionadded:: 1.4
-    """
-    name = file.replace("\\", "/").rpartition("/")[2].lower()
-    return not _EXAMPLE.isdisjoint(name.split("."))
-
-
-def is_copy(file: str) -> bool:
-    """Whether a file's name marks it as an old copy of another one, which no program reads."""
-    return _COPY.fullmatch(file) is not None
 
 
 def staying(prefix: str = "") -> dict[str, str]:
     """The sources for what stays in files, the strongest first; the files above a part of a repository have others."""
     return {f"{prefix}dotenv-of-profile": _STAYS_OF_PROFILE, f"{prefix}dotenv": _STAYS}
-
-
-def profile_of(file: str) -> str | None:
-    """The profile whose values a file has, as frameworks name it: ``production`` of ``.env.production``."""
-    found = None if is_copy(file) else _OF_PROFILE.fullmatch(file)
-    return found and found[1]
 
 
 def is_declarable(name: str) -> bool:

@@ -13,9 +13,10 @@ from ...flow import Deadline, Flow
 from ...flow.progress import OnProgress, ignore
 from ...formats import dotenv, shell
 from .. import value_files
+from ..dotenv.file_names import is_copy, is_example
 from ..location import NAME
 from . import foreign_manifests, varlock, wrangler
-from .declaration_drafts import Drafts, is_copy, is_example
+from .declaration_drafts import Drafts
 from .env_reads.languages import is_compose, reader
 from .usage import used, uses_in
 

@@ -32,11 +32,13 @@ from ..exports.registry import EXPORTS
 
 if TYPE_CHECKING:
     from ...project.commands.documents import ExportedAll
+    from ...project.dotenv.delivery import Delivery
     from ...project.manifest.compiled import Manifest
     from ...project.outcome import ValueOutcome
 
 _GITHUB = "github"
 _SYSTEMD = "systemd-creds"
+_SETTINGS = ("NODE_OPTIONS", "TOX_OVERRIDE")  # of a delivery, and no secrets
 _OF_PROJECTS = (*EXPORTS, _GITHUB, _SYSTEMD)
 _FORMS = (*_OF_PROJECTS, *FORMS)
 
@@ -71,7 +73,8 @@ def run(session: Session, options: Options) -> Result[dict[str, str] | ExportedA
     manifest = current.project(session).manifest
     if options.unset:
         return _unset(session, options)
-    chosen = outcomes(session, options)
+    delivery = _begin_delivery(session, options)
+    chosen = outcomes(session, options, delivery)
     secret = [name for name in chosen if manifest.declarations[name].secret]
     note = ""
     if not options.secrets:
@@ -79,7 +82,7 @@ def run(session: Session, options: Options) -> Result[dict[str, str] | ExportedA
         if secret:
             verb = "is" if len(secret) == 1 else "are"
             note = f"{len(secret)} of the declared variables {verb} secret and left out; --secrets prints them"
-    elif secret and sys.stdout.isatty() and not (options.force or options.format == _SYSTEMD):
+    elif (secret or delivery) and sys.stdout.isatty() and not (options.force or options.format == _SYSTEMD):
         raise ArgumentValueError(
             "this would print secrets on the terminal", hint="redirect it, or print them all the same with --force"
         )
@@ -87,6 +90,12 @@ def run(session: Session, options: Options) -> Result[dict[str, str] | ExportedA
         return Result(text=_to_systemd(chosen, Deadline(options.timeout)).removesuffix("\n"), note=note or ())
     # a file has no value for a variable
     values = revealed({name: each for name, each in chosen.items() if each.declaration.file is None})
+    if delivery is not None:
+        session.run(delivery.arrange(values))
+        secret += [name for name, value in delivery.variables.items() if value and name not in (*values, *_SETTINGS)]
+        if withheld := [name for name in values if name not in delivery.variables]:
+            note = f"your dotenv loader sets {', '.join(withheld)}; `--only NAME` exports the stored value itself"
+        values = delivery.variables
     note = note or ("" if values else nothing(manifest))
     if options.format == _GITHUB:
         if refused := kept(_GITHUB, values):
@@ -108,7 +117,23 @@ def nothing(manifest: Manifest) -> str:
     return "the project's file declares no variable; `factorywager add NAME` declares one"
 
 
-def outcomes(session: Session, options: Options) -> dict[str, ValueOutcome]:
+def _begin_delivery(session: Session, options: Options) -> Delivery | None:
+    """For a shell or a CI job, imported secrets are delivered as `run` does it: a loader will run there."""
+    from ...project.delivery import visible
+
+    manifest = current.project(session).manifest
+    is_environment = options.format == _GITHUB or (options.format in EXPORTS and EXPORTS[options.format].unset)
+    if not (manifest.dotenvs or manifest.members) or not is_environment or not options.secrets or options.json:
+        return None
+    from ...project.dotenv.delivery import Delivery, Request, limit_names
+
+    names = visible(manifest, "run", options.scope, options.only, options.besides)
+    admits = limit_names(manifest, names, options.only, options.besides, is_scoped=options.scope is not None)
+    request = Request(os.environ, session.output.warning, named=options.only, admits=admits, callers_first=False)
+    return Delivery(current.resolver(session), request)
+
+
+def outcomes(session: Session, options: Options, delivery: Delivery | None = None) -> dict[str, ValueOutcome]:
     """The values that are delivered.
 
     Raises:
@@ -120,7 +145,7 @@ def outcomes(session: Session, options: Options) -> dict[str, ValueOutcome]:
     manifest = current.project(session).manifest
     names = visible(manifest, "run", options.scope, options.only, options.besides)
     found = session.run(current.resolver(session).resolve_all(names, mint=False, ask=False))
-    current.resolver(session).require(found)
+    current.resolver(session).require(found if delivery is None else delivery.excuse(found))
     return deliverable(manifest, found, "run", options.scope, options.only, options.besides)
 
 
@@ -132,6 +157,10 @@ def _unset(session: Session, options: Options) -> Result[dict[str, str] | Export
         shells = ", ".join(name for name, each in EXPORTS.items() if each.unset is not None)
         raise ArgumentValueError(f"{options.format} has no way to take variables back", hint=f"use one of: {shells}")
     names = visible(current.project(session).manifest, "run", options.scope, options.only, options.besides)
+    if not options.only and options.scope is None:
+        from ...project.dotenv.lines import is_reference_variable
+
+        names += filter(is_reference_variable, os.environ)
     own = kept(options.format, names)
     names = [name for name in names if name not in own]
     note = () if names or own else nothing(current.project(session).manifest)

@@ -27,6 +27,8 @@ from ...project import current
 from ..exports.hooks import HOOKS, Watched, script
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
     from ...project.commands.documents import HookScript
     from ...project.project import Project
 
@@ -86,7 +88,7 @@ def _update(session: Session, shell: str, *, loads: bool) -> tuple[str, list[str
         project = None
     digest = ""
     if project is not None:  # the files' contents, and their last change
-        there = [path for path in project.source_files if os.path.exists(path)]
+        there = [path for path in _list_sources(session, project) if os.path.exists(path)]
         times += [os.stat(path).st_mtime_ns for path in there]
         digest = f"{project.digest} {max(times)} {len(there)}"
     if project is not None and (project.root, digest) == (state.root, state.digest):
@@ -98,7 +100,8 @@ def _update(session: Session, shell: str, *, loads: bool) -> tuple[str, list[str
         text += hook.withdraw(name for name in loaded if name not in former)
     fresh = HookState()
     if project is not None:
-        values = _values(session, shell, notes)
+        own = {name: value for name, value in os.environ.items() if name not in loaded} | former
+        values = _values(session, shell, own, notes)
         former |= {name: os.environ[name] for name in values if name in os.environ and name not in loaded}
         former = {name: former[name] for name in values if name in former}
         for name in too_long(former):
@@ -121,13 +124,23 @@ def _watched(session: Session, since: str, notes: list[str]) -> Watched:
 
     try:
         project = current.project(session)
-        paths = [*project.present, *project.absent, *project.source_files, Trust().record(project)]
+        paths = [*project.present, *project.absent, *_list_sources(session, project), Trust().record(project)]
     except FactoryWagerError as error:
         if not isinstance(error, NotFoundError):
             notes.append(_said(error))
         paths = [os.path.join(here(), name) for name in (NAME, PYPROJECT)]
     there = [path for path in paths if path is not None and os.path.lexists(path)]
     return Watched(since, there, [path for path in paths if path is not None and path not in there])
+
+
+def _list_sources(session: Session, project: Project) -> list[str]:
+    """The files besides its manifests that decide what a project loads."""
+    if not project.manifest.dotenvs:
+        return project.source_files
+    return [
+        *project.source_files,
+        *(path for each in current.resolver(session).dotenv.layouts for path in each.watched),
+    ]
 
 
 def _allowed(session: Session, notes: list[str]) -> Project | None:
@@ -150,7 +163,8 @@ def _said(error: FactoryWagerError) -> str:
     return str(error) if error.hint is None else f"{error}; {error.hint}"
 
 
-def _values(session: Session, shell: str, notes: list[str]) -> dict[str, str]:
+def _values(session: Session, shell: str, own_variables: Mapping[str, str], notes: list[str]) -> dict[str, str]:
+    """The variables to load into a shell that has these of its own."""
     from ...project.delivery import deliverable, visible
     from ...project.outcome import revealed
     from ..exports.kept_names import kept, left_out
@@ -161,13 +175,25 @@ def _values(session: Session, shell: str, notes: list[str]) -> dict[str, str]:
     if own:
         notes.append(left_out(own, "the shell"))
         names = [name for name in names if name not in own]
-    if not names:
+    if not names and not manifest.members:
         return {}
     values = {}
     try:
         found = session.run(current.resolver(session).resolve_all(names))
         given = deliverable(manifest, found, "shell", only=names)
-        values = revealed({name: each for name, each in given.items() if each.declaration.file is None})
+        texts = revealed({name: each for name, each in given.items() if each.declaration.file is None})
+        if manifest.dotenvs or manifest.members:
+            from ...project.dotenv.delivery import Delivery, Request, limit_names
+
+            admits = limit_names(manifest, names, (), (), is_scoped=False)
+            request = Request(
+                own_variables, notes.append, (), "shell", (), admits, callers_first=False, trusted_only=True
+            )
+            delivery = Delivery(current.resolver(session), request)
+            found = delivery.excuse(found)
+            session.run(delivery.arrange(texts))
+            texts = delivery.variables
+        values = texts
         current.resolver(session).require(found)
     except FactoryWagerError as error:
         notes.append(_said(error))

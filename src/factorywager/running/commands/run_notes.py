@@ -28,6 +28,9 @@ def say_nothing(output: Output, project: Project | None) -> None:
         output.note(text)
 
 
+_APPS: Final = ("*/.env", "*/.env.local", "apps/*/.env", "apps/*/.env.local", "packages/*/.env")
+
+
 def _text(project: Project | None) -> str:
     if BROKER in os.environ:
         return "the command gets the placeholders that its caller has, because the broker has the values"
@@ -36,9 +39,13 @@ def _text(project: Project | None) -> str:
         return f"none of the project's variables has a value, so {got}; `factorywager check` shows where it looks"
     if project is not None:
         return f"the project's file declares no variable, so {got}; `factorywager add NAME` declares one"
+    from glob import glob
+
     file = next(filter(os.path.isfile, (".env", ".env.local")), None)
     if file is not None:
         more = f"`factorywager import` moves the secrets of {file} there"
+    elif apps := [path for pattern in _APPS for path in glob(pattern)]:
+        more = f"`fw import` here adds the secrets of {os.path.dirname(min(apps))} and other apps"
     else:
         more = "`factorywager init` begins a project, and `factorywager add NAME` declares what its programs need"
     return f"there is no project file, so {got}; {more}"

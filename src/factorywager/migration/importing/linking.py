@@ -1,0 +1,94 @@
+"""Prepare a colleague's dotenv files, for `setup`: copy the example, and write the lines of stored secrets."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Final
+
+from ...model import Ref
+from ...model.reference import written
+from ...project.dotenv.file_names import LOCAL_SUFFIX, parse_mode
+from ...project.dotenv.forms import choose_form
+from ...project.dotenv.layout import DotenvFile, is_within
+from ...project.dotenv.lines import make_reference
+from ...project.dotenv.loaders import TURBO
+from ...project.dotenv.values import is_sample, list_parts
+from ...project.manifest_file import ManifestChange
+from ...transports.git import committed_at
+from ..drafts import read
+from .rewriting import replace_lines
+
+if TYPE_CHECKING:
+    from ...flow import Deadline, Flow
+    from ...project.dotenv.layout import Layout
+    from ...project.manifest.compiled import Manifest
+
+_EXAMPLES: Final = (".example", ".sample", ".template", ".dist")
+
+
+def plan_copies(layout: Layout) -> list[tuple[str, ManifestChange]]:
+    """The missing files that have an example, each after the example's path."""
+    paths = _list_paths(layout, None)
+    copies = []
+    for path in paths:
+        twin = path.removesuffix(LOCAL_SUFFIX)
+        stems = [path] if twin in paths or os.path.lexists(twin) else [path, twin]
+        examples = [stem + suffix for stem in stems for suffix in _EXAMPLES]
+        example = next((each for each in examples if os.path.isfile(each) and _is_own(layout, each)), None)
+        if example is not None and not os.path.lexists(path) and (raw := read(os.path.realpath(example))) is not None:
+            copies.append((example, ManifestChange(path, None, raw)))
+    return copies
+
+
+def plan_links(
+    layout: Layout, manifest: Manifest, stored: Mapping[str, str], deadline: Deadline
+) -> Flow[list[ManifestChange]]:
+    """The changes that give stored secrets the lines that `import` would have left.
+
+    Only samples are replaced, and only in files that git does not track.
+
+    Args:
+        stored: the values, by variable.
+    """
+    mode = next((each for each in reversed(manifest.profiles) if _list_paths(layout, each)), None)
+    paths = [path for path in _list_paths(layout, mode) if _is_own(layout, path)]
+    untracked = []
+    for path in paths:
+        if (yield from committed_at(path, deadline)) is None:
+            untracked.append(layout.read_file(path) or DotenvFile(path, os.path.realpath(path), mode, {}))
+    files = [file for file in layout.imported if file.path in paths]
+    parts = {part for file in files for line in file.lines.values() for part in list_parts(line.text)}
+    texts: dict[str, dict[str, str]] = {}
+    for name, value in stored.items() if untracked else ():
+        if not _has_only_samples(layout, name, files, untracked):
+            continue
+        file = next((each for each in untracked if name in each.lines), untracked[0])
+        choice = choose_form(layout, file, name, value, is_wanted=name in parts or bool(manifest.members))
+        if choice.form == "reference":
+            texts.setdefault(file.real, {})[name] = make_reference(name, turbo=TURBO in layout.table.loaders)
+        elif name in file.lines or any(name in each.lines for each in files):
+            ref = Ref(manifest.home_of(name), manifest.declarations[name].entry)
+            texts.setdefault(file.real, {})[name] = written(ref, None)
+    before = {path: read(path) for path in texts}
+    return [ManifestChange(path, before[path], replace_lines(before[path] or b"", texts[path])) for path in texts]
+
+
+def _has_only_samples(layout: Layout, name: str, files: Sequence[DotenvFile], untracked: Sequence[DotenvFile]) -> bool:
+    """Whether no line of a variable is `import`'s or the user's own; a tracked file only has defaults."""
+    own = {file.path for file in untracked}
+    lines = [(file.path in own, file.lines[name]) for file in files if name in file.lines]
+    return all(line.form == "value" and (not is_own or is_sample(layout, line)) for is_own, line in lines)
+
+
+def _list_paths(layout: Layout, mode: str | None) -> list[str]:
+    """The table's files of one mode, the strongest first."""
+    paths = [layout.locate(file) for file in layout.table.files if parse_mode(os.path.basename(file)) == mode]
+    return sorted(
+        (path for path in paths if is_within(path, layout.top)), key=lambda path: not path.endswith(LOCAL_SUFFIX)
+    )
+
+
+def _is_own(layout: Layout, path: str) -> bool:
+    """Whether a path stays in the repository; a manifest or a link may name any file."""
+    return is_within(os.path.realpath(path), layout.top)

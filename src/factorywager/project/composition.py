@@ -1,0 +1,91 @@
+"""`Composition`: the values of declarations with ``compose``, made from the outcomes of their inputs."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING
+
+from ..errors import TooLongError
+from ..model import Secret
+from ..model.filters import check_length
+from .manifest.composing import composed, inputs
+from .outcome import ValueOutcome, ValueStatus
+
+if TYPE_CHECKING:
+    from .manifest.compiled import Declaration
+    from .sources.source import SourceAttempt
+
+
+class Composition:
+    """See the module.
+
+    Args:
+        checked: the outcome of a value, after the rules of its declaration.
+        missing: the outcome of a declaration without a value.
+    """
+
+    def __init__(
+        self,
+        checked: Callable[[Declaration, Secret, str, Sequence[SourceAttempt]], ValueOutcome],
+        missing: Callable[[Declaration, Sequence[SourceAttempt], str], ValueOutcome],
+    ) -> None:
+        self._checked = checked
+        self._missing = missing
+
+    def complete(self, needed: Mapping[str, Declaration], outcomes: dict[str, ValueOutcome]) -> None:
+        """Compose values, each after those that it needs; the manifest's check refuses circles."""
+        texts = {
+            name: each.compose for name, each in needed.items() if each.compose is not None and name not in outcomes
+        }
+        waiting = {name: set(inputs(text)) for name, text in texts.items()}
+        size = 0  # of all of them: a value may be made of the one before twice, and that of the one before it
+        while waiting:
+            ready = [name for name, inner in waiting.items() if inner.isdisjoint(waiting)]
+            for name in ready:
+                try:
+                    outcome = self._composed(needed[name], waiting.pop(name), outcomes)
+                    size += 0 if outcome.value is None else len(outcome.value)
+                    check_length(size)
+                except TooLongError as error:
+                    outcome = ValueOutcome(needed[name], ValueStatus.FAILED, None, None, (), error.message, error)
+                outcomes[name] = outcome
+
+    def _composed(
+        self, declaration: Declaration, names: Iterable[str], outcomes: Mapping[str, ValueOutcome]
+    ) -> ValueOutcome:
+        values = {}
+        for name in sorted(names):
+            inner = outcomes[name]
+            if inner.value is None:
+                return self._without(declaration, inner)
+            with inner.value.bytes as view:
+                text = bytes(view)
+            try:
+                values[name] = text.decode()
+            except UnicodeDecodeError:
+                problem = f"it needs {name}, which is not UTF-8 text"
+                return ValueOutcome(declaration, ValueStatus.INVALID, None, None, (), problem)
+        return self._checked(declaration, Secret(composed(declaration.compose, values)), "compose", ())
+
+    def _without(self, declaration: Declaration, inner: ValueOutcome) -> ValueOutcome:
+        """A composed value one of whose inputs has no value."""
+        match inner.status:
+            case ValueStatus.FAILED:
+                problem = f"it needs {inner.name}, which could not be read"
+                return ValueOutcome(declaration, ValueStatus.FAILED, None, None, (), problem, inner.error)
+            case ValueStatus.INVALID:
+                return ValueOutcome(
+                    declaration, ValueStatus.INVALID, None, None, (), f"it needs {inner.name}, which is not valid"
+                )
+            case ValueStatus.WOULD_GENERATE | ValueStatus.WOULD_ASK | ValueStatus.WOULD_LEASE:
+                how = _HOW[inner.status]
+                problem = f"it needs {inner.name}, which would be {how}"
+                return ValueOutcome(declaration, inner.status, None, None, (), problem)
+        return self._missing(declaration, (), f"it needs {inner.name}, which is missing")
+
+
+_HOW = {
+    ValueStatus.WOULD_GENERATE: "generated",
+    ValueStatus.WOULD_ASK: "asked for",
+    ValueStatus.WOULD_LEASE: "made for each run",
+}
