@@ -145,8 +145,9 @@ def test_whoever_leaves_keeps_the_values_and_nothing_else(machine: Machine, tmp_
     follow(page[""], shell)
     assert (home / "shop" / ".env").read_text() == before
     _imported(shell)
+    assert shell.type("fw migrate --forget && echo '# later' >> .env").status == 0
     follow(page["After 30 days"], shell)
-    assert (home / "shop" / ".env").read_text() == before
+    assert (home / "shop" / ".env").read_text() == f"{before}# later\n"
     assert shell.type("fw allow").status == 0
     follow(page["Take everything with you"], shell)
     assert "sk_" in (home / "shop" / "all.json").read_text()
