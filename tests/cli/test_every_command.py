@@ -48,7 +48,7 @@ def _migrated(heard: Heard) -> bool:
     )
     assert ("set", reserved.VAULT) in {(verb, service) for verb, service, _ in own}
     (service,) = {service for _, service, _ in heard}
-    assert str(service).startswith("local.")
+    assert service == "com.factorywager.cli"
     reads = ("get_many", service, ("api-token",))
     (created,) = [at for at, (verb, _, _) in enumerate(heard) if verb in ("create_many", "get_or_create")]
     assert heard[created][2] == ("api-token",)

@@ -79,6 +79,6 @@ def test_the_page_s_program(command: CommandLine, redis: int) -> None:
 def test_the_page_s_issuers_are_as_the_manifest_has_them(command: CommandLine, source: str) -> None:
     declared = _block("toml", f"sources.{source}")
     (command.directory / "factorywager.toml").write_text(f'[project]\nname = "shop"\n{declared}')
-    checked = command("check")
+    checked = command("check", "--verbose")
     assert checked.status == 0, checked.err
     assert "would lease" in checked.out.decode()

@@ -35,6 +35,9 @@ OWN_ENTRIES: Final = {
     "team choose token alice --dry-run": 0,
 }
 
+# Lines that 5e5f8d5 rejected as usage errors, and that have a meaning now.
+ACCEPTED: Final = {"import --undo --all": 0}
+
 
 def _rows(commit: str) -> list[tuple[str, str]]:
     """Each line of a commit's script: its status, and the command."""
@@ -76,4 +79,4 @@ def test_the_script_of_the_second_ends_as_it_did(command: CommandLine) -> None:
 
 @pytest.mark.long
 def test_the_script_of_the_third_ends_as_it_did(command: CommandLine) -> None:
-    assert "\n".join(_differences(_rows("5e5f8d5"), {}, command)) == ""
+    assert "\n".join(_differences(_rows("5e5f8d5"), ACCEPTED, command)) == ""

@@ -181,10 +181,7 @@ def run(session: Session, options: Options) -> Result[Migrated | Reverted | Forg
 def _migrate(
     session: Session, options: Options, migrations: Migrations
 ) -> Result[Migrated | Reverted | Forgotten | MigrationRuns]:
-    names = dict(options.map)
-    for variable, name in options.map:
-        if names[variable] != name:
-            session.output.warning(f"--map names {variable} twice: its entry is {names[variable]}, and not {name}")
+    _warn_of_repeated_maps(session, options)
     if _only_in_environment(options):
         session.output.note("there is no .env here: the environment has the values, as with --from-env")
         options.from_env = True
@@ -240,6 +237,13 @@ def _migrate(
             raise
         return report.result(error)  # Ctrl-C too: the report must say what was written
     return report.result()
+
+
+def _warn_of_repeated_maps(session: Session, options: Options) -> None:
+    names = dict(options.map)
+    for variable, name in options.map:
+        if names[variable] != name:
+            session.output.warning(f"--map names {variable} twice: its entry is {names[variable]}, and not {name}")
 
 
 def _would_overwrite(
