@@ -77,6 +77,8 @@ CONFIG = "require('dotenv').config"
         ("a.go", f'{VIPER}viper.SetConfigFile(".env")', "viper"),
         ("a.go", f'{VIPER}viper.SetConfigFile(".env")\nviper.AutomaticEnv()', "viper-env"),
         ("a.go", f'{VIPER}viper.SetConfigFile("config.yaml")', ""),
+        ("a.go", f'{VIPER}viper.SetConfigFile(".env")\nviper.AutomaticEnv()\nviper.Unmarshal(&c)', "viper"),
+        ("a.go", f'{VIPER}viper.SetConfigFile(".env")\nviper.AutomaticEnv()\nviper.SetEnvPrefix("a")', "viper"),
         ("a.rs", "dotenvy::dotenv().ok();", "dotenvy"),
         ("A.java", "import io.github.cdimascio.dotenv.Dotenv;", "unknown"),
         ("package.json", package("next"), "next"),

@@ -261,8 +261,10 @@ def _find_go(source: Source) -> _Found:
         for arguments in source.find_calls(rf"\b{library}\.(?:Load|Over[lL]oad|Read)"):
             yield loader, source.locate_argument(arguments) if arguments else source.locate_default(".env")
     if "spf13/viper" in source.text:
+        # Unmarshal sees only the keys that the file has, and with a prefix Viper looks for other variables.
+        needs_file = source.has(r"(?<!json)(?<!yaml)\.Unmarshal(?:Exact)?\(|\.SetEnvPrefix\(")
+        yield "viper" if needs_file else "viper-env", ()
         loader = "viper-env" if source.has(r"\.AutomaticEnv\(") else "viper"
-        yield loader, ()
         for arguments in source.find_calls(r"\.SetConfigFile"):
             yield loader, source.locate_named(arguments) or source.locate_named(source.text, 0)
         for stem in re.findall(r'\.SetConfigName\("([\w.-]*)"\)', source.text):

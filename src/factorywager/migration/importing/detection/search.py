@@ -36,6 +36,8 @@ def find_uses(tree: Tree) -> list[Use]:
                 for line in package.scripts:
                     uses += find_command_uses(tree, package.path, line, [folder])
             uses += _read_file(tree, folder, name)
+    if any(use.loader == "viper" and not use.paths for use in uses):  # some file unmarshals Viper's global state
+        uses = [use._replace(loader="viper") if use.loader == "viper-env" else use for use in uses]
     called: dict[str, set[str]] = defaultdict(set)
     for use in uses:
         if not use.weak and (use.paths or use.evidence.rpartition(".")[2] in LANGUAGES):

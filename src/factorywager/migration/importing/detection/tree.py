@@ -9,7 +9,8 @@ from collections.abc import Iterable, Iterator
 from fnmatch import fnmatchcase
 from typing import Final, NamedTuple
 
-from ....project.dotenv.layout import is_dotenv_name, is_searched
+from ....project.dotenv.file_names import is_dotenv_name
+from ....project.dotenv.layout import is_searched
 from ....transports.files.reading import read_found
 
 # Far above what large monorepos need; they end the search of a folder that is no project, such as a home directory.
