@@ -215,6 +215,12 @@ BUILD = {"compose.yaml": "services:\n  a:\n    build: .", "Dockerfile": "COPY . 
         ({"bun.lock": "", "a.py": "for a in open('.env'): a.split('=', 1)"}, "unknown", "a.py parses .env itself"),
         ({"a.sh": "export $(cat .env | xargs)"}, "unknown", "a.sh parses .env itself"),
         ({"a.sh": "while read a; do :; done < .env"}, "unknown", "a.sh parses .env itself"),
+        ({"compose.yaml": "services: {}", "Makefile": "up:\n\tsudo docker compose up"}, "compose", "Makefile starts"),
+        (
+            {"pyproject.toml": 'dependencies = ["environs"]\nenv-include = ["A"]'},
+            "python-dotenv",
+            "pyproject.toml limits",
+        ),
         ({"a.go": "godotenv.Overload()"}, "godotenv", "a.go lets .env override"),
         ({"composer.json": '{"require": {"laravel/framework": "^12"}}'}, "phpdotenv", "`php artisan serve`"),
         ({"package.json": package("dotenv", dev="NODE_OPTIONS=--inspect node .")}, "dotenv", "NODE_OPTIONS"),

@@ -28,6 +28,8 @@ _DOTENV_CLI: Final = re.compile(
 _INSTALLS: Final = re.compile(r"\b(?:install|add|i|echo|import|require)\s")
 
 _DOCKER: Final = "{evidence} passes {file} to `docker --env-file`, so that container will not get the moved secrets."
+_SUDO: Final = "{evidence} starts Compose with sudo, which drops the moved secrets of {file}; use `sudo -E`."
+_HATCH: Final = "{evidence} limits Hatch's environment with `env-include`, which can hide the moved secrets of {file}."
 _EDITOR: Final = "{evidence} loads {file} for the debugger, which gets the moved secrets only under `fw run`."
 
 
@@ -50,7 +52,7 @@ def find_script_uses(tree: Tree, path: str, text: str) -> Iterator[Use]:
     if name.endswith(".json"):
         text = re.sub(r'",\s*\n\s*"', '", "', text)
     for line in text.split("\n"):
-        if len(line) < 2000 and re.search("env|foreman|honcho|overmind|heroku|bun|goreman", line):
+        if len(line) < 2000 and re.search("env|sudo|foreman|honcho|overmind|heroku|bun|goreman", line):
             yield from find_command_uses(tree, path, line, folders)
 
 
@@ -91,6 +93,8 @@ def _find_settings(tree: Tree, path: str, text: str, folders: list[str]) -> Iter
     elif name in ("pyproject.toml", "pytest.ini", "tox.ini"):
         yield Use("python-dotenv", path, locate(r"\benv_?files? *=(.*(?:\n[ \t]+.+)*)"))
         yield Use(UNKNOWN, path, locate(r"\bfile\|(\S+)"), PARSES)
+        if re.search(r"(?m)^env-include *=", text):
+            yield Use("", path, join_paths(folder, [".env"]), _HATCH)
 
 
 def _find_supabase_uses(tree: Tree, path: str, text: str) -> Iterator[Use]:
@@ -128,6 +132,8 @@ def _read_shell_command(command: str) -> _Found:
             r"(?:\bthen|\bdo|-c|\":|cmd:|=) *$", command[: found.start()]
         ):
             yield "shell", [found[1].rstrip(")")], ""
+    if re.match(r"[\s@]*sudo docker[ -]compose\b.* (?:up|run)\b", command):
+        yield "", [".env"], _SUDO
     if piped := re.search(r"\b(export|env|eval|source) +\"?(?:[$<]+\(|`)(?:cat|grep|egrep|sed|xargs|<)(.*)", command):
         words = re.findall(r"[^\s|()`<]+", piped[2])
         if piped[1] in ("eval", "source"):
