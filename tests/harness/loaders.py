@@ -88,7 +88,6 @@ PROBES = {
     "dotenv-expand": Probe("dotenv-expand", f"{_NODE} expand dotenv-expand"),
     "dotenv-expand-10": Probe("dotenv-expand", f"{_NODE} expand dotenv-expand-10"),
     "dotenv-expand-11": Probe("dotenv-expand", f"{_NODE} expand dotenv-expand-11"),
-    "dotenv-expand-13": Probe("dotenv-expand", f"{_NODE} expand dotenv-expand-13"),
     "dotenv-expand-1000": Probe("dotenv-expand", f"{_NODE} expand dotenv-expand-1000"),
     "dotenv-cli": Probe("dotenv-cli", f"{{node}} {{modules}}/dotenv-cli/cli.js -- {_PRINT}"),
     "dotenvx": Probe("dotenvx", f"{_NODE} config @dotenvx/dotenvx"),

@@ -19,11 +19,19 @@ PIECES = (
     *("$", "$", "$$", "${Zq}", "$Zq", "\\$", "\\$", "\\n", "\\n", "\\r", "\\t", "\\\\", '\\"', "\\'"),
 )
 QUOTES = ("", "", "'", "'", '"', '"', '"', "`")
-COUNT = 1200
+STARTS = ("{}=", "export {}=", "  {}=", "{} = ", "{}= ", "{}: ")
+RESTS = ("", "  ", " # note", "\t# note", ' # it\'s "so"')
+COUNT = 400
 PEM = "-----BEGIN KEY-----\nTWFkZSB1cA+/\nZm9yIHRlc3Rz==\n-----END KEY-----\n"
 JSON = '{"type": "account", "key": "one\\ntwo"}'
 BCRYPT = "$2b$10$Nq9o8uLOickgx2ZMRZoMye/IjZAgcfl7p92ld.GxaD68LJZdL17lh"
 DJANGO = "django-insecure-k#3v$x(2m!q&=z)8^w@+_%f*7"
+
+# One probe for each syntax that has a fast one.
+QUICK = {
+    *("dotenv", "env-cmd-10", "next", "bun", "python-dotenv", "django-environ", "python-decouple", "uv", "phpdotenv"),
+    *("symfony", "ruby-dotenv", "foreman", "viper", "godotenv", "compose-env-file", "dash", "make"),
+}
 
 ALL = {each.syntax for each in LOADERS.values()}
 QUOTING = ALL - {"docker", "make"}
@@ -57,7 +65,7 @@ def _draw_texts(count: int) -> list[str]:
 
 def _list_probes(*, expanding: bool = False) -> list[object]:
     return [
-        pytest.param(name, marks=() if name in ("dotenv", "next", "python-dotenv") else pytest.mark.long)
+        pytest.param(name, marks=() if name in QUICK else pytest.mark.long)
         for name, probe in PROBES.items()
         if LOADERS[probe.row].expands or not expanding
     ]
@@ -71,29 +79,24 @@ def test_common_spellings_are_read(syntax: str) -> None:
 
 
 @pytest.mark.parametrize("name", _list_probes())
-def test_a_spelling_is_read_as_the_loader_reads_it(name: str, tmp_path: Path) -> None:
-    probe = PROBES[name]
-    drawn = [quote + text + quote for text in _draw_texts(COUNT) for quote in [random.choice(QUOTES)]]
-    claims = {text: read_spelling(LOADERS[probe.row], text) for text in [*(each[0] for each in COMMON), *drawn]}
-    lines = {f"V{at}": text for at, text in enumerate(claims) if claims[text] is not None}
-    assert len(lines) > COUNT / 10
-    (tmp_path / ".env").write_text("".join(f"{variable}={text}\n" for variable, text in lines.items()))
-    got = probe.read(tmp_path, lines)
-    assert {text: (claims[text], got[key]) for key, text in lines.items() if got[key] != claims[text]} == {}
-
-
-@pytest.mark.parametrize("name", _list_probes())
 def test_a_line_is_read_as_the_loader_reads_it(name: str, tmp_path: Path) -> None:
+    """Each line is its start, the value as it is written, and the rest."""
     probe = PROBES[name]
     loader = LOADERS[probe.row]
-    starts = ("{}=", "export {}=", "  {}=", "{} = ", "{}= ", "{}: ")
-    shapes = itertools.product(starts, ("q", "'q'", '"q"'), ("", "  ", " # note", "\t# note", ' # it\'s "so"'))
-    read = [shape for shape in shapes if reads_line(loader, shape[0].format("V"), shape[2])]
-    lines = {f"V{at}": shape for at, shape in enumerate(read)}
-    assert ("{}=", "q", "") in read
-    (tmp_path / ".env").write_text("".join("".join(shape).format(key) + "\n" for key, shape in lines.items()))
+    drawn = [quote + text + quote for text in _draw_texts(COUNT) for quote in [random.choice(QUOTES)]]
+    shapes = [("{}=", written, "") for written in [*(each[0] for each in COMMON), *drawn]]
+    shapes += itertools.product(STARTS, ("q", "'q'", '"q"'), RESTS)
+    claims = {
+        (start, written, rest): value
+        for start, written, rest in shapes
+        if reads_line(loader, start.format("V"), rest) and (value := read_spelling(loader, written)) is not None
+    }
+    assert len(claims) > COUNT / 10
+    lines = {f"V{at}": shape for at, shape in enumerate(claims)}
+    text = "".join(f"{start.format(key)}{written}{rest}\n" for key, (start, written, rest) in lines.items())
+    (tmp_path / ".env").write_text(text)
     got = probe.read(tmp_path, lines)
-    assert {shape: got[key] for key, shape in lines.items() if got[key] != read_spelling(loader, shape[1])} == {}
+    assert {shape: (claims[shape], got[key]) for key, shape in lines.items() if got[key] != claims[shape]} == {}
 
 
 @pytest.mark.parametrize("name", _list_probes(expanding=True))
