@@ -120,7 +120,7 @@ class ConfigBody(BoundBody):
         def find(service: str) -> Flow[str]:
             return revealed_value(operations, Ref(service, "db-host"), find_url(operations, service, self._services))
 
-        return self._or_in_project(find(self._service), find) if self._unnamed else find(self._service)
+        return self._or_in_project("db-password", find(self._service), find) if self._unnamed else find(self._service)
 
     @verb
     def resolve(self, name: str, env: str | None = None, *, default: str = MISSING) -> Flow[str]:
@@ -174,7 +174,7 @@ class ConfigBody(BoundBody):
         variables = standard_names.variables_of(self._service, name) if env is None else (env,)
         found = self._find(ref, *variables)
         if self._unnamed:
-            return self._or_in_project(found, lambda service: self._find(Ref(service, ref.name), *variables))
+            return self._or_in_project(ref.name, found, lambda service: self._find(Ref(service, ref.name), *variables))
         return self._or_earlier(ref, found) if self._moved else found
 
     def _find(self, ref: Ref, *variables: str, read: Read | None = None) -> Flow[str]:
@@ -183,15 +183,18 @@ class ConfigBody(BoundBody):
         operations, named = self._secrets.operations.texts, [read_name(each) for each in variables]
         return revealed_value(operations, ref, hybrid(operations, ref, named, self._services, read))
 
-    def _or_in_project(self, flow: Flow[str], find: Callable[[str], Flow[str]]) -> Flow[str]:
+    def _or_in_project(self, name: str, flow: Flow[str], find: Callable[[str], Flow[str]]) -> Flow[str]:
+        from . import in_project
+
+        own = yield from in_project.find_own_service(self._secrets.operations, self._ref(name))
+        if own is not None:
+            return (yield from find(own))
         try:
             return (yield from flow)
         except NotFoundError as error:
             if error.service != self._service:  # a reference leads nowhere
                 raise
             missing = error
-        from . import in_project
-
         return (yield from in_project.first(missing, find))
 
     def _or_earlier(self, ref: Ref, flow: Flow[str]) -> Flow[str]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Container, Sequence
+from collections.abc import Callable, Collection, Container, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -125,8 +125,13 @@ def store(operations: Operations, service: str, given: Database) -> Flow[None]:
     return operations.set_many(service, given.values())
 
 
-def load(operations: Operations, service: str) -> Flow[Database]:
+def load(
+    operations: Operations, service: str, settings: Callable[[str], str | None] = lambda _: None
+) -> Flow[Database]:
     """Read all five, as `store` or a migration has named them; one that is a reference is followed.
+
+    Args:
+        settings: returns the value of a variable that has no entry, such as ``DATABASE_HOST`` in a dotenv file.
 
     Raises:
         NotFoundError: some are missing, and the message names them; or a reference names an entry that does not exist.
@@ -134,6 +139,9 @@ def load(operations: Operations, service: str) -> Flow[Database]:
     """
     found = yield from operations.get_many(service, _names(service))
     names = yield from _in_use(operations, service, found)
+    for name, stored in names.items():
+        if stored not in found and (text := settings(standard_names.variable_of(standard_names.SERVICE, name))):
+            found[stored] = Secret(text)
     missing = [name for name in names.values() if name not in found]
     if missing:
         raise operations.error(

@@ -1,7 +1,8 @@
 """The entries of the program's project, for programs that name no service.
 
-`migrate` stores a project's values in the project's own service.  `SecretsManager` and `HybridConfig` without a service
-look there after the default one.
+`import` stores a project's values in the project's own service.  `SecretsManager` and `HybridConfig` without a service
+look there after the default one.  If both have an entry, `HybridConfig` takes the project's; `SecretsManager` takes the
+default one's, to which it also writes.
 """
 
 from __future__ import annotations
@@ -29,6 +30,16 @@ def get(operations: Operations, name: str) -> Flow[str | None]:
         value = yield from operations.get(ref)
         if value is not None:
             return operations.text(ref, (yield from follow(operations, value)))
+    return None
+
+
+def find_own_service(operations: Operations, shared: Ref) -> Flow[str | None]:
+    """The project's service, if it has an entry that the shared service has too: that one may be another project's."""
+    with suppress(FactoryWagerError):  # the read that follows reports it
+        for service in _services():
+            own = yield from standing(operations, Ref(service, shared.name))
+            if service != shared.service and (yield from operations.exists(own)):
+                return service if (yield from operations.exists(shared)) else None
     return None
 
 

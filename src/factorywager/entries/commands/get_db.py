@@ -25,7 +25,10 @@ class Options(CommonOptions):
 
 def run(session: Session, options: Options) -> Result[Database | DatabaseUrl]:
     try:
-        found = session.run(database.load(session.operations, service_of(session, DATABASE_NAMES)))
+        service = service_of(session, DATABASE_NAMES)
+        found = session.run(
+            database.load(session.operations, service, lambda name: _read_setting(session, service, name))
+        )
     except NotFoundError as error:
         from ...project.commands.whereabouts import advise
 
@@ -37,6 +40,18 @@ def run(session: Session, options: Options) -> Result[Database | DatabaseUrl]:
     password = found.password.reveal() if options.show else REDACTED
     rows = [(field, password if field == "password" else str(value)) for field, value in found._asdict().items()]
     return Result(lambda: _document(found), table=Table(("FIELD", "VALUE"), rows))
+
+
+def _read_setting(session: Session, service: str, name: str) -> str | None:
+    """A part that `import` left in the project's dotenv file; never for the password of another service."""
+    from ...project import current
+
+    manifest = current.manifest(session)
+    if manifest is None or not manifest.dotenvs or service not in manifest.services:
+        return None
+    from ...project.dotenv.values import Expander
+
+    return Expander(current.resolver(session).dotenv.layouts[-1], {}, lambda _: None).read(name)
 
 
 def _document(found: database.Database) -> Database:
