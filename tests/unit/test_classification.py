@@ -33,6 +33,18 @@ def test_every_shape_is_known_by_a_mark(token: Token, data: st.DataObject) -> No
     assert suspect("whatever", value) is not None
 
 
+@pytest.mark.parametrize(
+    ("name", "value"),
+    [
+        ("ACCESS_TOKEN_DURATION", "15m"),
+        ("RESET_PASSWORD_WITHIN", "6.hours"),
+        ("GOOGLE_APPLICATION_CREDENTIALS", "gcp_key.json"),
+    ],
+)
+def test_a_setting_about_a_secret_is_no_secret(name: str, value: str) -> None:
+    assert suspect(name, value) is None
+
+
 def test_names_are_distinct_and_revocations_are_sentences() -> None:
     assert len({token.name for token in TOKENS}) == len(TOKENS)
     for token in TOKENS:

@@ -66,7 +66,7 @@ _HARMLESS_WORDS: Final = _words(
     "lifespan window interval bucket budget usage address realm service strategy driver backend engine class plugin "
     "module schema iss aud site page description title label note notes comment encoding charset pattern regex "
     "attempts retries cost rounds iterations bytes chars characters placeholder example environment target ref refs "
-    "manager hasher hashers encoder validator validators verifier accessor"
+    "manager hasher hashers encoder validator validators verifier accessor duration within alphabet"
 )
 # Members in which docker compose and Helm name secrets that are elsewhere.
 _NAMES_OF_SECRETS: Final = MarkedPattern(
@@ -127,7 +127,11 @@ def _verdict(words: Sequence[str], text: str, *, last: bool, alone: bool) -> boo
         alone: whether the last part of the name is only KEY.
     """
     word, before = words[-1], "".join(words[-2:-1])
-    if last and word in ("key", "keys") and (before in _KINDS_OF_KEYS or (alone and "jwt" in words)):
+    if (
+        last
+        and word in ("key", "keys")
+        and (before in _KINDS_OF_KEYS or (alone and "jwt" in words) or "inngest" in words)
+    ):
         return True
     if last and word in ("key", "keys") and before and not alone:
         return None if before.isdigit() else before not in _KEYS_OF_OTHER_KINDS  # S3_KEY, KEYS_1_KEY
@@ -161,7 +165,8 @@ def _parts(word: str) -> list[str]:
 
 def is_setting(text: str) -> bool:
     """Whether this is a setting about a secret: a short number (``MAX_TOKENS=4``) or a path (``PASSWORD=/run/…``)."""
-    return (text.isdigit() and len(text) < 4) or text.startswith(_FOLDERS)
+    is_file = text.endswith((".json", ".pem", ".p12")) and len(text) < 64 and set(text).isdisjoint(":@= ")
+    return (text.isdigit() and len(text) < 4) or text.startswith(_FOLDERS) or is_file
 
 
 def is_plain(text: str) -> bool:

@@ -180,6 +180,8 @@ class _Reader:
         while not self._text.startswith(end, at):
             item, at = self._flow(at)
             at = self._after_space(at)
+            if isinstance(item, dict | list) and (mark == "{" or self._text.startswith(":", at)):
+                raise ValueError("a key is not a text")  # a template's {{name}}
             if self._text.startswith(":", at):
                 at = self._after_space(at + 1)
                 value = None
