@@ -134,7 +134,7 @@ def test_another_request_is_added_to_the_list(before: str, after: str, key: str)
 
 
 def test_a_table_without_room_is_left_to_the_user() -> None:
-    file = ManifestFile("/p/factorywager.toml", (), b"secrets = { A = {} }\n")
+    file = ManifestFile("/p/factorywager.toml", (), b"secrets = { A = { tags = [] } }\n")
     with pytest.raises(ConflictError, match="as it is written") as caught:
         file.requesting("A", _NEW)
     assert _NEW in (caught.value.hint or "")

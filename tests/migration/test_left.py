@@ -239,7 +239,10 @@ def test_a_value_around_a_secret_that_cannot_go_is_named(command: CommandLine) -
 def test_git_still_has_the_values_of_a_committed_file(command: CommandLine) -> None:
     require("git")
     (command.directory / ".env").write_text("API_TOKEN=Kq9vT2xLw8Zr01\n")
-    assert "git still has" not in command("import").err
-    assert command("import", "--undo").status == 0
+    assert "git still has" not in command("migrate", "--replace", "--declare").err
+    assert command("migrate", "--replace", "--declare", "--undo").status == 0
     command.shell("git init -q && git add -f .env && git -c user.name=a -c user.email=a@example.com commit -q -m a")
-    assert "git still has .env with these values: `factorywager scan` shows which to replace" in command("import").err
+    assert (
+        "git still has .env with these values: `factorywager scan` shows which to replace"
+        in command("migrate", "--replace", "--declare").err
+    )

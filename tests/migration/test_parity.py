@@ -48,7 +48,7 @@ def test_what_only_the_source_code_or_another_profile_has_is_not_required(comman
     }
     for name, text in files.items():
         (command.directory / name).write_text(text)
-    done = command("import")
+    done = command("migrate", "--replace", "--declare")
     assert "moves the secrets of .env.local or .env.production, too" in done.err
     shown = command("run", "--", "sh", "-c", "echo $API_KEY ${PORT-none}")
     assert shown.out == b"kjhsdf87sdfkjh234 none\n", shown.err  # .env.local decides on PORT in programs that read it
@@ -61,7 +61,7 @@ def test_a_profile_s_file_goes_to_the_profile(files: tuple[str, ...], command: C
     (command.directory / ".env").write_text(_KEY)
     production = command.directory / ".env.production"
     production.write_text("API_KEY=made-up-production-1\n")
-    refused = command("import", *files)
+    refused = command("migrate", "--replace", "--declare", *files)
     assert refused.err.endswith("hint: migrate the files one after the other\n")
     for file in files:
         assert command("import", file).status == 0
@@ -75,14 +75,14 @@ def test_a_profile_s_file_goes_to_the_profile(files: tuple[str, ...], command: C
 def test_a_profile_that_the_project_lacks_is_named(command: CommandLine) -> None:
     (command.directory / ".env.production").write_text("API_KEY=made-up-production-1\n")
     (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n')
-    refused = command("import", ".env.production")
+    refused = command("migrate", "--replace", "--declare", ".env.production")
     assert (refused.status, "[profiles.production]" in refused.err) == (2, True)
 
 
 def test_run_warns_of_a_file_that_has_another_value(command: CommandLine) -> None:
     env = command.directory / ".env"
     env.write_text(f"{_KEY}PORT=3000\n")
-    assert command("import").status == 0
+    assert command("migrate", "--replace", "--declare").status == 0
     assert command("run", "--", "true").err == ""
     assert command("run", "--", "true", env={"PORT": "5000"}).err == ""  # the user has chosen it
     with env.open("a") as file:
@@ -92,9 +92,9 @@ def test_run_warns_of_a_file_that_has_another_value(command: CommandLine) -> Non
     assert ".env has a different value of API_KEY, which the command does not get: `factorywager import`" in done.err
     assert "made-up" not in done.err
     assert command("run", "--", "true").err == ""  # a script is told once
-    refused = command("import")
+    refused = command("migrate", "--replace", "--declare")
     assert (refused.status, "--force" in refused.err, "--service" in refused.err) == (12, True, False)
-    assert command("import", "--force").status == 0
+    assert command("migrate", "--replace", "--declare", "--force").status == 0
     assert command("run", "--", "printenv", "API_KEY").out == b"made-up-and-later\n"
 
 
@@ -103,10 +103,10 @@ def test_a_program_gets_what_was_left_in_the_file(command: CommandLine) -> None:
     (command.directory / ".env").write_text(
         f"{_KEY}B_TOKEN=made-up-b\nC_URL=redis://:${{C_PASSWORD:-made-up-c}}@localhost\n"
     )
-    done = command("import", "--except", "B_TOKEN")
+    done = command("migrate", "--replace", "--declare", "--except", "B_TOKEN")
     assert "C_URL stays as it is" in done.err
     assert "others have to type" not in done.err  # they have to type every secret
     line = 'echo "$API_KEY $B_TOKEN $C_URL"'
     assert command("run", "--", "sh", "-c", line).out == b"kjhsdf87sdfkjh234 made-up-b redis://:made-up-c@localhost\n"
-    assert command("import", "--only", "B_TOKEN").status == 0
+    assert command("migrate", "--replace", "--declare", "--only", "B_TOKEN").status == 0
     assert command("run", "--", "printenv", "B_TOKEN").out == b"made-up-b\n"

@@ -30,7 +30,7 @@ def _delivered(command: CommandLine, part: str) -> str:
 
 @pytest.mark.long
 @pytest.mark.parametrize("order", [_PARTS, _PARTS[::-1]], ids=" ".join)
-@pytest.mark.parametrize("lines", [["import"], ["init", "migrate --replace"]], ids=" ".join)
+@pytest.mark.parametrize("lines", [["migrate --replace --declare"], ["init", "migrate --replace"]], ids=" ".join)
 def test_each_part_keeps_its_own_values(order: tuple[str, ...], lines: list[str], repository: CommandLine) -> None:
     for part in order:
         for line in lines:
@@ -54,17 +54,17 @@ def test_a_part_never_gets_the_value_of_the_project_above(repository: CommandLin
 
 
 def test_run_warns_in_a_part_that_was_not_imported(repository: CommandLine) -> None:
-    assert repository("import").status == 0
+    assert repository("migrate", "--replace", "--declare").status == 0
     assert "warning: .env has different values of DATABASE_URL, PORT" in _delivered(repository, "web")
 
 
 def test_a_file_is_imported_from_the_folder_above(repository: CommandLine) -> None:
     (repository.directory / "web/package.json").write_text('{"scripts": {"start": "node server.js"}}')
-    done = repository("import", "web/.env")
+    done = repository("migrate", "--replace", "--declare", "web/.env")
     assert "wrote web/factorywager.toml" in done.err
     assert "in web, `factorywager run -- npm start` gives a program the values" in done.err
-    assert repository("import").status == 0
-    refused = repository("import", "api/.env")
+    assert repository("migrate", "--replace", "--declare").status == 0
+    refused = repository("migrate", "--replace", "--declare", "api/.env")
     assert (refused.status, "give api values of its own" in refused.err) == (12, True)
     assert [_delivered(repository, part)[22:25] for part in (".", "web")] == ["-.@", "-we"]
 
@@ -74,7 +74,7 @@ def test_a_folder_without_programs_belongs_to_the_project(repository: CommandLin
     folder = repository.directory / "settings"
     folder.mkdir()
     (folder / ".env").write_text("MAIL_TOKEN=made-up-1234567\n")
-    assert "declared MAIL_TOKEN in ../factorywager.toml" in _within(repository, "settings")("import").err
+    assert b"Wrote ../factorywager.toml" in _within(repository, "settings")("import").out
     assert repository("run", "--", "printenv", "MAIL_TOKEN").out == b"made-up-1234567\n"
 
 

@@ -51,13 +51,13 @@ def test_a_project_file_that_is_gone_is_written_anew(shop: CommandLine) -> None:
     refused = shop("run", "--", "echo", "started")
     assert (refused.status, refused.out) == (3, b"")
     assert "DATABASE_URL, API_TOKEN" in refused.err
-    assert "`factorywager import`" in refused.err
+    assert "`fw import`" in refused.err
     assert shop("run", "--", "echo", "started", env={"DATABASE_URL": "x", "API_TOKEN": "x"}).out == b"started\n"
     assert shop("get", "api-token").out == b"made-up-1234567\n"
     assert shop("import").status == 0
     assert file.read_text() == before
     assert _delivered(shop) == "postgres://app:made-up@db/shop made-up-1234567 3000\n"
-    assert b"factorywager.toml  removed" in shop("import", "--undo").out
+    assert b"removed factorywager.toml" in shop("import", "--undo").out
 
 
 def test_a_comment_that_a_person_has_made_is_none(command: CommandLine) -> None:
@@ -67,15 +67,15 @@ def test_a_comment_that_a_person_has_made_is_none(command: CommandLine) -> None:
     assert command("run", "--", "echo", "started").out == b"started\n"
 
 
-def test_import_declares_what_stays_if_there_is_no_secret(command: CommandLine) -> None:
+def test_declare_declares_what_stays_if_there_is_no_secret(command: CommandLine) -> None:
     (command.directory / ".env").write_text("PORT=3000\n")
     assert "`factorywager import`" in command("run", "--", "true").err
-    done = command("import")
+    done = command("migrate", "--replace", "--declare")
     assert (done.status, "wrote factorywager.toml with one variable" in done.err) == (0, True)
     assert command("run", "--", "printenv", "PORT").out == b"3000\n"
     (command.directory / "factorywager.toml").unlink()
     (command.directory / ".env").write_text("")
-    command("import")
+    command("migrate", "--replace", "--declare")
     assert not (command.directory / "factorywager.toml").exists()
 
 
@@ -94,6 +94,6 @@ def test_a_link_to_the_file_counts_as_the_file(command: CommandLine) -> None:
     (shared / ".env").write_text("API_TOKEN=made-up-1234567\n")
     (command.directory / ".env").symlink_to("shared/.env")
     done = command("import")
-    assert "`factorywager run -- COMMAND`" in done.err
-    assert "too" not in done.err
+    assert b"fw run -- COMMAND" in done.out
+    assert b"More secrets" not in done.out
     assert command("run", "--", "printenv", "API_TOKEN").out == b"made-up-1234567\n"

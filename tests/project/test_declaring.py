@@ -214,7 +214,7 @@ def test_what_another_program_puts_into_a_file_is_not_demanded(command: CommandL
     """`op run --env-file .env`, `dotenvx run` and `sops exec-env` give it to the program."""
     sops = "sops_version=3.9.0\nsops_mac=ENC[AES256_GCM,data:a,iv:b,tag:c,type:str]\n"
     (command.directory / ".env").write_text(f"API_TOKEN=op://Dev/shop/token\nSTRIPE_KEY=encrypted:BE9Y7LKA\n{sops}")
-    assert command("import").status == 0
+    assert command("migrate", "--replace", "--declare").status == 0
     assert _written(command.directory)["secrets"] == {name: {"required": False} for name in ("API_TOKEN", "STRIPE_KEY")}
     assert command("run", "--", "true").status == 0
     (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n[secrets.API_TOKEN]\n')
@@ -228,7 +228,7 @@ def test_another_work_tree_is_led_to_the_ignored_file(command: CommandLine) -> N
     git = ["git", "-c", "user.name=a", "-c", "user.email=a@example.com"]
     (command.directory / ".env").write_text("API_TOKEN=made-up-token-1234567\nPORT=80\n")
     (command.directory / ".gitignore").write_text(".env\n/other\n")
-    assert command("import").status == 0
+    assert command("migrate", "--replace", "--declare").status == 0
     for each in (["init", "-q"], ["add", "."], ["commit", "-qm", "a"], ["worktree", "add", "-q", "other"]):
         subprocess.run([*git, *each], cwd=command.directory, check=True, timeout=60)
     done = command.shell("cd other && factorywager run -- true")
@@ -243,21 +243,26 @@ def test_what_symfony_writes_into_a_new_file_is_no_secret(command: CommandLine) 
         'DATABASE_URL="postgresql://app:!ChangeMe!@127.0.0.1:5432/app"\nMAILER_DSN=null://null\n'
     )
     (command.directory / ".env.local").write_text("DATABASE_URL=postgresql://app:made-up-1@127.0.0.1/app\n")
-    assert "`factorywager import .env.local` moves the secrets of .env.local" in command("import").err
+    assert (
+        "`factorywager import .env.local` moves the secrets of .env.local"
+        in command("migrate", "--replace", "--declare").err
+    )
     assert "`factorywager migrate .env.local --only DATABASE_URL` stores" in command("run", "--", "true").err
-    assert command("import", ".env.local").status == 0
+    assert command("migrate", "--replace", "--declare", ".env.local").status == 0
     done = command("run", "--", "printenv", "DATABASE_URL", "MAILER_DSN")
     assert (done.out, done.err) == (b"postgresql://app:made-up-1@127.0.0.1/app\nnull://null\n", "")
 
 
-def test_import_names_the_file_that_has_the_secrets_instead(command: CommandLine) -> None:
+def test_migrate_names_the_file_that_has_the_secrets_instead(command: CommandLine) -> None:
     """Next.js has settings in `.env`, which is committed, and secrets in `.env.local`."""
     (command.directory / ".env").write_text("PORT=80\n")
     (command.directory / ".env.local").write_text("API_TOKEN=made-up-token-1234567\n")
-    assert command("import").err.endswith("`factorywager import .env.local` moves the secrets of .env.local\n")
+    assert command("migrate", "--replace", "--declare").err.endswith(
+        "`factorywager import .env.local` moves the secrets of .env.local\n"
+    )
     missing = command("run", "--", "true").err
     assert "`factorywager migrate .env.local --only API_TOKEN` stores what .env.local has" in missing
-    assert command("import", ".env.local").status == 0
+    assert command("migrate", "--replace", "--declare", ".env.local").status == 0
     assert command("run", "--", "printenv", "API_TOKEN", "PORT").out == b"made-up-token-1234567\n80\n"
 
 
@@ -272,7 +277,7 @@ def test_a_worker_gets_the_values_of_run(command: CommandLine, file: str, text: 
     """`wrangler dev` 4.86 gives it the environment only with this variable, and only without a `.dev.vars`."""
     (command.directory / file).write_text(text)
     (command.directory / ".dev.vars").write_text("API_TOKEN=made-up-token-1234567\n")
-    done = command("import", ".dev.vars")
+    done = command("migrate", "--replace", "--declare", ".dev.vars")
     assert "move what is left in .dev.vars to .env, and remove it: " in done.err
     written = _written(command.directory)["secrets"]
     assert written.pop("CLOUDFLARE_INCLUDE_PROCESS_ENV").items() >= {"secret": False, "default": "true"}.items()

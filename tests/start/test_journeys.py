@@ -50,21 +50,10 @@ def test_a_project_leaves_its_env_file(
     make(folder)
 
     shell = machine("ada", "shop")
-    imported = follow(page[""], shell)
-
-    def edit(kind: str, block: str) -> None:
-        assert block.strip() in imported  # the page shows what the program says
-        if kind == "yaml":
-            (folder / "compose.yaml").write_text((folder / "compose.yaml").read_text() + block)
-        else:
-            package = (folder / "package.json").read_text()
-            (folder / "package.json").write_text(package.replace('"start": "node server.js"', block.strip()))
-
-    shown = follow(page[title], shell, until={line: until} if until else {}, edit=edit)
+    assert line in follow(page[""], shell)  # the page shows what the program says
+    shown = follow(page[title], shell, until={line: until} if until else {})
     assert f"port 3000, key {SECRET}\n" in shown
     _assert_short(page[""] + page[title], line)
-    if title == "Node":
-        assert f"port 3000, key {SECRET}\n" in shell.type("npm start").text
 
 
 @pytest.mark.long

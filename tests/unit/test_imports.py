@@ -204,7 +204,7 @@ KINDS = {
     ),
     "delete": (
         ["delete", "--service", SERVICE, "token"],
-        ENTRIES | HISTORY | {"entries.commands.file_references"},
+        ENTRIES | HISTORY | {"migration", "migration.reference_warnings"},
     ),
     "list": (
         ["list", "--service", SERVICE],
@@ -223,7 +223,7 @@ RUNNING = READING - {"entries", "entries.commands"} | {
     "chain.verbs.reading", "model.reference", "model.several",
     "project", "project.current", "project.location", "project.sources", "project.sources.bulk",
     "running", "running.commands", "running.commands.run", "running.environment", "running.preparation",
-    "running.references",
+    "running.execution", "running.plan", "running.references", "running.resources",
     # it looks whether a `.env` beside the project's file has other values
     "detection", "detection.credential_patterns", "detection.spelling", "detection.tokens",
     "formats", "formats.document", "formats.dotenv", "formats.found", "formats.names",

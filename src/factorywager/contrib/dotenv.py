@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from dotenv import find_dotenv, main
 
+from ..project.dotenv.layout import LONGEST
 from ..transports.files.reading import read_found
 
 if TYPE_CHECKING:
@@ -25,8 +26,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
 F = TypeVar("F", bound="Callable[..., Any]")
-
-_LONGEST = 16 << 20  # bytes of a file, as for `import`
 
 __all__ = ["dotenv_values", "find_dotenv", "load_dotenv"]
 
@@ -62,7 +61,7 @@ class _DotEnv(main.DotEnv):
     def _imported(self) -> builtins.dict[str, str]:
         path = os.fspath(self.dotenv_path or "")
         try:
-            raw = read_found(os.path.realpath(path), _LONGEST)
+            raw = read_found(os.path.realpath(path), LONGEST)
         except OSError:
             return {}  # python-dotenv reports it, or reads a stream
         if b"fw://" not in raw and b"FW_" not in raw:

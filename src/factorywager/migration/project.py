@@ -16,8 +16,8 @@ from ..errors import ArgumentValueError
 from ..formats.names import may_be_secret
 from ..ledger.journal import Journal
 from ..model.ref import checked_name
+from ..project.dotenv.file_names import profile_of
 from ..project.folders import recorded, service_of
-from ..project.needs.declaration_drafts import profile_of
 from ..transports.files.reading import read_found
 from ..transports.repositories import repository_of, top_of
 from . import notes

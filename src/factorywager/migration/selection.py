@@ -20,7 +20,7 @@ from ..model import standard_names
 from ..model.reference import is_reference, parse
 from ..operations import Operations
 from ..project import other_names
-from ..project.needs.declaration_drafts import is_example
+from ..project.dotenv.file_names import is_example
 from ..project.value_files import ValueFile
 from .unparsed import unparsed_secrets
 

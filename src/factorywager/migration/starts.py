@@ -55,6 +55,8 @@ def _list_backend_commands(folder: ProjectFolder) -> Iterator[str]:
         yield f"{_find_python_runner(folder)}python manage.py runserver"
     if folder.has("artisan"):  # without the option, Laravel passes only a few variables on to its server
         yield "php artisan serve --no-reload"
+    if folder.has("symfony.lock"):
+        yield "symfony serve"
     if folder.has("bin/dev"):
         yield "bin/dev"
     if folder.has("bin/rails"):

@@ -57,7 +57,7 @@ def check(manifest: Manifest, outcomes: Mapping[str, ValueOutcome], *, at_run: b
             hint = f"`{command}` stores what {file} has"
             break
     else:
-        if names and not os.path.lexists(_FILE) and (other := _in_main_work_tree()) and _written(other, names):
+        if names and not os.path.lexists(_FILE) and (other := find_in_main_work_tree(_FILE)) and _written(other, names):
             hint = f"`cp {quote(other)} {_FILE}` gives this work tree the values of the main one"
     cause = next((each.error for each in failed if each.error is not None), None)
     if cause is not None:
@@ -80,19 +80,21 @@ def _written(file: str, names: Sequence[str]) -> list[str]:
     return [name for name in names if is_value(name, values.get(name) or "")]
 
 
-def _in_main_work_tree() -> str | None:
+def find_in_main_work_tree(path: str) -> str | None:
     """The file in the same place of the repository's main work tree, if this is one that `git worktree` has added."""
     from ..transports.repositories import repository_of, top_of
 
     here = os.path.realpath(os.curdir)
-    top = top_of(here)
+    folder = os.path.realpath(os.path.dirname(path) or os.curdir)
+    top = top_of(folder)
     try:
         repository = None if top is None else repository_of(os.path.join(top, ".git"))
     except OSError:  # it is a directory
         return None
     if top is None or repository is None or os.path.basename(repository) != ".git":
         return None
-    return os.path.relpath(os.path.join(os.path.dirname(repository), os.path.relpath(here, top), _FILE), here)
+    main = os.path.join(os.path.dirname(repository), os.path.relpath(folder, top), os.path.basename(path))
+    return os.path.relpath(main, here)
 
 
 def _head(

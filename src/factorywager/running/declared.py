@@ -30,6 +30,7 @@ class DeclaredValues(NamedTuple):
         known: the declarations that were looked for, and the variables that hold files' paths.
         overriding: the values that override a dotenv file, because no ``[dotenv]`` table governs them.
         is_imported: whether a ``[dotenv]`` table governs any, so that the files' values count too.
+        settings: those of its dotenv files, if the project has no loader that reads them.
     """
 
     values: Mapping[bytes, bytes]
@@ -39,6 +40,7 @@ class DeclaredValues(NamedTuple):
     known: Collection[bytes] = ()
     overriding: Mapping[bytes, bytes] = {}
     is_imported: bool = False
+    settings: Mapping[bytes, bytes] = {}
 
     def __repr__(self) -> str:
         return f"Declared({len(self.values)} values, {len(self.files)} files, {len(self.withheld)} withheld)"
@@ -126,6 +128,7 @@ def declared(
         {*known, *map(spelled, delivery.known)},
         {spelled(name): values[spelled(name)] for name in texts if name not in resolver.dotenv.by_name},
         is_imported=bool(resolver.dotenv.by_name),
+        settings=_encode(delivery.read_settings(texts)),
     )
 
 

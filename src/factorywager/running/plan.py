@@ -43,6 +43,7 @@ class RunPlan(NamedTuple):
         masks: whether secrets are hidden in the command's output.
         is_empty: whether the command gets nothing, and the user has not been told why.
         overriding: the values of a manifest without ``[dotenv]``, which override those of a ``.env`` file.
+        advice: warnings about the files that a script need not see on every run.
     """
 
     given: CommandInput
@@ -51,6 +52,7 @@ class RunPlan(NamedTuple):
     is_empty: bool
     overriding: Mapping[bytes, bytes]
     warnings: Sequence[str]
+    advice: Sequence[str]
 
     def __repr__(self) -> str:
         return f"RunPlan({self.given!r})"
@@ -73,9 +75,9 @@ def build_plan(resources: RunResources) -> RunPlan:
     """
     request, broker = resources.request, resources.broker
     command = _find_command(resources)
-    parent, warnings = inherited(), list[str]()
+    parent, warnings, advice = inherited(), list[str](), list[str]()
     is_inner = BROKER.encode() in parent  # the placeholders are there already
-    declared = None if is_inner else _find_declared(resources, command, warnings)
+    declared = None if is_inner else _find_declared(resources, command, warnings, advice)
     given = () if is_inner else None if broker is None else broker.given
     if command.project is None and not request.env_file:
         warnings += _check_unread(parent)
@@ -91,6 +93,7 @@ def build_plan(resources: RunResources) -> RunPlan:
         not (is_chosen or is_given or warnings or broker is not None),
         {name: value for name, value in overriding.items() if parent.get(name) != value},
         warnings,
+        advice,
     )
 
 
@@ -144,7 +147,9 @@ def _find_named(resources: RunResources, project: Project, name: str) -> _Comman
     return _Command([*said["run"], *request.command[1:]], project, request.scope or said.get("scope"), masks)
 
 
-def _find_declared(resources: RunResources, command: _Command, warnings: list[str]) -> DeclaredValues | None:
+def _find_declared(
+    resources: RunResources, command: _Command, warnings: list[str], advice: list[str]
+) -> DeclaredValues | None:
     """The values that the project gives the command."""
     project = command.project
     if project is None:
@@ -169,13 +174,15 @@ def _find_declared(resources: RunResources, command: _Command, warnings: list[st
             named=request.only,
             admits=admits if broker is None else lambda name: name in broker.given and admits(name),
             callers_first=not request.no_inherit,
+            advise=advice.append,
         )
     leases = None if resources.leases is None else resources.leases.leases
     resolver = current.resolver_of(session, project, resources.ask, leases)
     try:
         may_ask = resources.has_answers or (session.at_terminal and manifest.may_prompt)
         find = declared if broker is None else broker.declared
-        return session.run(find(resolver, names, ask=may_ask, imported=imported))
+        found = session.run(find(resolver, names, ask=may_ask, imported=imported))
+        return found if command.scope is None else found._replace(settings={})
     finally:
         if imported is not None:
             resources.watched += resolver.dotenv.watched

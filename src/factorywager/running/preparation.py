@@ -70,7 +70,7 @@ def prepare(
         CorruptError: a file, or a reference, cannot be read, or a tool's own file wants a value that it cannot take.
         StoreError: the store failed.
     """
-    written: dict[bytes, bytes] = {}
+    written = {} if project is None else dict(project.settings)
     ambient = {**parent, **project.values} if project is not None and project.is_imported else parent
     for path in wish.files:
         written.update((yield from _variables(path, ambient, Deadline(operations.timeout))))

@@ -13,7 +13,7 @@ from ...cli.options import ConfirmedOptions, InternalOptions, argument, flag
 from ...cli.output import shown
 from ...cli.results import Result
 from ...cli.session import Session
-from .file_references import warn_of_files
+from ...migration.reference_warnings import warn_of_files
 
 if TYPE_CHECKING:
     from .documents import Deleted

@@ -13,10 +13,10 @@ from ...cli.options import ConfirmedOptions, argument
 from ...cli.output import shown
 from ...cli.results import Result
 from ...cli.session import Session
+from ...migration.reference_warnings import warn_of_files
 from ...project.demands import warn_of_need
 from ...project.naming import to_change
 from ..purging import UNREACHED, purge
-from .file_references import warn_of_files
 
 if TYPE_CHECKING:
     from ...history.commands.documents import Purged

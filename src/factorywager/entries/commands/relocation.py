@@ -8,13 +8,13 @@ from ...cli.options import ConfirmedOptions, argument, name_to_store, option, op
 from ...cli.output import shown
 from ...cli.results import Result
 from ...errors import ArgumentValueError, CanceledError, ConflictError
+from ...migration.reference_warnings import warn_of_files
 from ...model import Ref
 from ...model.ref import entry_name, is_reserved
 from ...model.reference import Reference, is_reference, parse, written
 from ...project.demands import declarations_of
 from ...project.naming import is_variable
 from ..moving import EntryLocation, Original, bring, bring_leak, fitted, original, remove
-from .file_references import warn_of_files
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

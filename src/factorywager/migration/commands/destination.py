@@ -10,9 +10,10 @@ from typing import TYPE_CHECKING, NamedTuple
 from ...errors import ArgumentValueError, NotFoundError
 from ...formats import dotenv
 from ...project import current, folders
+from ...project.dotenv.file_names import profile_of
 from ...project.location import may_have_project
 from ...project.manifest_file import manifest_in
-from ...project.needs.declaration_drafts import Drafts, profile_of
+from ...project.needs.declaration_drafts import Drafts
 from ...project.needs.initial import part_of
 from ...project.outcome import wipe
 from ..project import ProjectServices, folder_of
@@ -95,9 +96,9 @@ def destination_of(
         referred = drafts.service()  # where references in the files lead already: `init` chooses it, too
         is_loose = {referred, services.earlier} <= {None, shared} and folders.service_of(folder) is None
         if is_loose and not options.declare and services.own is not None:
-            advice = _advice(folder, here, is_new=services.earlier is None)
-            own_service = Destination(services.own, services.own, folder, None, referred or services.earlier, advice)
-            return Destination(shared, shared, folder, advice=advice, apart=services.own, fallback=own_service)
+            hint = _advice(folder, here, is_new=services.earlier is None)
+            own_service = Destination(services.own, services.own, folder, None, referred or services.earlier, hint)
+            return Destination(shared, shared, folder, advice=hint, apart=services.own, fallback=own_service)
         base, former = referred or services.proposed or shared, None
         if options.declare and base in (services.own, shared):  # others get the file, and share other things
             part = None if above is None else part_of(above, folder)

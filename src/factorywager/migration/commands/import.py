@@ -116,7 +116,9 @@ def _make_context(session: Session, options: Options, gathered: Gathered) -> Con
     profiles = [each for each in session.settings.profiles if each != DEFAULT and gathered.root.file is not None]
     wishes = Wishes(options.all, frozenset(options.only) or None, frozenset(options.without))
     survey = gathered.survey
-    return Context(session.operations, wishes, survey.top, survey.files, provider, profiles[-1] if profiles else None)
+    return Context(
+        session.operations, wishes, survey.top, survey.files, provider, profiles[-1] if profiles else None, options.only
+    )
 
 
 def _check_names(session: Session, options: Options, gathered: Gathered) -> None:

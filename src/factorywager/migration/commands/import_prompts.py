@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...entries.commands.file_references import warn_of_sharing
 from ...model import Ref
-from .import_report import join_names, name_store
+from ..importing.cautions import join_names
+from ..reference_warnings import warn_of_sharing
+from .import_report import name_store
 
 if TYPE_CHECKING:
     from ...cli.session import Session

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from shlex import join, quote
 from typing import TYPE_CHECKING, Any, Final, cast
 
@@ -15,9 +15,7 @@ from ...flow import Deadline
 from ...formats.document import OTHERS_STAY
 from ...formats.found import Found
 from ...ledger.fingerprints import SHOWN
-from ...project.dotenv.forms import find_literal_readers
-from ...project.dotenv.layout import is_within
-from ...project.dotenv.loaders import LOADERS, TURBO
+from ..importing.cautions import join_names, list_cautions
 from ..importing.choosing import Candidate
 from ..importing.gathering import find_other_files
 from ..importing.reading import Reading
@@ -35,7 +33,7 @@ if TYPE_CHECKING:
     from ..plan import MigrationStep
     from .documents import Migrated
 
-_MOST: Final = 8  # names in a line; --json has all of them
+_MOST: Final = 8  # files in a hint
 _DONE: Final = {"new": "migrated", "conflict": "replaced"}
 _KEYRINGS: Final = ("secret-service", "keychain", "credential-manager")
 
@@ -93,7 +91,7 @@ class ImportReport:
             )
         for plan in self.batch.plans:
             if any(move.text for move in plan.moves):
-                for text in self._list_cautions(plan):
+                for text in list_cautions(plan, self._gathered.survey, self.batch.root.folder):
                     self._session.output.warning(text)
 
     def conclude(self, failure: BaseException | None = None) -> Result[Any]:
@@ -114,37 +112,6 @@ class ImportReport:
             return candidate.is_fixed and candidate.name in self._only
         is_secret = candidate.reason is not None or candidate.is_wanted
         return is_secret and candidate.is_fixed and candidate.name not in self._without
-
-    def _list_cautions(self, plan: FolderPlan) -> Iterator[str]:
-        for clause, names in plan.cautions.items():
-            yield f"{join_names(names)}: {clause}"
-        loaders = [LOADERS[name] for name in plan.table.loaders if name in LOADERS]
-        references = [move.found.key for move in plan.moves if move.text.startswith("$")]
-        for file in plan.files:
-            own = [move for move in plan.moves if move.file is file and move.text]
-            for reader in file.readers if own else ():
-                if reader.caveat and (references or not reader.caveat.startswith("NODE_OPTIONS")):
-                    yield reader.caveat
-            if own and file.committed is not None:
-                leaked = any(move.is_new and move.found.value.encode() in file.committed for move in own)
-                more = "; its history still has the secrets, so rotate them" if leaked else ""
-                yield f"git tracks {file.shown}: once you commit it, everyone needs fw{more}"
-            if file.mode is not None and any(not move.text.startswith("$") for move in own):
-                yield f"for the secrets of {file.shown}, start your app with `fw run --profile {file.mode}`"
-            for move in own if not loaders else ():  # loaders differ on these, and it is not known which one counts
-                for remark in move.found.remarks:
-                    if " contains " not in remark:
-                        yield f"{move.found.key}: {remark}"
-        if references and (literal := find_literal_readers(loaders)):
-            yield (
-                f"always start with `fw run`: without it, {literal[0].title} gives your app the text ${{FW_…}} "
-                f"as the value of {join_names(references)}"
-            )
-        root = self.batch.root.folder
-        turbos = [each for file in plan.files for each in file.readers if each.loader == TURBO]
-        if turbos and not is_within(turbos[0].evidence, root):
-            above = os.path.relpath(os.path.dirname(turbos[0].evidence))
-            yield f"to start Turborepo's tasks from {above}, run `fw import` there too"
 
     def _summarize(self) -> Iterator[str]:
         batch, dry_run, store = self.batch, self._dry_run, name_store(self._session)
@@ -176,8 +143,8 @@ class ImportReport:
             folder = os.path.relpath(batch.root.folder)
             apps = [plan.target.folder for plan in batch.plans if plan.moves]
             start = find_start_command(batch.root.folder)
-            if start is None and len(apps) == 1:
-                folder, start = os.path.relpath(apps[0]), find_start_command(apps[0])
+            if len(apps) == 1 and (own := find_start_command(apps[0])) is not None:
+                folder, start = os.path.relpath(apps[0]), own
             where = "" if folder == os.curdir or set(folder.split(os.sep)) == {os.pardir} else f"cd {quote(folder)} && "
             if not where and folder != os.curdir:
                 start = find_start_command(os.path.realpath(os.curdir))
@@ -244,12 +211,6 @@ def _find_strays(plan: FolderPlan) -> Iterator[Candidate]:
         if file.takes and not os.path.basename(file.path).endswith(".example"):
             for line, reason in unparsed_secrets(source):
                 yield Candidate(file, Found(f"line {line}", "?", line), reading, reason, STRAY, is_fixed=True)
-
-
-def join_names(names: Iterable[str]) -> str:
-    """Names for a sentence, each once: all of them if they are few, else the first ones and a count."""
-    unique = list(dict.fromkeys(names))
-    return ", ".join(unique[:_MOST]) + (f" and {len(unique) - _MOST} more" if len(unique) > _MOST else "")
 
 
 def name_store(session: Session) -> str:

@@ -26,7 +26,6 @@ from ...cli.results import Result
 from ...cli.session import Session
 from ...cli.terminal import progress as line
 from ...cli.terminal.secret_input import read_password
-from ...entries.commands.file_references import warn_of_sharing
 from ...errors import ArgumentValueError
 from ...flow import Deadline
 from ...ledger.journal import Stage
@@ -41,6 +40,7 @@ from ..leftovers import unknown_drafts
 from ..migrations import Job, Migrations, refuse_interrupted
 from ..ownership import find_foreign
 from ..plan import Treatment
+from ..reference_warnings import warn_of_sharing
 from ..runs import Which
 from ..selection import of_service
 from .choice import MigrateChoice, apply_selection, choose

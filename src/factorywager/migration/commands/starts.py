@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...errors import FactoryWagerError, NotFoundError
 from ...project import current
-from ...project.needs.declaration_drafts import profile_of
+from ...project.dotenv.file_names import profile_of
 from ..plan import Treatment
 from ..starting.edits import Edit, find_edits
 from ..starting.files import SERVED

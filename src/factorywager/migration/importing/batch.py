@@ -3,19 +3,19 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from ...errors import FactoryWagerError
 from ...flow.progress import OnProgress
-from ...project.dotenv.layout import is_within
+from ...project.dotenv.layout import Layout, is_within
 from ...project.folders import record_of
 from ..migrations import Job, Migrations
 from ..plan import Edit, Treatment
 from ..runs import Which
 from ..selection import ChosenValue
 from ..transaction import Tally
-from .finding import find_top
+from .finding import find_top, may_be_loaded
 from .manifests import draft_manifest
 from .planning import Context, FolderPlan, plan_folder
 from .verifying import check_contents, check_delivery
@@ -52,11 +52,12 @@ def plan_batch(
     Raises:
         ConflictError: it would change a value, or a manifest cannot be updated.
     """
-    listed = () if root.project is None else root.project.manifest.members
     plans = []
+    others = _index_apps(context, root) if any(target is not root for target, _ in folders) else {}
     for target, files in folders:
-        has_siblings = target is not root and len({*listed, *(each.folder for each, _ in folders)}) > 1
-        plan = yield from plan_folder(context, target, files, has_siblings=has_siblings)
+        siblings = [names for path, names in others.items() if not is_within(path, target.folder)]
+        shared_names = {name for names in siblings for name in names} if siblings and target is not root else None
+        plan = yield from plan_folder(context, target, files, shared_names)
         check_contents(plan)
         plans.append(plan)
     active = [plan for plan in plans if plan.moves]
@@ -70,6 +71,14 @@ def plan_batch(
             drafts[plan.target.folder] = draft_manifest(plan.target, plan, is_member=is_member)
     manifests = {folder: change for folder, change in drafts.items() if change is not None}
     return Batch(root, plans, manifests, _make_jobs(context, root, active, manifests, shared))
+
+
+def _index_apps(context: Context, root: Target) -> dict[str, Collection[str]]:
+    """The variables of each dotenv file in the folders below a monorepo's root."""
+    layout = Layout(root.table, context.top)
+    paths = [path for path in context.dotenv_files if is_within(path, root.folder) and may_be_loaded(path)]
+    files = [layout.read_file(path) for path in paths if os.path.dirname(path) != root.folder]
+    return {file.path: file.lines for file in files if file is not None}
 
 
 def _make_jobs(

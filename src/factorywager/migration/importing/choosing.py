@@ -80,6 +80,8 @@ def list_candidates(target: Target, files: Sequence[ImportFile], layout: Layout,
 def _judge(file: ImportFile, found: Found, reading: Reading) -> Candidate:
     from ...project.needs.declaration_drafts import is_declarable
 
+    if reading.written.startswith("#") and " " in reading.written:
+        return Candidate(file, found, reading, None, "empty", is_fixed=True)  # NAME=#a comment, for most loaders
     if reading.parts and not has_own_secret(reading.written):
         judgement = judgement_of(file.source, found)  # ${PASSWORD:-hunter2} has a secret, and cannot move
         has_default = found.origin is not None and ":-" in reading.written and judgement.suspicion is not None

@@ -59,15 +59,16 @@ def plan_links(
             untracked.append(layout.read_file(path) or DotenvFile(path, os.path.realpath(path), mode, {}))
     files = [file for file in layout.imported if file.path in paths]
     parts = {part for file in files for line in file.lines.values() for part in list_parts(line.text)}
+    is_member = len(manifest.members) > 1 and layout.table.directory in manifest.members
     texts: dict[str, dict[str, str]] = {}
     for name, value in stored.items() if untracked else ():
         if not _has_only_samples(layout, name, files, untracked):
             continue
         file = next((each for each in untracked if name in each.lines), untracked[0])
-        choice = choose_form(layout, file, name, value, is_wanted=name in parts or bool(manifest.members))
+        choice = choose_form(layout, file, name, value, is_wanted=name in parts or is_member, is_shared=is_member)
         if choice.form == "reference":
             texts.setdefault(file.real, {})[name] = make_reference(name, turbo=TURBO in layout.table.loaders)
-        elif name in file.lines or any(name in each.lines for each in files):
+        elif os.path.exists(file.path) or any(name in each.lines for each in files):
             ref = Ref(manifest.home_of(name), manifest.declarations[name].entry)
             texts.setdefault(file.real, {})[name] = written(ref, None)
     before = {path: read(path) for path in texts}

@@ -69,7 +69,12 @@ def _add_secrets(text: str, below: tuple[str, ...], plan: FolderPlan) -> str:
     target, table = plan.target, plan.table
     own, before = target.written.get("secrets", {}), target.written.get("dotenv")
     declarations = _draft_declarations(plan)
-    keys: dict[str, Any] = {"files": list(table.files), "loaders": list(table.loaders), "others": list(table.others)}
+    keys: dict[str, Any] = {
+        "files": list(table.files),
+        "loaders": list(table.loaders),
+        "others": list(table.others),
+        "hides": list(table.hides),
+    }
     if "variables" in (before or {}) or (before is None and own):  # what is declared already behaves as it did
         keys["variables"] = list(dict.fromkeys([*(before or {}).get("variables", ()), *declarations]))
     for profile in dict.fromkeys(move.file.mode for move in plan.moves):
@@ -101,7 +106,6 @@ def _draft_declarations(plan: FolderPlan) -> Mapping[str, Mapping[str, Any]]:
     for name, seen in modes.items():
         if None not in seen:
             drafts[name]["required"] = list(dict.fromkeys(seen))
-    drafts |= {name: {} for name in plan.built if name not in drafts and name not in target.written.get("secrets", {})}
-    for name in drafts.keys() & target.declarations.keys() - target.written.get("secrets", {}).keys():
-        drafts[name]["own"] = True
-    return drafts
+    return drafts | {
+        name: {} for name in plan.built if name not in drafts and name not in target.written.get("secrets", {})
+    }

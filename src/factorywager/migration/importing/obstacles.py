@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from ...model import Secret
 from ...model.dangerous_variables import is_dangerous
 from ...project.demands import problem_of
+from ...project.dotenv.loaders import LOADERS
 from ...project.dotenv.values import collect_parts
 from ...project.manifest import delivered
 from .reading import DOCKER
@@ -63,7 +64,8 @@ def _check_loaders(
         is_set = any(each.path == weaker for each in layout.find_rivals(name, None))
         cannot_refer = any(not each.expands and not each.preloadable for each in layout.loaders)
         if is_set and theirs and (not own or (cannot_refer and not theirs <= own)):
-            yield f"your app loads its value from {os.path.relpath(weaker)}, and not from this file"
+            title = LOADERS[min(theirs - own)].title
+            yield f"{title} reads only {os.path.relpath(weaker)}, which sets it too, and would get this value instead"
 
 
 def _check_manifest(candidate: Candidate, target: Target) -> Iterator[str]:

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from ...errors import ConflictError
 from ...model import Ref
 from ...model.reference import is_reference, written
-from ...project.dotenv.forms import choose_form
+from ...project.dotenv.forms import Choice, choose_form
 from ...project.dotenv.layout import DotenvFile, Layout
 from ...project.dotenv.lines import is_turbo_reference, make_reference, name_shadowed_entry
 from ...project.dotenv.loaders import TURBO
@@ -51,6 +51,11 @@ class Move(NamedTuple):
     def __repr__(self) -> str:
         return f"Move({self.found.key!r}, {self.entry!r})"
 
+    @property
+    def is_reference(self) -> bool:
+        """Whether its line becomes a reference now."""
+        return self.text.startswith("$")
+
 
 class FolderPlan(NamedTuple):
     """The import of one folder.
@@ -86,6 +91,7 @@ class Context(NamedTuple):
         dotenv_files: all that it has.
         provider: the store that comments name; ``None`` for the usual one.
         profile: that of files without a mode, if the user chose one.
+        forced: the variables that move even if they then override another file.
     """
 
     operations: Operations
@@ -94,20 +100,21 @@ class Context(NamedTuple):
     dotenv_files: Sequence[str]
     provider: str | None
     profile: str | None
+    forced: Collection[str] = ()
 
 
 def plan_folder(
-    context: Context, target: Target, files: Sequence[ImportFile], *, has_siblings: bool
+    context: Context, target: Target, files: Sequence[ImportFile], siblings: Collection[str] | None
 ) -> Flow[FolderPlan]:
     """The plan for one folder.
 
     Args:
-        has_siblings: whether it is one of several apps with secrets.
+        siblings: the variables that the other apps of a monorepo set; ``None`` if there are no others.
 
     Raises:
         ConflictError: a secret of an earlier import can no longer be delivered.
     """
-    planner = _Planner(context, target, files, has_siblings=has_siblings)
+    planner = _Planner(context, target, files, siblings)
     # The stronger files come first: a weaker one's lines depend on what is left in them.
     for file in sorted(files, key=lambda each: (each.mode is None, not each.path.endswith(".local"))):
         yield from planner.plan_file(file)
@@ -115,11 +122,13 @@ def plan_folder(
 
 
 class _Planner:
-    def __init__(self, context: Context, target: Target, files: Sequence[ImportFile], *, has_siblings: bool) -> None:
+    def __init__(
+        self, context: Context, target: Target, files: Sequence[ImportFile], siblings: Collection[str] | None
+    ) -> None:
         self._context = context
         self._target = target
         self._files = files
-        self._has_siblings = has_siblings
+        self._siblings = siblings
         self._contents: dict[str, bytes] = {}
         self._moves: dict[tuple[str, str], Move] = {}  # by path and variable
         self._left: list[Candidate] = []
@@ -145,7 +154,9 @@ class _Planner:
             if is_reference(candidate.found.value):
                 value = yield from value_of(self._context.operations, candidate.found, follow=True)
                 if value is None:
-                    self._left.append(candidate._replace(reason=None, why="a reference", is_fixed=True))
+                    self._left.append(
+                        candidate._replace(reason=None, why="a reference", is_fixed=True, is_wanted=False)
+                    )
                     continue
                 text = value.reveal()
                 candidate = candidate._replace(found=candidate.found._replace(value=text))  # noqa: PLW2901
@@ -199,7 +210,9 @@ class _Planner:
             value = template and Expander(self._original, {}, self._plain.get).read(name)
             found = found._replace(value=template or "")
         if stronger is not None and file.committed is not None and candidate.reading.written.encode() in file.committed:
-            self._left.append(candidate._replace(reason=None, why="a committed default", is_fixed=True))
+            self._left.append(
+                candidate._replace(reason=None, why="a committed default", is_fixed=True, is_wanted=False)
+            )
             return
         entry, is_shadowed = self._entries.get_name(name), stronger is not None and stronger.delivered != value
         why = find_reason_to_stay(
@@ -210,7 +223,9 @@ class _Planner:
         if why is None and not value:
             why = "it has a secret of its own and is built from other variables; give the secret its own line"
         if why is None and value:
-            choice = choose_form(self._layout, indexed, name, value, is_wanted=self._is_reference_wanted(name))
+            choice = self._choose_form(indexed, name, value)
+            if choice.form == "value":
+                choice = self._override_rivals(indexed, name, value, choice)
             why = choice.reason if choice.form == "value" else None
         if why is not None or not value:
             self._left.append(candidate._replace(why=why or "", is_fixed=True))
@@ -229,7 +244,7 @@ class _Planner:
         if is_displaced:  # .env.local takes the entry
             self._replaces.add(entry)
             entry = name_shadowed_entry(entry)
-        choice = choose_form(self._layout, indexed, name, found.value, is_wanted=self._is_reference_wanted(name))
+        choice = self._choose_form(indexed, name, found.value)
         if choice.form == "value":
             raise ConflictError(
                 f"{name} of {file.shown} can no longer be delivered as before: {choice.reason}",
@@ -244,8 +259,24 @@ class _Planner:
             text = self._write(form, name, Ref(service, entry), is_shadowed=is_shadowed)
         self._moves[file.path, name] = Move(file, found, entry, text, found.value, False, is_shadowed)
 
-    def _is_reference_wanted(self, name: str) -> bool:
-        return self._has_siblings or name in self._parts
+    def _choose_form(self, file: DotenvFile, name: str, value: str, layout: Layout | None = None) -> Choice:
+        is_shared = self._siblings is not None and name in self._siblings
+        is_wanted = self._siblings is not None or name in self._parts
+        return choose_form(layout or self._layout, file, name, value, is_wanted=is_wanted, is_shared=is_shared)
+
+    def _override_rivals(self, file: DotenvFile, name: str, value: str, choice: Choice) -> Choice:
+        """For a secret that only other files keep in place: `--only` moves it, and lets it override those."""
+        rivals = [os.path.relpath(each.path, self._target.folder) for each in self._layout.find_rivals(name, file)]
+        hides = dict.fromkeys([*self._table.hides, *(each.replace(os.sep, "/") for each in rivals)])
+        table = self._table._replace(hides=list(hides))
+        layout = Layout(table, self._context.top, contents=self._contents)
+        forced = self._choose_form(file, name, value, layout)
+        if forced.form == "value":
+            return choice
+        if name not in self._context.forced:
+            return choice._replace(reason=f"{choice.reason}; if your app does not load that file, use `--only NAME`")
+        self._table, self._layout = table, layout
+        return forced._replace(reason=f"the stored value now overrides {', '.join(rivals)}")
 
     def _write(self, form: str, name: str, ref: Ref, *, is_shadowed: bool) -> str:
         if form == "comment":
@@ -256,7 +287,7 @@ class _Planner:
 def _draft_table(context: Context, target: Target, files: Sequence[ImportFile]) -> DotenvTable:
     """The table with all these files and their loaders, and with every other dotenv file below the folder."""
     before, folder = target.table, target.folder
-    found = [reader.loader for file in files for reader in file.readers if reader.loader != DOCKER]
+    found = [reader.loader for file in files for reader in file.served_readers if reader.loader != DOCKER]
     paths = [os.path.relpath(file.path, folder).replace(os.sep, "/") for file in files]
     return before._replace(
         files=list(dict.fromkeys([*before.files, *paths])),

@@ -41,7 +41,7 @@ def check_contents(plan: FolderPlan) -> None:
         given = earlier | {lines[name].text: value for name, value in earlier.items() if name in lines}
         before = earlier | dict(dotenv.read_values(file.source.raw, file.shown, given))
         for move in moves:
-            given[move.text[2:-1] if move.text.startswith("$") else move.found.key] = before[move.found.key]
+            given[move.text[2:-1] if move.is_reference else move.found.key] = before[move.found.key]
         now = {**given, **dotenv.read_values(after, file.shown, given)}
         if changed := [name for name, value in before.items() if now.get(name) != value]:
             raise ConflictError(
@@ -59,10 +59,10 @@ def check_delivery(
         ConflictError: a value differs, or `run` would fail.
     """
     moves = [] if plan is None else [move for move in plan.moves if move.is_new or move.text]
-    for mode in dict.fromkeys([None, *(move.file.mode for move in moves if not move.text.startswith("$"))]):
+    for mode in dict.fromkeys([None, *(move.file.mode for move in moves if not move.is_reference)]):
         delivered, hidden = yield from _deliver(operations, folder, [mode] if mode else profiles, warn)
         for move in moves:
-            is_due = move.file.mode == mode or (mode is None and move.text.startswith("$"))
+            is_due = move.file.mode == mode or (mode is None and move.is_reference)
             if plan is not None and is_due and move.found.key not in hidden and not _arrives(plan, move, delivered):
                 raise ConflictError(
                     f"`fw run` would not deliver the value that {move.found.key} has in {move.file.shown}",
@@ -114,7 +114,7 @@ def _arrives(plan: FolderPlan, move: Move, variables: dict[str, str]) -> bool:
     declared = plan.target.declarations.get(name)
     if not move.is_new and declared is not None and declared.expand:
         return True  # its stored text is a template
-    if move.text.startswith("$"):
+    if move.is_reference:
         loaders = [LOADERS[each] for each in plan.table.loaders if each in LOADERS]
         return variables.get(move.text[2:-1]) == encode_value(loaders, move.delivered, preload=False)
     is_overridden = any(each.name == name and each.file.path == move.file.path + ".local" for each in plan.left)

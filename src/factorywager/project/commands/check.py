@@ -72,6 +72,9 @@ def run(session: Session, options: Options) -> Result[Checked]:
     summary = report.summarize(len(names), failed=failure is not None)
     if failure is not None:
         failure.message = summary  # the lines above it have the details
+    elif manifest.members and options.scope is None:
+        count, failure = _check_members(session, offline=options.offline)
+        summary += f"; {count} {'app' if count == 1 else 'apps'} checked too" if count else ""
     return Result(
         report.document,
         table=report.table() if options.verbose else None,
@@ -79,6 +82,26 @@ def run(session: Session, options: Options) -> Result[Checked]:
         note=() if failure is not None else summary,
         failure=failure,
     )
+
+
+def _check_members(session: Session, *, offline: bool) -> tuple[int, FactoryWagerError | None]:
+    """How many apps of a monorepo were checked, and the error of the first one that has a problem."""
+    from ..outcome import wipe
+
+    count = 0
+    for member in current.resolver(session).open_members():
+        count += 1
+        try:
+            outcomes = {} if offline else session.run(member.resolve_all(member.dotenv.layouts[-1].table.variables))
+            wipe(outcomes)
+            member.require(outcomes, at_run=False)
+        except FactoryWagerError as error:
+            folder = os.path.relpath(member.project.directory)
+            error.message, error.hint = f"{folder}: {error.message}", f"run `fw setup`, or `fw check` in {folder}"
+            return count, error
+        finally:
+            member.close()
+    return count, None
 
 
 def due_dates(session: Session, outcomes: Mapping[str, ValueOutcome]) -> dict[str, str]:

@@ -6,9 +6,12 @@
     lines.py      the lines that `import` leaves in a dotenv file, and a quick index of such a file
     layout.py     which dotenv files of a project set which variables
     modes.py      the mode (test, production) that a command evidently runs in
+    forms.py      whether a secret's line is a comment or a reference
+    routing.py    whether a program gets the plain variable
+    settings.py   the settings of a project that has no loader
     values.py     values that are still in a file, or are built from other variables
     delivery.py   the variables that a program gets
     preload.cjs   expands references for Node loaders that do not
 
-docs/adr/ has the design and the rejected alternatives.
+docs/adr/0032-dotenv-precedence.md has the design and the rejected alternatives.
 """

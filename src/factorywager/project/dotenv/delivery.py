@@ -41,6 +41,7 @@ class Request(NamedTuple):
         admits: whether the program may get a variable's value from another profile, file or app.
         callers_first: whether the caller's variables win over stored values.
         trusted_only: whether to leave out the members that the user has not allowed.
+        advise: shows a suggestion about the files, which the program's values do not depend on.
     """
 
     environment: Mapping[str, str]
@@ -51,6 +52,7 @@ class Request(NamedTuple):
     admits: Callable[[str], bool] = lambda _: True
     callers_first: bool = True
     trusted_only: bool = False
+    advise: Callable[[str], None] = lambda _: None
 
 
 def limit_names(
@@ -84,7 +86,7 @@ class Delivery:
         self._resolver = resolver
         self._request = request
         environment = resolver.dotenv.select_callers(request.environment, callers_first=request.callers_first)
-        self.routing = Routing(request.words, environment, resolver.manifest.profiles, request.warn)
+        self.routing = Routing(request.words, environment, resolver.manifest.profiles, request.warn, request.advise)
         self._others: list[tuple[str, str]] = []  # the secrets of other profiles, files and apps
         self._from_files: set[str] = set()
         self._needs_preload = False
@@ -121,6 +123,8 @@ class Delivery:
         for layout in dotenv.layouts:
             own = {name: value for name, value in values.items() if dotenv.by_name.get(name) is layout}
             yield from self._serve(resolver, layout, own, plain)
+            if any(not self._is_callers(resolver, name) for name in own):
+                self.routing.check_files(layout)
         yield from self._serve_members(plain)
         self.variables |= plain
         self.unset = [name for name in self.unset if name not in plain]
@@ -131,6 +135,21 @@ class Delivery:
 
             environment = self._request.environment
             self.variables["TOX_OVERRIDE"] = pass_through_tox(self._tox_folders, self.variables, environment)
+
+    def read_settings(self, secrets: Mapping[str, str]) -> dict[str, str]:
+        """The settings in the files that no loader reads.
+
+        Args:
+            secrets: the values that the program gets.
+        """
+        request, found = self._request, dict[str, str]()
+        for layout in self._resolver.dotenv.layouts:
+            if not layout.loaders:
+                from .settings import read_settings
+
+                environment = request.environment if request.callers_first else {}
+                found |= read_settings(layout, environment, secrets, self._resolver.manifest.declarations)
+        return found
 
     def read_file(self, path: str) -> Flow[dict[str, str]]:
         """The stored values that the comments and references of one imported file stand for."""
@@ -295,16 +314,21 @@ class Delivery:
         """
         project = self._resolver.project
         plain: dict[str, dict[str, str]] = {}
+        setters: dict[str, set[str]] = {}  # the apps whose files set each variable
         for member in self._resolver.open_members():
             try:
+                folder = os.path.relpath(member.project.directory)
+                for name in (name for file in member.dotenv.layouts[-1].imported for name in file.lines):
+                    setters.setdefault(name, set()).add(folder)
                 if not self._request.trusted_only or member.is_allowed():
                     for name, value in (yield from self._serve_member(member)).items():
-                        plain.setdefault(name, {})[os.path.relpath(member.project.directory)] = value
+                        plain.setdefault(name, {})[folder] = value
             finally:
                 member.close()
         for name, by_folder in plain.items():
             values = {*by_folder.values(), *([own[name]] if name in own else [])}
-            if len(values) == 1 and (name in own or name not in project.manifest.declarations):
+            is_agreed = len(values) == 1 and setters.get(name, set()) <= by_folder.keys()
+            if is_agreed and (name in own or name not in project.manifest.declarations):
                 own[name] = values.pop()
             else:
                 self._request.warn(

@@ -33,7 +33,7 @@ def is_dotenv_name(name: str) -> bool:
 def is_example(file: str) -> bool:
     """Whether a file of this name is an example of another one."""
     name = file.replace("\\", "/").rpartition("/")[2].lower()
-    return not _EXAMPLE.isdisjoint(name.split("."))
+    return not _EXAMPLE.isdisjoint(name.replace(".env-", ".").replace(".env_", ".").split("."))
 
 
 def is_copy(file: str) -> bool:

@@ -25,12 +25,15 @@ class Choice(NamedTuple):
     reason: str = ""
 
 
-def choose_form(layout: Layout, file: DotenvFile, name: str, value: str, *, is_wanted: bool = False) -> Choice:
+def choose_form(
+    layout: Layout, file: DotenvFile, name: str, value: str, *, is_wanted: bool = False, is_shared: bool = False
+) -> Choice:
     """A comment if the plain variable is enough, else a reference.
 
     Args:
         is_wanted: whether a reference is more exact although a comment works: other lines are built from the value,
             or other apps should not see it.
+        is_shared: whether another app of the monorepo sets the same variable.
     """
     loaders = layout.loaders
     rivals = [each for each in layout.find_rivals(name, file) if not layout.is_hidden(each)]
@@ -38,7 +41,8 @@ def choose_form(layout: Layout, file: DotenvFile, name: str, value: str, *, is_w
         return Choice("comment", _describe_rivals(rivals, file))
     is_filtered = TURBO in layout.table.loaders
     skips = file.is_local and any(each.skips_local for each in loaders)
-    obstacle = find_obstacle(loaders, value, has_plain=not (rivals or is_filtered or file.mode or skips))
+    is_apart = file.mode is not None or skips or is_shared  # only some programs may get it
+    obstacle = find_obstacle(loaders, value, has_plain=not (rivals or is_filtered or is_apart))
     # A file that this one overrides anyway does not mind the plain variable, unless its loader expands that again.
     is_safe = "$" not in value or not any(each.reexpands for each in loaders)
     needs = [
@@ -50,7 +54,7 @@ def choose_form(layout: Layout, file: DotenvFile, name: str, value: str, *, is_w
         return Choice("value", f"{needs[0]}, and {obstacle}")
     overriding = next((each for each in loaders if each.overrides), None)
     is_harmless = not find_literal_readers(loaders)  # without `run`, those would take a reference for the secret
-    if obstacle is None and (needs or rivals or file.mode or (is_harmless and (is_wanted or skips or overriding))):
+    if obstacle is None and (needs or rivals or is_apart or (is_harmless and (is_wanted or overriding))):
         return Choice("reference")
     if overriding is not None and not is_store_first(loaders):
         return Choice("comment", f"a variable that you set now wins, though {overriding.title} preferred the file")

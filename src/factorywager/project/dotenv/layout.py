@@ -23,7 +23,7 @@ _NOT_SEARCHED: Final = frozenset(
 )
 _SEARCHED_HIDDEN: Final = frozenset({".devcontainer", ".docker", ".envs", ".vscode"})
 
-_LONGEST: Final = 16 << 20  # bytes of a file, as for `import`
+LONGEST: Final = 16 << 20  # bytes of a file, as for `import`
 # Every run lists the folders next to the manifest.  These limits keep a folder of data from slowing it down.
 _MOST_FOLDERS: Final = 200
 _MOST_ENTRIES: Final = 2000
@@ -137,7 +137,7 @@ class Layout:
         real = os.path.realpath(path)
         raw = self._contents.get(real)
         try:
-            text = text_of(read_found(real, _LONGEST) if raw is None else raw)
+            text = text_of(read_found(real, LONGEST) if raw is None else raw)
         except OSError:
             return None
         return DotenvFile(path, real, parse_mode(os.path.basename(path)), index_lines(text))

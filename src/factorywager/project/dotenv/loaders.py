@@ -1,7 +1,7 @@
 """The programs that load dotenv files, and how each one treats the environment.
 
-tests/loaders checks the rows against the real programs.  Those of Wrangler, dotenvy (which uv uses) and
-``docker --env-file`` come from their source, as does `skips_local` for Ruby, which is a rule of dotenv-rails.
+tests/loaders checks the rows against the real programs.  It does not run Wrangler or ``docker --env-file``, runs
+dotenvy only through uv, and takes `skips_local` for Ruby from the source of dotenv-rails.
 """
 
 from __future__ import annotations

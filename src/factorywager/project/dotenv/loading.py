@@ -11,18 +11,16 @@ from ...errors import BestPracticeWarning, warn
 from ...formats.dotenv import read_values
 from ...transports.files.reading import read_found
 from .delivery import Delivery, Request
-from .layout import is_within
+from .layout import LONGEST, is_within
 
 if TYPE_CHECKING:
     from ...flow import Flow
     from ..resolver import Resolver
 
-_LONGEST = 16 << 20  # bytes of a file, as for `import`
-
 
 def begin_delivery(resolver: Resolver, environment: Mapping[str, str], *, override: bool) -> Delivery:
     """The delivery to this very process."""
-    words = ["pytest"] if "PYTEST_VERSION" in environment else sys.argv
+    words = ["pytest"] if "pytest" in sys.modules else sys.argv
     request = Request(environment, lambda text: warn(text, BestPracticeWarning), words, callers_first=not override)
     return Delivery(resolver, request)
 
@@ -45,7 +43,7 @@ def load_variables(
             if file.mode is not None or not is_within(file.real, layout.top):
                 continue
             known = {**outer, **values, **made}
-            for name, text in read_values(read_found(file.real, _LONGEST), os.path.relpath(file.path), known).items():
+            for name, text in read_values(read_found(file.real, LONGEST), os.path.relpath(file.path), known).items():
                 is_left = any(delivery.routing.is_loaded(layout, each) for each in layout.find_rivals(name, file))
                 if not is_left and (override or name not in outer):
                     is_secret = name in file.lines and file.lines[name].form == "reference"

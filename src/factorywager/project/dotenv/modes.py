@@ -18,6 +18,9 @@ TEST: Final = "test"
 _VARIABLES: Final = ("NODE_ENV", "BUN_ENV", "APP_ENV", "RAILS_ENV", "RACK_ENV", "FLASK_ENV", "MIX_ENV", "ENVIRONMENT")
 _ALIASES: Final = {"tests": TEST, "testing": TEST, "prod": "production", "dev": "development"}
 _TESTING: Final = r"(?<![a-z])(?:tests?|testing|spec|e2e|jest|vitest|mocha|ava|pytest|tox|phpunit|pest|rspec)(?![a-z])"
+_NO_SIGN: Final = (
+    r"(?<![\w.])/\S*/|(?:^|[;&|(!]|\bif)\s*test\s"  # a folder such as /tmp/test, and the shell's own `test`
+)
 _NAMED: Final = r"(?:\b(?:[A-Z]+_ENV|ENVIRONMENT)=|--(?:mode|env)[= ]|\.env\.)([a-z][\w-]*)"
 _PACKAGE_MANAGERS: Final = ("npm", "pnpm", "yarn", "bun")
 _LONGEST: Final = 1 << 20  # bytes of a package.json
@@ -26,9 +29,8 @@ _LONGEST: Final = 1 << 20  # bytes of a package.json
 def find_modes(words: Sequence[str], environment: Mapping[str, str], directory: str) -> set[str]:
     """The modes that the caller's variables, the command, or the package.json scripts that it runs show."""
     named = [environment[name].lower() for name in _VARIABLES if environment.get(name)]
-    # a path such as /tmp/test/app.js says nothing about the mode
     shown = [os.path.basename(word) if os.path.isabs(word) else word for word in words if "\n" not in word]
-    text = " ".join([*shown, *_find_scripts(shown, directory)])
+    text = " ".join(re.sub(_NO_SIGN, " ", each) for each in [*shown, *_find_scripts(shown, directory)])
     named += re.findall(_NAMED, text)
     if re.search(_TESTING, text) or shown[:2] == ["npm", "t"]:
         named.append(TEST)
@@ -43,6 +45,13 @@ def normalize_modes(names: Iterable[str]) -> set[str]:
 def is_loaded_in(path: str, directory: str, modes: set[str]) -> bool:
     """Whether a file's path below a folder names one of these modes: ``.env.test``, ``tests/.env``."""
     return not modes.isdisjoint(normalize_modes(re.split(r"[./\\]", os.path.relpath(path, directory))))
+
+
+def is_replaced(path: str, environment: Mapping[str, str], modes: set[str]) -> bool:
+    """Whether Laravel loads another file in place of this one: ``.env.testing`` in tests, and not ``.env`` too."""
+    name = environment.get("APP_ENV") or ("testing" if TEST in modes else None)
+    has_artisan = os.path.isfile(os.path.join(os.path.dirname(path), "artisan"))
+    return name is not None and has_artisan and os.path.isfile(f"{path}.{name}")
 
 
 def _find_scripts(words: Sequence[str], directory: str) -> list[str]:

@@ -25,6 +25,7 @@ class Routing:
         words: the command; empty if it is not known.
         profiles: the active ones.
         warn: shows a warning to the user.
+        advise: shows a suggestion about the files.
     """
 
     def __init__(
@@ -33,11 +34,13 @@ class Routing:
         environment: Mapping[str, str],
         profiles: Collection[str],
         warn: Callable[[str], None],
+        advise: Callable[[str], None],
     ) -> None:
         self._words = words
         self._environment = environment
         self._profiles = profiles
         self._warn = warn
+        self._advise = advise
 
     @cached_property
     def modes(self) -> set[str]:
@@ -65,6 +68,32 @@ class Routing:
         home = layout.find_home(name)
         if home is None:
             return self._allows_override(layout, name, None)
+        return not self._is_replaced(layout, home) and self._allows_at_home(
+            layout, home, name, value, is_stored=is_stored
+        )
+
+    def check_files(self, layout: Layout) -> None:
+        """Say how to get the settings in a fresh clone or work tree, which has none of the imported files."""
+        if layout.imported or not layout.table.files:
+            return
+        from shlex import join
+
+        from ..requirement import find_in_main_work_tree
+
+        path = layout.locate(layout.table.files[0])
+        missing = f"{os.path.relpath(path)} is missing, so the command gets the secrets but no settings"
+        if (other := find_in_main_work_tree(path)) is not None and os.path.isfile(other):
+            self._advise(f"{missing}; copy it: `{join(['cp', other, os.path.relpath(path)])}`")
+        elif layout.examples:
+            self._advise(f"{missing}; `fw setup` creates it from {_show(layout.examples[0])}")
+
+    def check_parts(self, layout: Layout, name: str, parts: Collection[str]) -> None:
+        """Warn if another file sets a part of a stored template: the value is built before any loader runs."""
+        for part in collect_parts(layout, parts):
+            if layout.loaders and (rivals := self._list_rivals(layout, part, layout.find_home(part))):
+                self._warn(f"{_show(rivals[0])} sets {part}, but {name} is built without that value")
+
+    def _allows_at_home(self, layout: Layout, home: DotenvFile, name: str, value: str, *, is_stored: bool) -> bool:
         line = home.lines[name]
         if line.form == "comment":
             return self._allows_override(layout, name, home)
@@ -83,12 +112,6 @@ class Routing:
             )
         return self._allows_override(layout, name, home)
 
-    def check_parts(self, layout: Layout, name: str, parts: Collection[str]) -> None:
-        """Warn if another file sets a part of a stored template: the value is built before any loader runs."""
-        for part in collect_parts(layout, parts):
-            if layout.loaders and (rivals := self._list_rivals(layout, part, layout.find_home(part))):
-                self._warn(f"{_show(rivals[0])} sets {part}, but {name} is built without that value")
-
     def _list_rivals(self, layout: Layout, name: str, home: DotenvFile | None) -> list[DotenvFile]:
         """The other files that set a variable; those that may be hidden count only in their own mode."""
         return [
@@ -96,6 +119,13 @@ class Routing:
             for file in layout.find_rivals(name, home)
             if (layout.loaders and not layout.is_hidden(file)) or self.is_loaded(layout, file)
         ]
+
+    def _is_replaced(self, layout: Layout, home: DotenvFile) -> bool:
+        if "phpdotenv" not in layout.table.loaders:
+            return False
+        from .modes import is_replaced
+
+        return is_replaced(home.path, self._environment, self.modes)
 
     def _is_skipped(self, layout: Layout, home: DotenvFile) -> bool:
         return home.is_local and any(each.skips_local for each in layout.loaders) and "test" in self.modes
@@ -127,7 +157,7 @@ class Routing:
         loaders, parts = layout.loaders, collect_parts(layout, [line.name])
         is_built = bool(list_parts(line.text))
         if not is_built and not is_sample(layout, line):
-            self._warn(f"{line.name} is in plain text in {_show(home)}; `fw import` moves it to the store")
+            self._advise(f"{line.name} is in plain text in {_show(home)}; `fw import` moves it to the store")
         for part in parts:
             own = layout.find_home(part)
             if self._list_rivals(layout, part, own) or (own is not None and self._is_skipped(layout, own)):
@@ -145,7 +175,7 @@ class Routing:
     def _warn_of_value(self, layout: Layout, home: DotenvFile, line: Line, stored: str) -> None:
         file = _show(home)
         if line.text.strip("'\"") == stored:
-            self._warn(f"{line.name} is in plain text in {file}; `fw import` moves it to the store")
+            self._advise(f"{line.name} is in plain text in {file}; `fw import` moves it to the store")
         else:
             winner = "the file's" if layout.loaders else "the stored one"
             self._warn(

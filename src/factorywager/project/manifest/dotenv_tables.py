@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from ..dotenv.loaders import LOADERS, RUNNERS
-from .merging import Layer
+from .merging import Layer, is_imported
 from .problem import Problem, nearest
 
 
@@ -25,7 +25,7 @@ def compile_tables(layers: Sequence[Layer], declared: Mapping[str, Any]) -> list
         if "dotenv" in layer.tree.values:
             tables.setdefault(layer.directory, {}).update(layer.tree.values["dotenv"])
         for name, keys in layer.tree.values.get("secrets", {}).items():
-            if name not in homes or keys.get("own"):
+            if name not in homes or keys.get("own") or is_imported(layer, name):
                 homes[name] = layer.directory
     compiled = []
     for directory, table in tables.items():

@@ -20,6 +20,8 @@ Role: TypeAlias = Literal["user", "project", "local"]
 DECLARED: Final = ""  # stands for a key: where a declaration itself begins
 EVERY: Final = ""  # stands for a declaration: the defaults of all
 
+_OF_ONE_IMPORT: Final = ("name", "expand", "required")  # keys that an app does not inherit for its own secret
+
 _FILES: Final[Mapping[Role, str]] = {"user": "the user's own file", "local": "a local file"}
 
 
@@ -113,6 +115,12 @@ def merge(layers: Sequence[Layer], profiles: Sequence[str]) -> tuple[MergedManif
     return merged, problems
 
 
+def is_imported(layer: Layer, name: str) -> bool:
+    """Whether a file's ``[dotenv]`` table applies to one of its declarations.  That value is the folder's own."""
+    table = layer.tree.values.get("dotenv")
+    return table is not None and ("variables" not in table or name in table["variables"])
+
+
 def _forbidden(layer: Layer) -> Iterator[Problem]:
     if layer.role == "user":
         for name in layer.tree.values:
@@ -130,7 +138,10 @@ def _declare(
     secrets = merged.tables["secrets"]
     merged.origins.setdefault((name, DECLARED), []).append(layer.tree.place(("secrets", name)))
     here = len(merged.services) or 1
-    merged.homes[name] = here if table.get("own") else merged.homes.get(name, here)
+    if is_imported(layer, name) and merged.homes.get(name, here) != here:
+        for key in _OF_ONE_IMPORT:
+            secrets.get(name, {}).pop(key, None)
+    merged.homes[name] = here if table.get("own") or is_imported(layer, name) else merged.homes.get(name, here)
     said: list[tuple[Path, Mapping[str, Any]]] = [
         ((), {key: value for key, value in table.items() if key != "profile"})
     ]

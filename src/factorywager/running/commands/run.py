@@ -97,6 +97,11 @@ def _read_options(options: Options) -> RunRequest:
 def _advise(session: Session, plan: RunPlan) -> None:
     for warning in plan.warnings:
         session.output.warning(warning)
+    if plan.advice:
+        from .run_notes import warn_once
+
+        for text in plan.advice:
+            warn_once(session.output, text)
     if plan.is_empty:
         from .run_notes import say_nothing
 

@@ -15,7 +15,7 @@ from ...project.location import here
 from ...project.outcome import ValueOutcome, ValueStatus
 from ..declared import DeclaredValues, declared
 from ..environment import is_secret, spelled
-from .run_notes import is_typed
+from .run_notes import is_typed, warn_once
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -240,8 +240,7 @@ class BrokeredRun:
             text = f"{program} inherits {_listed(inherited)} from this shell: `{hidden}` hides {it}"
             warnings = [text, *warnings]
         for text in warnings:
-            if is_typed() or is_new(f"{here()}: {text}", mark=True):
-                output.warning(text)
+            warn_once(output, text)
         if self._containment is None and is_new("a program behind the broker can ask the store", mark=True):
             output.note(f"{program} can still ask the store, which `--contain` prevents")
 

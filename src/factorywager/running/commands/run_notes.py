@@ -51,6 +51,12 @@ def _text(project: Project | None) -> str:
     return f"there is no project file, so {got}; {more}"
 
 
+def warn_once(output: Output, text: str) -> None:
+    """Warn a person who types `run` each time, and a program that starts others through it once per directory."""
+    if is_typed() or is_new(f"{here()}: {text}", mark=True):
+        output.warning(text)
+
+
 def is_typed() -> bool:
     """Whether a shell at a terminal has started this: it gives each command a process group (POSIX.1, `set -m`)."""
     return hasattr(os, "getpgrp") and os.getpgrp() == os.getpid() and os.isatty(2)
@@ -61,10 +67,7 @@ _FILES: Final = (".env", ".env.local")  # which programs read by themselves, and
 
 
 def warn_of_other_values(output: Output, given: Mapping[bytes, bytes]) -> None:
-    """Name the files of the current directory that have other values than a program is given.
-
-    A person who types `run` gets the warning each time, and a program that starts others through it once.
-    """
+    """Name the files of the current directory that have other values than a program is given."""
     for file in _FILES:
         try:
             raw = read_found(file, 1 << 20)
@@ -84,8 +87,7 @@ def warn_of_other_values(output: Output, given: Mapping[bytes, bytes]) -> None:
             f"{file} has {'a different value' if len(names) == 1 else 'different values'} of {', '.join(names)}, which "
             f"the command does not get: `{command}` stores what the file has"
         )
-        if is_typed() or is_new(text, mark=True):
-            output.warning(text)
+        warn_once(output, text)
 
 
 def _is_plain(raw: bytes, lines: Collection[bytes], name: bytes, value: bytes) -> bool:

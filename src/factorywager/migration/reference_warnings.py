@@ -8,12 +8,12 @@ from contextlib import suppress
 from shlex import quote
 from typing import TYPE_CHECKING
 
-from ...errors import FactoryWagerError, UnavailableError
-from ...model.home import default_home
+from ..errors import FactoryWagerError, UnavailableError
+from ..model.home import default_home
 
 if TYPE_CHECKING:
-    from ...cli.session import Session
-    from ...model import Ref
+    from ..cli.session import Session
+    from ..model import Ref
 
 
 def warn_of_files(session: Session, ref: Ref, *, purging: bool = False, instead: str | None = None) -> None:
@@ -34,7 +34,7 @@ def warn_of_sharing(session: Session, refs: Iterable[Ref], besides: Container[st
     Args:
         besides: the files that are no others.
     """
-    from ...migration.file_references import file_references
+    from .file_references import file_references
 
     for ref in refs:
         with suppress(FactoryWagerError):
@@ -47,7 +47,7 @@ def warn_of_sharing(session: Session, refs: Iterable[Ref], besides: Container[st
 
 
 def _warn(session: Session, ref: Ref, *, purging: bool, instead: str | None) -> None:
-    from ...migration.file_references import file_references
+    from .file_references import file_references
 
     try:
         found = session.run(file_references(session.operations, ref))
