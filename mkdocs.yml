@@ -49,7 +49,8 @@ nav:  # docs/site.py adds the pages that are not named here
       - A security review: start/security.md
       - How do I leave?: start/leave.md
   - Guides:
-      - Move secrets out of files: guides/migrate.md
+      - Import a project: guides/import.md
+      - Move secrets out of other files: guides/migrate.md
       - Declare what a project needs: guides/projects.md
       - Use secrets every day: guides/daily.md
       - Run programs with their secrets: guides/run.md
