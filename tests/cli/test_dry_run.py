@@ -189,7 +189,7 @@ def test_what_changes_anything_has_a_dry_run(name: str, command: CommandLine) ->
     assert (_snapshot(command) != before) <= rehearses
     if rehearses:
         assert (dry.status, dry.err.count("error:")) == (0, 0), dry.err
-        assert "this would" in dry.err or name in ("demo", "doctor", "migrate")
+        assert "this would" in dry.err or dry.out.startswith(b"Would ") or name in ("demo", "doctor", "migrate")
 
 
 def test_every_verb_that_writes_is_rehearsed() -> None:

@@ -40,7 +40,7 @@ def _only_in(family: str, *verbs: str) -> Callable[[Heard], bool]:
     )
 
 
-def _migrated(heard: Heard) -> bool:
+def _migrated(heard: Heard, into: str = "com.factorywager.cli") -> bool:
     """Looked at, created once, and read back; besides, the key of the sealed records is stored."""
     own, heard = (
         [each for each in heard if each[1] == reserved.VAULT],
@@ -48,7 +48,7 @@ def _migrated(heard: Heard) -> bool:
     )
     assert ("set", reserved.VAULT) in {(verb, service) for verb, service, _ in own}
     (service,) = {service for _, service, _ in heard}
-    assert service == "com.factorywager.cli"
+    assert str(service).startswith(into)
     reads = ("get_many", service, ("api-token",))
     (created,) = [at for at, (verb, _, _) in enumerate(heard) if verb in ("create_many", "get_or_create")]
     assert heard[created][2] == ("api-token",)
@@ -155,7 +155,7 @@ COMMANDS: dict[str, tuple[list[str], Callable[[Heard], bool]]] = {
     "adopt": (["--all"], _exactly(("list_foreign", None, ()))),
     "rotate": (["token", "--driver", "generated"], _rotated),
     "revoke": (["token"], _exactly(*((verb, OWN, ("token",)) for verb in ("get_version", "get_many", "exists")))),
-    "import": (["--all"], _migrated),
+    "import": (["--all"], lambda heard: _migrated(heard, "local.")),
     "init": ([], lambda heard: all(verb == "get" for verb, _, _ in heard)),
     "add": (["NEW"], _exactly()),
     "check": ([], _exactly(("get_many", "p", ("token",)))),

@@ -175,6 +175,6 @@ def test_what_programs_need_is_said_before_it_is_gone_or_not_valid(blog: Command
     assert blog("rotate", "DATABASE_URL", "--driver", "by-hand", stdin=b"postgres://newer").status == 0
     assert blog("run", "--", "true").status == 0
     done = blog("delete", "database-url")
-    assert "demands DATABASE_URL: if no program needs it, delete [secrets.DATABASE_URL] there" in done.err
+    assert "demands DATABASE_URL: if no program needs it, delete its declaration there" in done.err
     file.write_text(file.read_text().partition("[secrets.")[0])
     assert blog("run", "--", "true").status == 0

@@ -107,6 +107,8 @@ def test_a_value_follows_its_parts(command: CommandLine) -> None:
     got = run_env(command, env={"PORT": "1"})
     assert (got["URL"], got["CACHE"]) == ("postgres://app:another-one@db:1/x", f"redis://:{OTHER}@cache:1")
     assert command("get", "URL").out == b"postgres://app:another-one@db:5432/x\n"
+    assert command("migrate", "--forget").status == command("import", "--undo", "--all").status == 0
+    assert read(command, ".env").endswith(f'CACHE="redis://:{OTHER}@cache:${{PORT}}"\n')
 
 
 def test_a_later_conflict_stops_run_until_the_next_import(command: CommandLine) -> None:

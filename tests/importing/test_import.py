@@ -114,6 +114,21 @@ def test_a_second_import_adds_one_line(command: CommandLine) -> None:
     assert run_env(command) == {"API_KEY": SECRET, "MAIL_TOKEN": OTHER}
 
 
+def test_add_declares_with_one_line_too(command: CommandLine) -> None:
+    import_files(command, {".env": f"API_KEY={SECRET}\n"})
+    line = json.loads(command("add", "MAIL_TOKEN", "--optional", "--json").out)["line"]
+    assert read(command, "factorywager.toml").splitlines()[line - 1] == "MAIL_TOKEN = { required = false }"
+
+
+def test_settings_that_init_declared_are_named(command: CommandLine) -> None:
+    write(
+        command,
+        {**NEXT, ".env": f"API_KEY={SECRET}\nAPI_URL=http://localhost\n", ".env.production": "API_URL=http://a\n"},
+    )
+    assert command("init").status == 0
+    assert "overrides API_URL of .env.production" in import_files(command, {})
+
+
 def test_a_changed_value_needs_force(command: CommandLine) -> None:
     import_files(command, {".env": f"API_KEY={SECRET}\n"})
     assert "--force" in import_files(command, {".env": f"API_KEY={OTHER}\n"}, status=12)

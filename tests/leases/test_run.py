@@ -82,7 +82,7 @@ def test_a_command_that_cannot_be_started_leaves_nothing(shop: CommandLine, lend
 
 def test_only_a_run_of_a_project_that_was_allowed_obtains_anything(shop: CommandLine, lending: Lending) -> None:
     before = {*lending.users()}
-    checked = shop("check")
+    checked = shop("check", "--verbose")
     assert checked.status == 0, checked.err
     assert "would lease" in checked.out.decode()
     for words in (["export", "--secrets"], ["env-file", "--print"]):

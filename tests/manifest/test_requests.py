@@ -133,6 +133,11 @@ def test_another_request_is_added_to_the_list(before: str, after: str, key: str)
     assert file.requesting("A", _NEW, at).after.decode() == f"[secrets.A]\n{key} = {after}\n"
 
 
+def test_a_rule_is_added_to_a_declaration_of_one_line() -> None:
+    file = ManifestFile("/p/factorywager.toml", (), b"[secrets]\nA = {}\nB = {}\n")
+    assert file.requesting("A", _NEW).after.decode() == f'[secrets]\nA = {{ requests = ["{_NEW}"] }}\nB = {{}}\n'
+
+
 def test_a_table_without_room_is_left_to_the_user() -> None:
     file = ManifestFile("/p/factorywager.toml", (), b"secrets = { A = { tags = [] } }\n")
     with pytest.raises(ConflictError, match="as it is written") as caught:

@@ -240,7 +240,7 @@ def test_git_still_has_the_values_of_a_committed_file(command: CommandLine) -> N
     require("git")
     (command.directory / ".env").write_text("API_TOKEN=Kq9vT2xLw8Zr01\n")
     assert "git still has" not in command("migrate", "--replace", "--declare").err
-    assert command("migrate", "--replace", "--declare", "--undo").status == 0
+    assert command("import", "--undo").status == 0
     command.shell("git init -q && git add -f .env && git -c user.name=a -c user.email=a@example.com commit -q -m a")
     assert (
         "git still has .env with these values: `factorywager scan` shows which to replace"

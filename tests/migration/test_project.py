@@ -81,7 +81,7 @@ def test_earlier_lines_of_a_variable_do_not_come_into_force(end: str, shop: Comm
     env.write_bytes(raw)
     done = shop("import")
     assert done.status == 20  # the earlier values stay
-    assert "the other lines have other values, which are not stored and stay in the file" in done.err
+    assert "an earlier line of A_TOKEN stays in .env" in done.err
     assert dotenv_values(env, encoding="utf-8-sig") == {"PORT": "3000"}
     assert shop("run", "--", "printenv", "A_TOKEN").out == b"made-up-3\n"
     with env.open("ab") as file:

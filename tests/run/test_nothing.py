@@ -73,6 +73,6 @@ def test_the_other_commands_say_why_they_print_nothing(command: CommandLine) -> 
 def test_allow_says_what_a_shell_loads(command: CommandLine) -> None:
     file = command.directory / "factorywager.toml"
     file.write_text('[project]\nname = "p"\n[secrets.A]\n')
-    assert 'if one should be, write `deliver = "shell"` under [secrets.NAME]' in command("allow").err
+    assert 'if one should be, write `deliver = "shell"` into the variable' in command("allow").err
     file.write_text('[project]\nname = "p"\n[secrets.A]\ndeliver = "shell"\n[secrets.B]\n')
     assert command("allow").err.endswith("a shell with the hook (`factorywager hook`) loads A here\n")

@@ -57,7 +57,16 @@ def _warn(session: Session, ref: Ref, *, purging: bool, instead: str | None) -> 
     store = "" if session.options.store is None else f" --store {quote(session.options.store)}"
     for file, run in found:
         if instead is not None:
-            session.output.warning(f"{file} refers to {ref}: write {instead} there")
+            if not _is_imported(session, file):  # those lines follow the manifest
+                session.output.warning(f"{file} refers to {ref}: write {instead} there")
             continue
         back = f"`factorywager migrate --undo --run {run[-8:]}{store}` puts the value back into the file"
         session.output.warning(f"{file} refers to {ref}: {back}{', but not after a purge' if purging else ''}")
+
+
+def _is_imported(session: Session, file: str) -> bool:
+    from ..project import current
+
+    manifest = current.manifest(session)
+    tables = () if manifest is None else manifest.dotenvs
+    return any(os.path.realpath(os.path.join(each.directory, name)) == file for each in tables for name in each.files)

@@ -15,6 +15,7 @@ from ..model.reference import SCHEME, parse
 from ..project.dotenv.file_names import is_copy, is_dotenv_name, is_example, parse_mode
 from ..project.dotenv.lines import Line, index_lines, name_shadowed_entry
 from ..project.dotenv.loaders import LOADERS, UNKNOWN, Loader
+from ..project.dotenv.values import unquote_template
 from ..project.trust import Trust
 from . import drafts
 from .checkout import Checkout, load_project
@@ -40,12 +41,14 @@ class Mark(NamedTuple):
         number: its index in `DotenvFile.statements`.
         places: the entries that may have the value, the strongest first.
         is_foreign: whether the line names another project's service, which `run` would not read either.
+        is_template: whether the stored text has ``${NAME}`` for the loader to expand.
     """
 
     number: int
     variable: str
     places: Sequence[Place]
     is_foreign: bool = False
+    is_template: bool = False
 
 
 class DotenvFile(NamedTuple):
@@ -139,7 +142,7 @@ def plan_write_back(
             problems[mark.variable] = f"not this project's secret (to allow it: --service {mark.places[0].ref.service})"
             continue
         value = next((values[place] for place in mark.places if place in values), None)
-        text = None if value is None else _spell_value(value, loaders)
+        text = None if value is None else _spell_value(value, loaders, is_template=mark.is_template)
         if text is not None:
             statements[mark.number] = _assign_value(statements[mark.number], text)
             written.append(mark.variable)
@@ -175,7 +178,10 @@ def _find_marks(statements: Sequence[Statement], folder: str, profiles: Sequence
         elif (line.name not in assigned or line.form == "value") and line.text.lstrip("'\"").startswith(SCHEME):
             places = _list_named(line)
             marks.append(Mark(number, line.name, places, any(is_foreign(one.ref.service) for one in places)))
-    return marks
+    declared = {} if project is None else project.manifest.declarations
+    return [
+        mark._replace(is_template=mark.variable in declared and bool(declared[mark.variable].expand)) for mark in marks
+    ]
 
 
 def _is_foreign(project: Project | None, service: str) -> bool:
@@ -206,12 +212,14 @@ def _list_declared(line: Line, project: Project | None) -> list[Place]:
     return [Place(store, Ref(service, entry)) for service in services]
 
 
-def _spell_value(value: Secret, loaders: Sequence[Loader]) -> str | None:
+def _spell_value(value: Secret, loaders: Sequence[Loader], *, is_template: bool) -> str | None:
     """The text after ``NAME=`` from which each loader reads exactly this value; ``None`` if there is none."""
     try:
         text = bytes(value.bytes).decode()
     except (UnicodeDecodeError, FactoryWagerError):
         return None
+    if is_template and "${" in text:
+        return f'"{text}"' if unquote_template(f'"{text}"') == text and '"' not in text else None
     escaped = text.replace("\\", "\\\\").replace('"', '\\"')
     one_line = escaped.replace("\n", "\\n").replace("\r", "\\r")
     inner = [text, one_line, escaped, text.replace("\n", "\\n")]

@@ -56,5 +56,5 @@ def warn_of_need(session: Session, ref: Ref) -> None:
         if manifest.requires(declaration):
             session.output.warning(
                 f"the project's file demands {declaration.variable}: if no program needs it, delete "
-                f"[secrets.{declaration.variable}] there"
+                "its declaration there"
             )

@@ -50,7 +50,7 @@ def run(session: Session, options: Options) -> Result[RuleAdded]:
     if not declaration.reaches("broker"):
         raise ArgumentValueError(
             f"{options.name} is not delivered to programs (deliver = {declaration.delivery!r}), nor in their requests",
-            hint=f'write `deliver = "broker"` under [secrets.{options.name}] if requests may carry it',
+            hint=f'write `deliver = "broker"` into the declaration of {options.name} if requests may carry it',
         )
     rule = options.request or _proposed(session, declaration)
     can = f"{options.name} can be used in {'these requests:' if rule.methods else 'requests to'} {rule}"

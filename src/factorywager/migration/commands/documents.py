@@ -109,7 +109,7 @@ class UndoneImport(TypedDict):
 
     service: str
     store: str
-    run: Annotated[str | None, Schema(description="the id of the latest migration; null if no record was left")]
+    run: Annotated[str, Schema(description="the id of the latest migration; empty if no record was left")]
     runs: Annotated[list[str], Schema(description="the ids of all migrations that were undone, the latest first")]
     dry_run: bool
     outcome: Literal["undone", "would-be-undone"]

@@ -35,6 +35,10 @@ if TYPE_CHECKING:
 
 _MOST: Final = 8  # files in a hint
 _DONE: Final = {"new": "migrated", "conflict": "replaced"}
+_PLAIN: Final = {
+    OTHERS_STAY: "it has another value, which is not stored; delete that line",
+    STRAY: "it seems to have a secret in a comment or a command; remove that by hand",
+}
 _KEYRINGS: Final = ("secret-service", "keychain", "credential-manager")
 
 
@@ -84,10 +88,11 @@ class ImportReport:
         """Say which secrets stay, and what will not work as before."""
         reasons: dict[tuple[str, str], list[str]] = {}
         for each in self._stuck:
-            reasons.setdefault((each.file.shown, each.why), []).append(each.name)
+            name = f"an earlier line of {each.name}" if each.why == OTHERS_STAY else each.name
+            reasons.setdefault((each.file.shown, _PLAIN.get(each.why, each.why)), []).append(name)
         for (file, why), names in reasons.items():
             self._session.output.warning(
-                f"{join_names(names)} {'stays' if len(names) == 1 else 'stay'} in {file}: {why}"
+                f"{join_names(names)} {'stays' if len(set(names)) == 1 else 'stay'} in {file}: {why}"
             )
         for plan in self.batch.plans:
             if any(move.text for move in plan.moves):

@@ -102,7 +102,7 @@ class UndoReport:
         return {
             "service": self._service or self._session.settings.service,
             "store": self._session.store,
-            "run": runs[0] if runs else None,
+            "run": runs[0] if runs else "",
             "runs": runs,
             "dry_run": self._dry_run,
             "outcome": "would-be-undone" if self._dry_run else "undone",

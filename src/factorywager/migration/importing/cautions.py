@@ -6,6 +6,7 @@ import os
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
+from ...formats.document import OTHERS_STAY
 from ...project.dotenv.forms import find_literal_readers
 from ...project.dotenv.layout import Layout, is_within
 from ...project.dotenv.loaders import LOADERS, TURBO
@@ -39,6 +40,7 @@ def list_cautions(plan: FolderPlan, survey: Survey, root: str) -> Iterator[str]:
             f"always start with `fw run`: without it, {literal[0].title} gives your app the text ${{FW_…}} "
             f"as the value of {join_names(references)}"
         )
+    yield from _check_declared(plan, layout)
     turbos = [each for file in plan.files for each in file.readers if each.loader == TURBO]
     if turbos and not is_within(turbos[0].evidence, root):
         above = os.path.relpath(os.path.dirname(turbos[0].evidence))
@@ -63,7 +65,9 @@ def _check_file(file: ImportFile, moves: Sequence[Move], layout: Layout, *, has_
         yield f"for the secrets of {file.shown}, start your app with `fw run --profile {file.mode}`"
     if not layout.loaders:  # loaders differ on these lines, and it is not known which one counts
         remarks = ((move.found.key, remark) for move in moves for remark in move.found.remarks)
-        yield from (f"{name}: {remark}" for name, remark in remarks if " contains " not in remark)
+        yield from (
+            f"{name}: {remark}" for name, remark in remarks if " contains " not in remark and remark != OTHERS_STAY
+        )
 
 
 def _check_modes(file: ImportFile, moves: Sequence[Move], layout: Layout, survey: Survey) -> Iterator[str]:
@@ -82,3 +86,16 @@ def _check_modes(file: ImportFile, moves: Sequence[Move], layout: Layout, survey
             found.append(os.path.relpath(path))
     if found:
         yield f"a program that loads {' or '.join(found)} instead of {file.shown} now gets {join_names(plain)} too"
+
+
+def _check_declared(plan: FolderPlan, layout: Layout) -> Iterator[str]:
+    """What the manifest declared before it had ``[dotenv]``, as `init` does, still overrides every dotenv file."""
+    governed = {*plan.target.table.variables, *(move.found.key for move in plan.moves)}
+    declared = [name for name in plan.target.written.get("secrets", {}) if name not in governed]
+    rivals = {name: found for name in declared if (found := layout.find_rivals(name, layout.find_home(name)))}
+    if rivals and layout.loaders:
+        files = join_names(os.path.relpath(file.path) for found in rivals.values() for file in found)
+        yield (
+            f"`fw run` overrides {join_names(rivals)} of {files}, because the manifest declared that earlier; "
+            "remove the declarations of settings to leave them to your loader"
+        )

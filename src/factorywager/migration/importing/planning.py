@@ -10,7 +10,7 @@ from ...errors import ConflictError
 from ...model import Ref
 from ...model.reference import is_reference, written
 from ...project.dotenv.forms import Choice, choose_form
-from ...project.dotenv.layout import DotenvFile, Layout
+from ...project.dotenv.layout import DotenvFile, Layout, is_within
 from ...project.dotenv.lines import is_turbo_reference, make_reference, name_shadowed_entry
 from ...project.dotenv.loaders import TURBO
 from ...project.dotenv.values import Expander, collect_parts, unquote_template
@@ -178,18 +178,17 @@ class _Planner:
         moves = sorted(self._moves.values(), key=lambda move: (order[move.file.path], move.found.line or 0))
         stored = {move.found.key: move.delivered for move in moves if move.file.mode is None and not move.is_shadowed}
         layout = Layout(self._table._replace(variables=list(stored)), self._context.top, contents=self._contents)
-        expander, dependents = Expander(layout, {}, stored.get), list_dependents(self._readings, stored)
+        expander, dependents = Expander(layout, {}, stored.get), list_dependents(self._readings, stored) - stored.keys()
         expands = not layout.loaders or any(each.expands for each in layout.loaders)
-        built = [
-            name for name in self._readings if expands and name in dependents - stored.keys() and expander.read(name)
-        ]
+        built = [name for name in self._readings if expands and name in dependents and expander.read(name)]
         names = collect_parts(layout, [*(move.found.key for move in moves), *built])
         others = [
             os.path.relpath(file.path, self._target.folder)
             for file in layout.files[len(layout.imported) :]
             if not names.isdisjoint(file.lines)
         ]
-        used = {move.file.path for move in moves}
+        # the manifest is shared, so it names a file outside of the repository only if a reference needs that
+        used = {move.file.path for move in moves if move.is_reference or is_within(move.file.path, self._context.top)}
         table = self._table._replace(
             files=[
                 each for each in self._table.files if each in self._target.table.files or layout.locate(each) in used

@@ -15,6 +15,7 @@ from ...cli.session import Session
 from ...errors import ArgumentValueError, ConflictError
 from .. import current
 from ..kinds.registry import SpecificationError, read
+from ..manifest.tree import ValueTree, parse
 from ..manifest_file import nearest
 from ..needs.env_reads.use import NAME
 
@@ -85,8 +86,9 @@ def run(session: Session, options: Options) -> Result[Declared]:
         raise ConflictError(f"{options.name} is declared already{where}", hint="change the declaration there")
     change = file.declaring({options.name: options.said()})
     change.write(rehearse=options.dry_run)
-    text = change.after.decode()
-    line = text[: text.index(_head(options.name, file.below))].count("\n") + 1
+    tree = parse(change.after, file.shown)
+    assert isinstance(tree, ValueTree)  # `declaring` has read it again
+    line = tree.place((*file.below, "secrets", options.name)).line
     return Result(
         lambda: {
             "schema_version": 1,
@@ -97,10 +99,6 @@ def run(session: Session, options: Options) -> Result[Declared]:
         },
         note=f"{options.done('declared', 'declare')} {options.name} in {file.shown}:{line}",
     )
-
-
-def _head(name: str, below: tuple[str, ...]) -> str:
-    return f"[{'.'.join((*below, 'secrets', name))}]"
 
 
 def _declared(file: ManifestFile) -> Any:

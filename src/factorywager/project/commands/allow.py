@@ -39,7 +39,7 @@ def _in_shells(project: Project) -> str:
     names = visible(project.manifest, "shell")
     if names:
         return f"a shell with the hook (`factorywager hook`) loads {', '.join(names)} here"
-    how = 'write `deliver = "shell"` under [secrets.NAME], then run `factorywager allow` again'
+    how = 'write `deliver = "shell"` into the variable\'s declaration, then run `factorywager allow` again'
     return f"no variable is loaded into a shell; if one should be, {how}"
 
 
