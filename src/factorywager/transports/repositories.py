@@ -1,10 +1,8 @@
 """Finds work trees and repositories: ``.git`` is a file where they are apart (gitrepository-layout(5))."""
 
-# `top_of` is about texts
 from __future__ import annotations
 
 import os
-from pathlib import Path
 from typing import Final
 
 from .files.reading import read_found
@@ -31,16 +29,17 @@ def repository_of(link: str) -> str | None:
     Raises:
         OSError: the file cannot be read.
     """
-    line = _first_line(Path(link))
+    line = _first_line(link)
     if not line.startswith(_TARGET):
         return None
-    own = Path(link).parent / line.removeprefix(_TARGET)
+    own = os.path.join(os.path.dirname(link), line.removeprefix(_TARGET))
     try:
-        common = own / _first_line(own / "commondir")
+        common = os.path.join(own, _first_line(os.path.join(own, "commondir")))
     except FileNotFoundError:
         common = own  # a submodule's, which is not shared
-    return os.path.normpath(common) if all((common / name).exists() for name in REPOSITORY) else None
+    is_repository = all(os.path.exists(os.path.join(common, name)) for name in REPOSITORY)
+    return os.path.normpath(common) if is_repository else None
 
 
-def _first_line(path: Path) -> str:
+def _first_line(path: str) -> str:
     return os.fsdecode(read_found(path, _LONGEST)).partition("\n")[0]

@@ -39,7 +39,9 @@ def check_contents(plan: FolderPlan) -> None:
         lines = {name: line for name, line in index.items() if line.form == "reference"}
         earlier = {move.found.key: move.delivered for move in moves if not move.is_new}
         given = earlier | {lines[name].text: value for name, value in earlier.items() if name in lines}
-        before = earlier | dict(dotenv.read_values(file.source.raw, file.shown, given))
+        before = earlier | {found.key: found.value for found in file.source.found}
+        if b"${" in file.source.raw:  # those values were read with this process's variables
+            before |= dotenv.read_values(file.source.raw, file.shown, given)
         for move in moves:
             given[move.text[2:-1] if move.is_reference else move.found.key] = before[move.found.key]
         now = {**given, **dotenv.read_values(after, file.shown, given)}

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from itertools import islice
 from typing import Any, Final
@@ -91,37 +91,42 @@ def add_declarations(
 
 
 def set_keys(text: str, table: tuple[str, ...], keys: Mapping[str, Any]) -> str:
-    """The text of a file in which a table has these keys, each a list or a single value; it gets the table if need be.
+    """The text of a file in which a table has these keys, each a list or a boolean; it gets the table if need be.
 
     Raises:
         UnwritableError: the table has a form that cannot be changed.
     """
     import tomllib
 
+    if not keys:
+        return text
+    plain = text.replace("\r\n", "\n")
+    expected = inner = tomllib.loads(plain)
+    for each in table[:-1]:
+        inner = inner.setdefault(each, {})
+    if table[-1] not in inner:
+        inner[table[-1]] = dict(keys)
+        lines = "".join(f"{key(name)} = {value(said)}\n" for name, said in keys.items())
+        at = end_of(plain, (*table[: -2 if table[-2:-1] == ("profiles",) else -1], "project"))
+        return proved(inserted(plain, at, f"{_format_head(table)}\n{lines}", gap="\n\n"), expected, text)
+    there = inner[table[-1]]
     for name, said in keys.items():
-        plain = text.replace("\r\n", "\n")
-        expected = inner = tomllib.loads(plain)
-        for each in table:
-            inner = inner.setdefault(each, {})
-        before, inner[name] = inner.get(name), said
-        if before == said:
-            continue
-        walk, line = TomlWalk(plain), f"{key(name)} = {value(said)}"
-        for _ in walk.leaves():
-            pass
-        if before is not None:
-            begin = walk.keys[(*table, name)]
-            ends = (
-                found.end()
-                for found in re.compile(r"\]" if isinstance(before, list) else "(?m)$").finditer(plain, begin)
-            )
-            text = _prove_any((f"{plain[:begin]}{line}{plain[end:]}" for end in ends), expected, text)
-        elif table in walk.keys:
+        before, there[name] = there.get(name), said
+        if before is None:
             text = with_key(text, table, name, said)
-        else:
-            at = end_of(plain, (*table[:-1], "project"))
-            text = proved(inserted(plain, at, f"{_format_head(table)}\n{line}\n", gap="\n\n"), expected, text)
+        elif before != said:
+            text = _prove_any(_replace_value(text.replace("\r\n", "\n"), (*table, name), said), expected, text)
     return text
+
+
+def _replace_value(text: str, path: tuple[str, ...], said: Any) -> Iterator[str]:
+    """The text with another value of a key, for each place at which the old one may end."""
+    walk = TomlWalk(text)
+    for _ in walk.leaves():
+        pass
+    begin = walk.keys[path]
+    for end in re.compile(r"\]" if isinstance(said, list) else "true|false").finditer(text, begin):
+        yield f"{text[:begin]}{key(path[-1])} = {value(said)}{text[end.end() :]}"
 
 
 def _format_head(table: Sequence[str]) -> str:
