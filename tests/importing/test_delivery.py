@@ -38,6 +38,13 @@ def test_only_sets_the_variable_and_except_empties_the_reference(both: str, comm
     assert run_env(command, "--except", "DATABASE_URL", env={both: _URL}) == {"API_KEY": SECRET, both: ""}
 
 
+@pytest.mark.usefixtures("both")
+def test_without_the_manifest_run_stops(command: CommandLine) -> None:
+    (command.directory / "factorywager.toml").unlink()
+    done = command("run", "--", "echo", "started")
+    assert (done.status, done.out, "API_KEY, DATABASE_URL" in done.err) == (3, b"", True)
+
+
 def test_both_forms_are_masked(both: str, command: CommandLine) -> None:
     done = command("run", "--mask", "--", "printenv", "API_KEY", both)
     assert done.out == b"[masked:API_KEY]\n[masked:DATABASE_URL]\n"
@@ -153,7 +160,12 @@ def test_laravels_tests_get_nothing_of_the_file_that_theirs_replaces(command: Co
     files = {"artisan": "", "composer.json": '{"require": {"laravel/framework": "^12"}}', ".env.testing": "DEBUG=1\n"}
     import_files(command, {**files, ".env": f"MAIL_PASSWORD={SECRET}\n"})
     assert run_env(command) == {"MAIL_PASSWORD": SECRET}
-    assert run_env(command, env={"APP_ENV": "testing"}) == {"APP_ENV": "testing"}
+    for words, value in (
+        ("php artisan test", ""),
+        ("php artisan migrate", SECRET),
+        ("npx vite --mode testing", SECRET),
+    ):
+        assert command("run", "--", "sh", "-c", f"echo $MAIL_PASSWORD # {words}").out.decode() == f"{value}\n"
 
 
 def test_a_file_that_may_replace_the_imported_one_is_named(command: CommandLine) -> None:

@@ -43,14 +43,14 @@ def references(variables: Mapping[bytes, bytes], where: str, *, whole: bool = Tr
 
 def unread(parent: Mapping[bytes, bytes]) -> tuple[list[str], list[str]]:
     """The variables that are not set, and have a reference in the current directory's ``.env``: in the place of a
-    value, and in a comment, which `migrate` has left there for the project's file.
+    value, and in the comments and references that `import` has left there for the manifest.
 
     Only the user may decide that a file of variables counts: it may be another person's.
 
     .. versionadded:: 1.4
     """
     from ..formats.dotenv import commented_references, read_values
-    from ..transports.files.reading import read_found
+    from ..transports.files.reading import read_found, text_of
 
     try:
         text = read_found(".env", 1 << 20)
@@ -64,6 +64,10 @@ def unread(parent: Mapping[bytes, bytes]) -> tuple[list[str], list[str]]:
 
         if service_of(here(), above=False) is None:  # a person has made the comments
             commented = []
+    if b"FW_" in text:
+        from ..project.dotenv.lines import index_lines
+
+        commented += [line.name for line in index_lines(text_of(text)).values() if line.form == "reference"]
     referring = [name for name, value in values.items() if is_reference(value)]
     return _unset(referring, parent), _unset(commented, parent)
 

@@ -73,7 +73,7 @@ def _check_file(file: ImportFile, moves: Sequence[Move], layout: Layout, *, has_
 def _check_modes(file: ImportFile, moves: Sequence[Move], layout: Layout, survey: Survey) -> Iterator[str]:
     """A program that loads ``.env.test`` in place of ``.env`` gets the plain variables that it lacked before."""
     folder = os.path.dirname(file.path)
-    if file.mode is not None or os.path.isfile(os.path.join(folder, "artisan")):  # `run` knows Laravel's rule
+    if file.mode is not None:
         return
     plain = [
         move.found.key for move in moves if not layout.find_rivals(move.found.key, layout.find_home(move.found.key))

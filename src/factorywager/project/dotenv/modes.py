@@ -22,6 +22,8 @@ _NO_SIGN: Final = (
     r"(?<![\w.])/\S*/|(?:^|[;&|(!]|\bif)\s*test\s"  # a folder such as /tmp/test, and the shell's own `test`
 )
 _NAMED: Final = r"(?:\b(?:[A-Z]+_ENV|ENVIRONMENT)=|--(?:mode|env)[= ]|\.env\.)([a-z][\w-]*)"
+_PHP: Final = r"\b(?:php|artisan|phpunit|pest)\b"
+_NODE: Final = r"\b(?:node|npm|npx|pnpm|yarn|bun|vite)\b"
 _PACKAGE_MANAGERS: Final = ("npm", "pnpm", "yarn", "bun")
 _LONGEST: Final = 1 << 20  # bytes of a package.json
 
@@ -47,8 +49,14 @@ def is_loaded_in(path: str, directory: str, modes: set[str]) -> bool:
     return not modes.isdisjoint(normalize_modes(re.split(r"[./\\]", os.path.relpath(path, directory))))
 
 
-def is_replaced(path: str, environment: Mapping[str, str], modes: set[str]) -> bool:
-    """Whether Laravel loads another file in place of this one: ``.env.testing`` in tests, and not ``.env`` too."""
+def is_replaced(path: str, words: Sequence[str], environment: Mapping[str, str], modes: set[str]) -> bool:
+    """Whether Laravel loads another file in place of this one: ``.env.testing`` in tests, and not ``.env`` too.
+
+    That counts only for a command that runs PHP alone: Vite, in the same project, loads both.
+    """
+    text = " ".join(words)
+    if not re.search(_PHP, text) or re.search(_NODE, text):
+        return False
     name = environment.get("APP_ENV") or ("testing" if TEST in modes else None)
     has_artisan = os.path.isfile(os.path.join(os.path.dirname(path), "artisan"))
     return name is not None and has_artisan and os.path.isfile(f"{path}.{name}")

@@ -125,7 +125,7 @@ class Routing:
             return False
         from .modes import is_replaced
 
-        return is_replaced(home.path, self._environment, self.modes)
+        return is_replaced(home.path, self._words, self._environment, self.modes)
 
     def _is_skipped(self, layout: Layout, home: DotenvFile) -> bool:
         return home.is_local and any(each.skips_local for each in layout.loaders) and "test" in self.modes
