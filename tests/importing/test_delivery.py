@@ -156,6 +156,11 @@ def test_without_a_loader_run_passes_the_settings_as_the_weakest_layer(command: 
     assert run_env(command, "--only", "PORT") == {"PORT": "3000"}
 
 
+def test_a_setting_does_not_override_that_of_an_app_further_down(command: CommandLine) -> None:
+    import_files(command, {".env": f"API_KEY={SECRET}\nPORT=3000\n", "apps/web/.env": "PORT=3001\n"})
+    assert run_env(command) == {"API_KEY": SECRET}
+
+
 def test_laravels_tests_get_nothing_of_the_file_that_theirs_replaces(command: CommandLine) -> None:
     files = {"artisan": "", "composer.json": '{"require": {"laravel/framework": "^12"}}', ".env.testing": "DEBUG=1\n"}
     import_files(command, {**files, ".env": f"MAIL_PASSWORD={SECRET}\n"})

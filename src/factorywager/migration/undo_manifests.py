@@ -1,4 +1,4 @@
-"""Take back the manifests that a migration wrote beside its files."""
+"""Undo the manifests that a migration wrote beside its files."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def take_back_manifests(
     journals: Sequence[Journal[FileNote]],
     target: Ledger[FileNote] | Prospect,
 ) -> Flow[list[UndoneItem]]:
-    """Take back each manifest that nobody has changed since, and that the rest of its import does not need.
+    """Undo each manifest that nobody has changed since, and that the rest of its import does not need.
 
     The record of the folder's service stays for as long as another migration has values there.
 

@@ -182,6 +182,8 @@ class _Planner:
         expands = not layout.loaders or any(each.expands for each in layout.loaders)
         built = [name for name in self._readings if expands and name in dependents and expander.read(name)]
         names = collect_parts(layout, [*(move.found.key for move in moves), *built])
+        if not layout.loaders:  # `run` passes the settings on then, so their other files matter too
+            names.update(name for file in layout.imported for name in file.lines)
         others = [
             os.path.relpath(file.path, self._target.folder)
             for file in layout.files[len(layout.imported) :]
