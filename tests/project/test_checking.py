@@ -167,6 +167,10 @@ def test_the_settings_of_an_imported_project_need_no_declaration(command: Comman
     (command.directory / "more.js").write_text("process.env.NOWHERE; process.env.DROPPED")
     done = command("check", "--code", "--offline", "--json")
     assert (done.status, [each["name"] for each in json.loads(done.out)["undeclared"]]) == (2, ["DROPPED", "NOWHERE"])
+    (command.directory / ".env").unlink()  # as in CI
+    (command.directory / "more.js").write_text("process.env.NOWHERE; process.env.MAIL_TOKEN")
+    done = command("check", "--code", "--offline", "--json")
+    assert [each["name"] for each in json.loads(done.out)["undeclared"]] == ["MAIL_TOKEN"]
 
 
 def test_the_search_of_programs_reports_each_file(tmp_path: Path) -> None:

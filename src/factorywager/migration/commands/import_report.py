@@ -126,7 +126,7 @@ class ImportReport:
             yield (
                 f"Would move {secrets} to {store}."
                 if dry_run
-                else f"Moved {secrets} to {store} and checked that `fw run` delivers the same values."
+                else f"Moved {secrets} to {store}; `fw run` delivers the same values."
             )
         if updated:
             yield f"{'Would update' if dry_run else 'Updated'} the lines of {join_names(updated)} for your loader."

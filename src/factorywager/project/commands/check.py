@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from ..manifest.compiled import Manifest
-    from ..needs.usage import Comparison, Used
+    from ..needs.usage import Comparison, Undeclared, Used
     from ..outcome import ValueOutcome
     from .documents import Checked, VariableChecked
 
@@ -150,22 +150,27 @@ def _usage(session: Session) -> Comparison:
     file = nearest(os.path.realpath(os.curdir), project.root)
     with of_a_scan(session.output) as progress:
         usage = compared(project.manifest, file.directory, progress)
-    settings = _list_dotenv_names(project.manifest, project.root)
-    return usage._replace(undeclared=[each for each in usage.undeclared if each.name not in settings])
+    if not project.manifest.dotenvs:
+        return usage
+    return usage._replace(undeclared=_drop_settings(usage, project.manifest, project.root))
 
 
-def _list_dotenv_names(manifest: Manifest, root: str) -> set[str]:
-    """The settings of an imported project, whose manifest declares only secrets.
+def _drop_settings(usage: Comparison, manifest: Manifest, root: str) -> list[Undeclared]:
+    """The undeclared variables of an imported project that are no settings; its manifest declares only secrets.
 
+    A setting is in a dotenv file.  Where those are missing, as in CI, only a name that suggests a secret is none.
     A line that `import` left in place of a secret does not count: without its declaration, nothing delivers the value.
     """
+    from ...detection.names import named
     from ...transports.repositories import top_of
     from ..dotenv.layout import Layout
 
     layouts = [Layout(table, top_of(root) or root) for table in manifest.dotenvs]
     files = [file for layout in layouts for file in (*layout.files, *layout.examples)]
     lines = [line for file in files for line in file.lines.values()]
-    return {line.name for line in lines} - {line.name for line in lines if line.form != "value"}
+    settings = {line.name for line in lines} - {line.name for line in lines if line.form != "value"}
+    is_complete = all(len(layout.imported) == len(layout.table.files) for layout in layouts)
+    return [each for each in usage.undeclared if each.name not in settings and (is_complete or named(each.name, ""))]
 
 
 def _advise_declaring(manifest: Manifest) -> str:
