@@ -38,6 +38,28 @@ def test_the_password_of_another_user(text: str) -> None:
     assert following(text.format(OLD), first, last) is None
 
 
+@pytest.mark.parametrize(
+    ("text", "hosts"),
+    [
+        ("postgresql://app:{}@localhost:5432/shop", "localhost:5432"),
+        ("postgresql://app:{}@db.example.com:6543/shop?sslmode=require", "db.example.com:6543"),
+        ("postgresql://app:{}@one:5432,two:5433/shop", "one:5432 two:5433"),
+        ("postgresql://app:{}@[::1]:5432/shop", "[::1]:5432"),
+        ("rediss://:{}@my_cache:6380/0", "my_cache:6380"),
+        ("amqp://app:{}@secret:5672/", "secret:5672"),
+        ("jdbc:mysql://db:3306/shop?user=app&password={}", "db:3306"),
+        ("Server=db:3306;User Id=app;Password={}", "db:3306"),
+        ("cache:6380,password={},ssl=True", "cache:6380"),
+        ('{{"host": "db:5432", "username": "app", "password": "{}"}}', "db:5432"),
+        ('{{"url": "mysql://app:{}@db:3306/shop"}}', "db:3306"),
+        ("DB_HOST=db:5432\nDB_USER=app\nDB_PASSWORD={}\n", "db:5432"),
+    ],
+)
+def test_a_host_name_with_a_port(text: str, hosts: str) -> None:
+    (access,) = accesses(text.format(OLD))
+    assert (access.hosts, access.login.password) == (tuple(hosts.split()), OLD)
+
+
 def test_a_user_who_takes_turns() -> None:
     text = '{"main": "postgres://a:x-4711@db/shop", "user": "a", "password": "x-4711", "admin_password": "x-4711"}'
     after = following(text, "postgres://a:x-4711@db/shop", "postgres://b:x-4712@db/shop")

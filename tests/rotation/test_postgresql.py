@@ -177,6 +177,14 @@ def test_somebody_else_changes_the_password_while_it_is_rotated(server: Postgres
 
 
 @pytest.mark.long
+def test_a_url_with_a_host_name_and_a_port(server: Postgres) -> None:
+    first = Role(server, {}).renew().replace("127.0.0.1", "localhost")
+    ref = store("url", first)
+    assert main(["--store", "vault", "rotate", "url", "--service", SERVICE]) == 0
+    assert (_psql(first), _psql(stored(ref))) == (False, True)
+
+
+@pytest.mark.long
 def test_a_url_that_demands_the_right_certificate(server: Postgres) -> None:
     role = Role(server, {})
     login = login_of(role.renew())

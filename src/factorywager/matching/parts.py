@@ -26,6 +26,10 @@ _DEEPEST: Final = 4  # texts within texts
 _MAY_HAVE_PARTS: Final = re.compile(r"[\s:{\[<]|=[^=]|\A\"|\A[A-Za-z0-9+/]{16,}={0,2}\Z")
 _SWITCHES: Final = frozenset({"", "true", "false", "yes", "no", "on", "off", "null", "none"})
 _IN_KUBERNETES: Final = re.compile(r"(?:.*\.)?(?:data|stringData)\.[^.]+")
+# `localhost:5432` looks like an assignment, and `one:5432,two:5432` like a login.
+_HOST_NAME: Final = re.compile(r"(?i)(?:host|hostname|server|servername|source|addr|address|endpoint)s?\"?\Z")
+_HOST: Final = r"(?:[\w.-]++|\[[\w:.%]++\])(?::[0-9]{1,5})?"
+_HOSTS: Final = re.compile(rf"{_HOST}(?:,{_HOST})*+")
 _SHORTEST_UNNAMED: Final = 8  # characters of a secret that only its look shows
 
 
@@ -115,7 +119,8 @@ def _of_member(found: Found, put: Callable[[str], str], depth: int, public: bool
         return
     begin, end, _ = found.places[0]
     is_secret = _is_secret(found)
-    inner, is_certain = _within(found.value, depth, public) if depth and may_have_parts(found.value) else ([], False)
+    is_nested = depth and may_have_parts(found.value) and not _is_address(found)
+    inner, is_certain = _within(found.value, depth, public) if is_nested else ([], False)
     tells_all = bool(inner) and is_certain
     if not (is_secret or tells_all or public):
         return
@@ -128,6 +133,10 @@ def _of_member(found: Found, put: Callable[[str], str], depth: int, public: bool
         yield Part(within, part.text, begin, end, partial(_put_within, put, part), counts, part.is_certain)
     if not tells_all:
         yield Part(name, found.value, begin, end, put, is_secret)
+
+
+def _is_address(found: Found) -> bool:
+    return _HOST_NAME.search(found.key) is not None and _HOSTS.fullmatch(found.value) is not None
 
 
 def _put_within(put: Callable[[str], str], part: Part, new: str) -> str:
