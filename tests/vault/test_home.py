@@ -203,3 +203,17 @@ def test_one_command_corrects_the_modes_of_a_copied_home(command: CommandLine) -
     assert command("get", "token").status == 0
     assert b"problem" not in command("doctor").out
     assert b"cannot be checked" not in command("doctor").out
+
+
+def test_inconsistent_file_metadata_is_reported(vault: VaultStore, monkeypatch: pytest.MonkeyPatch) -> None:
+    """`lstat` is mocked: no file system here gives a file another inode than `fstat` does."""
+    put(vault, "entry", "made-up")
+    lstat = os.lstat
+
+    def renumber(path: str, **options: int) -> os.stat_result:
+        found = lstat(path, **options)
+        return os.stat_result((found[0], found[1] + 1, *found[2:])) if str(path).endswith("vault.header") else found
+
+    monkeypatch.setattr(os, "lstat", renumber)
+    with pytest.raises(UnavailableError, match="inconsistent metadata"):
+        read(vault, "entry")

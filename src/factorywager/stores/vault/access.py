@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, suppress
+from functools import partial
 from typing import TYPE_CHECKING, TypeVar
 
 from ...errors import AuthenticationError, CorruptError, NotFoundError, StoreError, UnavailableError
@@ -146,6 +147,8 @@ class VaultAccess:
                 opened = self._opened
                 if opened is not None and self._is_in_force(opened):
                     return True
+                if opened is not None and opened.identity == in_force.identity:
+                    yield Work(partial(self.home.check_identity, opened.identity), terms.deadline)
                 try:
                     master: LockedBuffer = yield from self.keys.open(in_force.header, terms, moving=moving)
                 except (NotFoundError, AuthenticationError):

@@ -105,6 +105,22 @@ class Home:
         except OSError as error:
             raise translate(error, self.file(_HEADER)) from None
 
+    def check_identity(self, identity: Identity | None) -> None:
+        """Check that `identity` agrees with `read`, unless the header has been replaced since it was read.
+
+        Raises:
+            UnavailableError: they disagree, so that the vault would be reopened until the deadline.
+        """
+        if identity is None or self.identity() == identity:
+            return
+        again = self.read()
+        if again is not None and again.identity == identity:
+            raise UnavailableError(
+                f"the file system reports inconsistent metadata for {self.file(_HEADER)}",
+                hint="move the vault to a local disk, and set FACTORYWAGER_HOME to its directory",
+                store=STORE,
+            )
+
     def read(self) -> InForce | None:
         """The header in force, or ``None`` if there has never been a vault.
 
@@ -317,8 +333,10 @@ def read_key_file(path: str) -> LockedBuffer | None:
 
 
 def _identity(found: os.stat_result) -> Identity:
-    # A program cannot set ctime, and a reused inode has a new one.
-    return found.st_dev, found.st_ino, found.st_ctime_ns, found.st_size
+    # A program cannot set ctime, and a reused inode has a new one.  On Windows since Python 3.12, st_ctime is the
+    # change time from `fstat` but the creation time from `lstat`, so the two cannot be compared.
+    changed = found.st_mtime_ns if os.name == "nt" else found.st_ctime_ns
+    return found.st_dev, found.st_ino, changed, found.st_size
 
 
 def _proposal(header: Header) -> str:
