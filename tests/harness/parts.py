@@ -21,6 +21,8 @@ _PACKAGES = {
     "wl-copy": "the Debian package `wl-clipboard`",
     "wl-paste": "the Debian package `wl-clipboard`",
     "setpriv": "the Debian package `util-linux`",
+    "strace": "the Debian package `strace`",
+    "micromamba": "conda-forge's `micromamba`",
     "screen": "the Debian package `screen`",
     "tmux": "the Debian package `tmux`",
     "oathtool": "the Debian package `oathtool`",

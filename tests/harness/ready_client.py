@@ -18,9 +18,9 @@ NAMES = ("fw", "git-credential-factorywager", "docker-credential-factorywager")
 
 _PLAIN = """#!{python}
 import os, sys
-if sys.argv[1] != "serve" and "PLAIN_CALLS" in os.environ:
+if not sys.argv[1].startswith(("serve", "--write-error=")) and "PLAIN_CALLS" in os.environ:
     with open(os.environ["PLAIN_CALLS"], "a", errors="surrogateescape") as calls:
-        print(*sys.argv[2:], file=calls)
+        print(*sys.argv[3 if sys.argv[1].startswith("--waited=") else 2 :], file=calls)
 from factorywager.ready.plain import main
 main()
 """
@@ -29,7 +29,7 @@ main()
 def install(directory: Path) -> None:
     """Put the client into a directory, under its names.
 
-    The plain program adds a line for each of its calls to the file that the variable ``PLAIN_CALLS`` names.
+    The plain program adds a line for each command that it runs to the file that the variable ``PLAIN_CALLS`` names.
     """
     (compiler,) = require("cc")
     client, *links = (directory / name for name in NAMES)

@@ -13,6 +13,7 @@ import pytest
 
 import factorywager
 from harness.command_line import Done
+from harness.parts import require
 from harness.process import PATIENCE, eventually
 from harness.ready_client import NAMES, install, plain_calls, servers
 
@@ -123,6 +124,9 @@ class Ready:
 @pytest.fixture(scope="session")
 def programs(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The client under all its names."""
+    require("cc")  # and Linux
+    if os.readlink("/proc/self/ns/pid") != "pid:[4026531836]" and Path("/proc/1/comm").read_text() != "systemd\n":
+        pytest.skip("no daemon starts in a container without systemd")
     directory = tmp_path_factory.mktemp("programs")
     install(directory)
     return directory

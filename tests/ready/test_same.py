@@ -185,6 +185,7 @@ def test_an_unlocked_vault_is_open_to_its_session_only(fresh: Ready) -> None:
     knowing = {**env, "FACTORYWAGER_VAULT_PASSPHRASE_FILE": str(passphrase)}
     assert fresh.plain("set", "token", stdin=b"made-up-value", env=knowing).status == 0
     fresh.start()
+    fresh.served("get", "token")  # or it would give way to the inner `fw`, which has Python's LC_CTYPE
     locked = fresh.plain("get", "token", env=env)
     assert fresh.refused("get", "token", env=env) == locked
     assert locked.status != 0

@@ -45,6 +45,13 @@ ELSEWHERE = {
 }
 
 
+@pytest.fixture
+def ready(ready: Ready) -> Ready:
+    """A server that has just answered, so that it does not give way to the next caller from elsewhere."""
+    ready.served("get", "token")
+    return ready
+
+
 @pytest.mark.parametrize("place", ELSEWHERE)
 def test_a_caller_from_elsewhere_gets_the_plain_program(ready: Ready, place: str) -> None:
     inside: Sequence[str] = ELSEWHERE[place]

@@ -86,10 +86,20 @@ def _write_some(left: memoryview) -> int:
         return os.write(STDOUT, left)
     except BrokenPipeError:
         raise OutputClosed from None
-    except OSError as error:
-        from ..transports.files.descriptor import PLAIN
+    except BlockingIOError:  # a full pipe that the caller has made non-blocking, as Node does
+        from select import select
 
-        raise PLAIN.of(error, "standard output", "write to") from None
+        select([], [STDOUT], [])
+        return 0
+    except OSError as error:
+        raise make_write_error(error) from None
+
+
+def make_write_error(error: OSError) -> StoreError:
+    """The error for a failed write to stdout."""
+    from ..transports.files.descriptor import PLAIN
+
+    return PLAIN.of(error, "standard output", "write to")
 
 
 def shown(text: str) -> str:

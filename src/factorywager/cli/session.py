@@ -9,7 +9,7 @@ from shlex import quote
 from typing import TYPE_CHECKING, Any, Final, NoReturn, TypeVar, cast
 
 from ..errors import AmbiguousError, ArgumentValueError, CanceledError, CorruptError
-from ..flow import blocking
+from ..flow import Deadline, blocking
 from ..model import Ref, Secret
 from ..model.ref import VAULT, checked_name, is_reserved
 from ..model.settings import SERVICE, Settings
@@ -293,6 +293,10 @@ class Session:
     def parent(self) -> int:
         """The number of the process that has started this command."""
         return os.getppid()
+
+    def start_deadline(self) -> Deadline:
+        """A deadline of ``--timeout`` seconds."""
+        return Deadline(self.options.timeout)
 
     def become(self, program: Program) -> NoReturn:
         """End this run as the program that it was for; raises what `launch.replace` does."""

@@ -276,13 +276,17 @@ def _system(operations: Operations) -> list[Diagnosis]:
 
 
 def _ready() -> Diagnosis:
-    """Whether `ready` has its socket in this session."""
-    try:
-        there = os.listdir(f"{os.environ['XDG_RUNTIME_DIR']}/factorywager")
-    except (KeyError, OSError):
-        there = []
-    sockets = [name for name in there if name.startswith("ready-") and not name.endswith(".lock")]
-    return Diagnosis("ok", "ready", "a process answers `get` and the like" if sockets else "each command starts Python")
+    """Whether the daemon listens in this session; a killed one leaves its socket behind."""
+    import socket
+    from contextlib import suppress
+
+    with suppress(KeyError, OSError):
+        for entry in list(os.scandir(f"{os.environ['XDG_RUNTIME_DIR']}/factorywager")):
+            if sys.platform == "linux" and entry.name.startswith("ready-"):
+                with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM | socket.SOCK_NONBLOCK) as probe:
+                    if probe.connect_ex(entry.path) == 0:
+                        return Diagnosis("ok", "ready", "the daemon is running")
+    return Diagnosis("ok", "ready", "the daemon is not running, so each command starts Python")
 
 
 def _surroundings() -> list[Diagnosis]:

@@ -78,19 +78,23 @@ def _label(path: str) -> bytes | None:
 
 
 def stand_in(connection: socket.socket, own: tuple[Any, ...], proof: bytes) -> Caller:
-    """Take the caller's place: its directory, its variables and its terminals.
+    """Take the caller's place: its directory, its variables, its terminals, and whether it leads a process group.
 
     Args:
         own: the server's surroundings, which must be the caller's too.
         proof: what only a process can read that may do as much as the server.
 
     Raises:
-        OSError: the caller has ended, or may do something else than this process.
+        PermissionError: the caller has other surroundings than this process.
+        EOFError: it has asked nothing.
+        OSError: it has ended.
     """
     (pid,) = struct.unpack_from("@i", connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
     process = connection.getsockopt(socket.SOL_SOCKET, _PEER_PIDFD)
     with connection.makefile("rb") as file:
         said = file.read()
+    if not said:
+        raise EOFError
     place = f"/proc/{pid}"
     if not compare_digest(said[: len(proof)], proof) or surroundings(place) != own:
         raise PermissionError
@@ -109,7 +113,9 @@ def stand_in(connection: socket.socket, own: tuple[Any, ...], proof: bytes) -> C
         os.environb.setdefault(name, value)  # of two, the first counts, as for the interpreter
     if coerced is not None:
         os.environb[b"LC_CTYPE"] = coerced
-    parent = int(read(f"{place}/stat").rpartition(b")")[2].split()[1])
+    parent, group = map(int, read(f"{place}/stat").rpartition(b")")[2].split()[1:3])
+    if group == pid:  # how `run` recognizes a typed command, whose warnings it repeats
+        os.setpgid(0, 0)
     arguments = read(f"{place}/cmdline").split(b"\0")[1:-1]
     if select.select([process], [], [], 0)[0]:
         raise ProcessLookupError  # its number may be another process's

@@ -1,7 +1,8 @@
 /* The commands `fw`, `factorywager`, `git-credential-factorywager` and `docker-credential-factorywager`.
  *
  * Asks the server (server.py) what the command prints, or becomes.  Without a whole answer it becomes the plain program,
- * `factorywager-plain`, which lies beside it and knows everything else.  Source: docs/adr/0030-ready.md.
+ * `factorywager-plain`, which lies beside it and knows everything else.  Once it has written a byte, the command
+ * is never run again.  Source: docs/adr/0030-ready.md.
  */
 #define _GNU_SOURCE
 #include <errno.h>
@@ -14,16 +15,21 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/auxv.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/un.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
-enum { LONGEST = 1 << 22, PATIENCE = 30000 };        /* bytes; ms, as --timeout has it */
+enum { LONGEST = 1 << 22, LONGEST_INPUT = 1 << 14 }; /* bytes of an answer, and of a tool's request */
+enum { PATIENCE = 5000, INPUT_PATIENCE = 1000 };     /* ms; a worker ends after 5 seconds */
+enum { NOTICEABLE = 100 };                           /* ms of waiting, from which it counts towards --timeout */
 enum { UNKNOWN = 126, STOPPED = 130, CLOSED = 141 }; /* exit statuses, as cli/main.py has them */
 
 /* An answer is some output, and the exit status; or a program's path and arguments, and its variables. */
@@ -34,8 +40,36 @@ enum { STATUS = 0, STDOUT = 1, STDERR = 2, ARGUMENTS = 3, VARIABLES = 4 };
 
 static char self[4096];  /* the path of this file, without links */
 static const char *name; /* the path by which it was started */
+static long long begun;  /* ms */
+static int patience;     /* ms after `begun`, when the plain program takes over */
 
 static int is(const char *text, const char *other) { return text && !strcmp(text, other); }
+
+/* --- the deadline ------------------------------------------------------------------------------------------------ */
+
+static long long now(void) {
+    struct timespec time;
+    clock_gettime(CLOCK_MONOTONIC, &time);
+    return time.tv_sec * 1000LL + time.tv_nsec / 1000000;
+}
+
+/* A quarter of --timeout at most, so that the plain program has the rest.  An option of `run`'s command that has the
+ * same name can only shorten the wait. */
+static int choose_patience(char **argv) {
+    double chosen = PATIENCE;
+    for (; *argv && !is(*argv, "--"); argv++) {
+        const char *seconds = is(*argv, "--timeout") ? argv[1] : strncmp(*argv, "--timeout=", 10) ? NULL : *argv + 10;
+        double quarter = seconds ? strtod(seconds, NULL) * 1000 / 4 : 0;
+        if (quarter > 0 && quarter < chosen) chosen = quarter;
+    }
+    return (int)chosen;
+}
+
+/* Wait until there is something to read; returns 0 if our patience ends first. */
+static int wait_to_read(int descriptor) {
+    long long left = begun + patience - now();
+    return poll(&(struct pollfd){.fd = descriptor, .events = POLLIN}, 1, left > 0 ? left : 0) == 1;
+}
 
 /* --- the plain program ------------------------------------------------------------------------------------------- */
 
@@ -50,14 +84,41 @@ static void execute_plain(char **argv) {
     }
 }
 
-static int plain(int argc, char **argv) {
-    char *words[argc + 2];
-    words[0] = "factorywager-plain";
-    words[1] = (char *)name;
-    for (int i = 1; i <= argc; i++) words[i + 1] = argv[i];
+/* Become the plain program.  `option`, if there is one, tells it what has happened here (plain.py). */
+static int plain(int argc, char **argv, const char *option, long long number) {
+    char *words[argc + 3], **next = words, text[64];
+    *next++ = "factorywager-plain";
+    if (option) {
+        snprintf(text, sizeof text, "%s=%lld", option, number);
+        *next++ = text;
+    }
+    *next++ = (char *)name;
+    for (int i = 1; i <= argc; i++) *next++ = argv[i];
     execute_plain(words);
     fprintf(stderr, "error: factorywager-plain, which belongs beside %s, cannot be run\n", self);
     return UNKNOWN;
+}
+
+/* --- the server -------------------------------------------------------------------------------------------------- */
+
+/* Whether the beginning of a file has this text. */
+static int contains(const char *path, const char *wanted) {
+    char text[1024] = "";
+    int file = open(path, O_RDONLY | O_CLOEXEC);
+    ssize_t size = read(file, text, sizeof text - 1);
+    close(file);
+    return size > 0 && strstr(text, wanted);
+}
+
+/* Whether a process that we leave behind holds nothing up.  A tracer (`strace -f`) waits for all of them, and so does
+ * the first process of a sandbox's PID namespace.  A namespace with systemd is a whole system, such as WSL or LXC. */
+static int may_leave_process(void) {
+    struct stat namespace;
+    char number[16] = "";
+    if (!contains("/proc/self/status", "\nTracerPid:\t0\n") || stat("/proc/self/ns/pid", &namespace)) return 0;
+    if (namespace.st_ino == 0xEFFFFFFC) return 1; /* PROC_PID_INIT_INO of linux/proc_ns.h */
+    int is_own_proc = readlink("/proc/self", number, sizeof number - 1) > 0 && atoi(number) == getpid();
+    return is_own_proc && contains("/proc/1/comm", "systemd\n");
 }
 
 /* Start the server: nobody's child here, with nothing of ours open. */
@@ -78,8 +139,12 @@ static void start_server(char *path) {
 
 /* --- the question ------------------------------------------------------------------------------------------------ */
 
-/* Whether a tool asks for a credential. */
-static int is_helper(char **argv) { return strstr(name, "-credential-") || is(argv[1], "helper"); }
+/* Whether git or docker asks for a credential.  Both always send a request on standard input; other tools may not. */
+static int is_helper(char **argv) {
+    const char *slash = strrchr(name, '/');
+    if (strstr(slash ? slash : name, "-credential-")) return 1;
+    return is(argv[1], "helper") && (is(argv[2], "git") || is(argv[2], "docker"));
+}
 
 static int is_served(int argc, char **argv) {
     const char *last = argv[argc - 1];
@@ -87,20 +152,38 @@ static int is_served(int argc, char **argv) {
     return is(argv[1], "get") || is(argv[1], "run") || is(argv[1], "hook");
 }
 
-/* Put what a tool asks into memory, where the server and the plain program can both read it from its beginning. */
-static int keep_input(void) {
-    char text[4096];
+/* Whether the loader injects a library.  It may read any variable at the start, as libfaketime reads FAKETIME. */
+static int has_injected_library(void) {
+    const char *preload = getenv("LD_PRELOAD"), *audit = getenv("LD_AUDIT");
+    return (preload && *preload) || (audit && *audit);
+}
+
+/* Wait until a tool has sent all of its request, without reading any; returns 0 if it is long, or late. */
+static int wait_for_input(void) {
     struct stat found;
-    struct pollfd input = {.fd = 0, .events = POLLIN};
-    if (fstat(0, &found) || S_ISCHR(found.st_mode)) return 0; /* a terminal, or /dev/null */
-    int kept = memfd_create("question", MFD_CLOEXEC), ready, endless[2];
-    ssize_t size = kept; /* without memory, nothing is read */
-    while (kept >= 0 && (ready = poll(&input, 1, PATIENCE)) == 1 && (size = read(0, text, sizeof text)) > 0)
-        if (write(kept, text, size) != size) break;
-    if (size < 0) return 0; /* nor can the plain program read it */
-    if (ready == 0 && pipe(endless) == 0) kept = endless[0]; /* it will say that the question did not end */
-    lseek(kept, 0, SEEK_SET);
-    return dup2(kept, 0) == 0 && ready == 1;
+    if (fstat(0, &found)) return 0;
+    if (S_ISREG(found.st_mode)) return found.st_size <= LONGEST_INPUT;
+    if (!S_ISFIFO(found.st_mode) && !S_ISSOCK(found.st_mode)) return 0;
+    for (int size;;) {
+        struct pollfd input = {.fd = 0, .events = POLLRDHUP};
+        int ended = poll(&input, 1, 10); /* ms: a writer that has filled the pipe waits for us */
+        if (ended < 0 || ioctl(0, FIONREAD, &size) || size > LONGEST_INPUT) return 0;
+        if (ended) return !(input.revents & POLLERR);
+        if (now() - begun >= (patience < INPUT_PATIENCE ? patience : INPUT_PATIENCE)) return 0;
+    }
+}
+
+/* Put a tool's request into memory, where the server and the plain program can both read it from its beginning.
+ * Returns 0 if it is left for the plain program. */
+static int keep_input(void) {
+    char text[LONGEST_INPUT + 1];
+    int kept = wait_for_input() ? memfd_create("question", MFD_CLOEXEC) : -1;
+    struct rlimit limit; /* it holds for a file in memory too, and what has been read cannot be put back */
+    if (kept < 0 || getrlimit(RLIMIT_FSIZE, &limit) || limit.rlim_cur < sizeof text) return 0;
+    ssize_t size = read(0, text, sizeof text);
+    int is_kept = size >= 0 && pwrite(kept, text, size, 0) == size && dup2(kept, 0) == 0;
+    explicit_bzero(text, sizeof text);
+    return is_kept;
 }
 
 /* A connection to the server, which knows our name and what only its equals can read; -1 if there is none. */
@@ -116,12 +199,10 @@ static int ask(void) {
                         (unsigned long long)installation);
     if (size >= (int)sizeof address.sun_path) return -1;
 
-    int server = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    struct timeval longest = {.tv_sec = 6}; /* a worker ends after 5 seconds */
-    setsockopt(server, SOL_SOCKET, SO_SNDTIMEO, &longest, sizeof longest);
-    setsockopt(server, SOL_SOCKET, SO_RCVTIMEO, &longest, sizeof longest);
+    int server = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (connect(server, (struct sockaddr *)&address, sizeof address)) {
-        if ((errno == ENOENT || errno == ECONNREFUSED) && !access(directory, W_OK)) start_server(address.sun_path);
+        if ((errno == ENOENT || errno == ECONNREFUSED) && !access(directory, W_OK) && may_leave_process())
+            start_server(address.sun_path);
         return -1;
     }
     if (getsockopt(server, SOL_SOCKET, SO_PEERCRED, &peer, &length) || peer.uid != getuid()) return -1;
@@ -138,20 +219,33 @@ static int ask(void) {
 /* --- the answer -------------------------------------------------------------------------------------------------- */
 
 static int receive(int server, void *into, size_t size) {
-    return !size || recv(server, into, size, MSG_WAITALL) == (ssize_t)size;
+    for (ssize_t done; size; into = (char *)into + done, size -= done)
+        if (!wait_to_read(server) || (done = recv(server, into, size, 0)) <= 0) return 0;
+    return 1;
 }
 
-/* Write the output; returns the exit status, or -1 if the plain program must say what is wrong. */
+static int write_error; /* the errno of a write to standard output that has failed */
+
+/* Write the output; returns the exit status, or -1 with `write_error`. */
 static int print(const char *text, const char *end, int status) {
-    signal(SIGPIPE, SIG_IGN);
+    signal(SIGPIPE, SIG_IGN); /* as Python does */
+    signal(SIGXFSZ, SIG_IGN);
     while (text < end) {
         struct piece piece;
         memcpy(&piece, text, sizeof piece);
         text += sizeof piece;
         for (ssize_t done; piece.size; text += done, piece.size -= done) {
             done = write(piece.kind, text, piece.size);
-            if (done < 0 && piece.kind == STDOUT) return errno == EPIPE ? CLOSED : -1;
-            if (done < 0) done = piece.size; /* nowhere is left to report it */
+            if (done >= 0) continue;
+            if (piece.kind != STDOUT) {
+                done = piece.size; /* nowhere is left to report it */
+            } else if (errno == EAGAIN || errno == EINTR) {
+                poll(&(struct pollfd){.fd = STDOUT, .events = POLLOUT}, 1, -1);
+                done = 0;
+            } else {
+                write_error = errno;
+                return errno == EPIPE ? CLOSED : -1;
+            }
         }
     }
     return status;
@@ -215,10 +309,17 @@ static void stop(int number) {
 int main(int argc, char **argv) {
     name = (const char *)getauxval(AT_EXECFN);
     if (readlink("/proc/self/exe", self, sizeof self - 1) < 0 || is(getenv("FACTORYWAGER_READY"), "0") ||
-        fcntl(0, F_GETFD) < 0 || fcntl(1, F_GETFD) < 0 || fcntl(2, F_GETFD) < 0 || !is_served(argc, argv))
-        return plain(argc, argv);
+        fcntl(0, F_GETFD) < 0 || fcntl(1, F_GETFD) < 0 || fcntl(2, F_GETFD) < 0 || !is_served(argc, argv) ||
+        has_injected_library())
+        return plain(argc, argv, NULL, 0);
     if (signal(SIGINT, stop) == SIG_IGN) signal(SIGINT, SIG_IGN);
+    begun = now();
+    patience = choose_patience(argv);
     int server = is_helper(argv) && !keep_input() ? -1 : ask();
     int status = server < 0 ? -1 : follow(server);
-    return status < 0 ? plain(argc, argv) : status;
+    if (status >= 0) return status;
+    if (write_error) return plain(argc, argv, "--write-error", write_error);
+    long long waited = now() - begun;
+    if (waited > patience) waited = patience; /* we were stopped, or the machine is busy */
+    return plain(argc, argv, waited < NOTICEABLE ? NULL : "--waited", waited);
 }

@@ -20,11 +20,24 @@ HELPERS: Final = {
 
 
 def main() -> NoReturn:
-    """The first argument is the client's own path, or ``serve``."""
+    """The first argument is the client's own path, or ``serve``.
+
+    Before the path, the client can put ``--waited=MILLISECONDS`` or ``--write-error=ERRNO``; see ``resume.py``.
+    """
     del sys.argv[0]
     if sys.argv[0] == "serve":
         from .server import serve
 
         serve(sys.argv[1])
         sys.exit()
-    program(*HELPERS.get(os.path.basename(sys.argv[0]), ()))
+    run = None
+    option, _, number = sys.argv[0].partition("=")
+    if option in ("--waited", "--write-error"):
+        from functools import partial
+
+        from .resume import report_write_error, run_late
+
+        del sys.argv[0]
+        is_late = option == "--waited"
+        run = partial(run_late, int(number) / 1000) if is_late else partial(report_write_error, int(number))
+    program(*HELPERS.get(os.path.basename(sys.argv[0]), ()), run=run)

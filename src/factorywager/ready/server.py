@@ -1,4 +1,4 @@
-"""`serve`: have a worker ready for the next command, until nobody asks, or packages are installed or removed."""
+"""`serve`: have a worker ready for the next command, for as long as this server is of use."""
 
 from __future__ import annotations
 
@@ -8,6 +8,8 @@ import select
 import signal
 import socket
 import sys
+import time
+from collections.abc import Callable
 from contextlib import suppress
 from importlib import import_module
 from typing import Final
@@ -20,9 +22,15 @@ from ..transports.files.private import make_directory
 from ..transports.keyctl import leave_session
 from ..transports.libc import end_with_parent
 from .caller import READ_AT_START, surroundings, variables
-from .worker import answer
+from .worker import ANSWERED, REFUSED, answer
 
-IDLE: Final = 600.0  # seconds without a caller
+IDLE: Final = 600.0  # seconds without an answer
+
+_REFUSALS: Final = 3  # in a row, after which a server that has answered gives way; one that has not does so at once
+_CHECK_EVERY: Final = 10.0  # seconds between two checks that the socket is still there
+
+# Packages whose import does not depend on the caller's variables.  Each worker imports any other for itself.
+_PRELOADED: Final = sys.stdlib_module_names | {"factorywager", "apsw", "cryptography", "pyrage"}
 
 _POPULATE_READ: Final = 22  # asm-generic/mman-common.h, since Linux 5.14
 _POPULATE_WRITE: Final = 23
@@ -47,10 +55,19 @@ def serve(path: str, idle: float = IDLE) -> None:
         with suppress(FileNotFoundError):
             os.unlink(path)  # a killed server's
         listening.bind(path)
+        bound = os.stat(path)
         try:
-            _listen(listening, idle)
+            _listen(listening, idle, lambda: _is_same_file(path, bound))
         finally:
-            os.unlink(path)
+            if _is_same_file(path, bound):  # after a logout, the path may be another server's
+                os.unlink(path)
+
+
+def _is_same_file(path: str, known: os.stat_result) -> bool:
+    try:
+        return os.path.samestat(os.stat(path), known)
+    except OSError:
+        return False
 
 
 def _drop_environment() -> None:
@@ -62,27 +79,28 @@ def _drop_environment() -> None:
         os.execve(sys.executable, argv, dict(each.split(b"=", 1) for each in kept))  # noqa: S606 - ourselves
 
 
-def _listen(listening: socket.socket, idle: float) -> None:
+def _listen(listening: socket.socket, idle: float, is_reachable: Callable[[], bool]) -> None:
     signal.pthread_sigmask(signal.SIG_SETMASK, ())
     signal.signal(signal.SIGALRM, signal.SIG_DFL)  # ends a worker, whatever the first caller ignored
     signal.signal(signal.SIGCHLD, signal.SIG_IGN)  # the kernel collects the workers
     own, proof, installed = surroundings("/proc/self"), _proof(), _installed()
-    learned, learning = os.pipe()
-    os.set_blocking(learned, False)
-    os.set_blocking(learning, False)
+    reports, reporting = os.pipe()
+    os.set_blocking(reports, False)
+    os.set_blocking(reporting, False)
     AESGCM(bytes(16)).encrypt(bytes(12), b"", None)  # OpenSSL takes 4 ms to get ready at its first use
     listening.listen(128)
-    while True:
+    until, refusals_left = time.monotonic() + idle, 1
+    while refusals_left > 0:
         taken, taking = os.pipe()
         if os.fork() == 0:
             try:
                 end_with_parent()
                 if not select.select([listening], [], [], 0)[0]:
                     _own_memory()
-                if select.select([listening], [], [], idle)[0] and _installed() == installed:
+                if _wait_for_caller(listening, until, is_reachable) and _installed() == installed:
                     connection = listening.accept()[0]
                     os.write(taking, b"\n")
-                    answer(connection, own, proof, learning)
+                    answer(connection, own, proof, reporting)
             finally:
                 os._exit(0)
         os.close(taking)
@@ -90,7 +108,22 @@ def _listen(listening: socket.socket, idle: float) -> None:
             return  # the worker has ended: nobody asked
         select.select([listening.fileno(), taken], [], [])  # the answer, or somebody else, comes first
         os.close(taken)
-        _learn(learned)
+        for outcome, *modules in _read_reports(reports):
+            if outcome == REFUSED:
+                refusals_left -= 1
+            elif outcome == ANSWERED:
+                until, refusals_left = time.monotonic() + idle, _REFUSALS
+                _preload(modules)
+
+
+def _wait_for_caller(listening: socket.socket, until: float, is_reachable: Callable[[], bool]) -> bool:
+    """Return ``False`` once the time is up, or the socket has been removed."""
+    while (remaining := until - time.monotonic()) > 0:
+        if select.select([listening], [], [], min(remaining, _CHECK_EVERY))[0]:
+            return True
+        if not is_reachable():
+            break
+    return False
 
 
 def _own_memory() -> None:
@@ -113,10 +146,18 @@ def _proof() -> bytes:
     return os.fsencode(os.readlink("/proc/self/fd/0"))
 
 
-def _learn(learned: int) -> None:
-    """Import what earlier workers had to import."""
-    with suppress(BlockingIOError):
-        for name in os.read(learned, 1 << 16).decode().split():
+def _read_reports(reports: int) -> list[list[str]]:
+    """The words of each line that workers have written since the last call."""
+    try:
+        return [line.split(" ") for line in os.read(reports, 1 << 16).decode().splitlines()]
+    except BlockingIOError:
+        return []
+
+
+def _preload(modules: list[str]) -> None:
+    """Import what an earlier worker had to import."""
+    for name in modules:
+        if name.partition(".")[0] in _PRELOADED:
             with suppress(Exception):  # one that only another module can make
                 import_module(name)
 

@@ -12,6 +12,7 @@ import socket
 import stat
 import struct
 import sys
+from collections.abc import Callable
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
@@ -33,6 +34,9 @@ if TYPE_CHECKING:
     from ..cli.options import CommonOptions
     from ..cli.terminal.prompts import Prompts
 
+ANSWERED: Final = "answered"
+REFUSED: Final = "refused"
+
 _LONGEST: Final = 5  # seconds; SIGALRM ends what takes longer
 
 # As client.c has them.
@@ -41,23 +45,29 @@ _STATUS, _ARGUMENTS, _VARIABLES = 0, 3, 4
 
 _WITH_FILES: Final = (b"npm", b"npx", b"pnpm", b"pnpx")  # `run` leaves them open files
 _HARMLESS: Final = ("os.listdir", "os.scandir", "os.putenv", "os.unsetenv", "os.getxattr")
+_PLUGINS: Final = "factorywager.stores.plugins"  # every installed provider is loaded through it
 
 
-def answer(connection: socket.socket, own: tuple[Any, ...], proof: bytes, learning: int) -> None:
+def answer(connection: socket.socket, own: tuple[Any, ...], proof: bytes, reports: int) -> None:
     """Answer, or return or end without an answer.
 
     Args:
         own, proof: see `stand_in`.
-        learning: a pipe for the names of modules that the server had better have.
+        reports: a pipe to the server, for a line: `REFUSED`, or `ANSWERED` and the modules that had to be imported.
     """
     known = set(sys.modules)
     leave_no_dump()
     signal.alarm(_LONGEST)
     try:
-        _Answer(connection).give(stand_in(connection, own, proof))
-    finally:
-        connection.close()
-        os.write(learning, " ".join(sys.modules.keys() - known).encode())
+        caller = stand_in(connection, own, proof)
+    except PermissionError:
+        os.write(reports, f"{REFUSED}\n".encode())
+        return
+
+    def report() -> None:
+        os.write(reports, f"{ANSWERED} {' '.join(sys.modules.keys() - known)}\n".encode())
+
+    _Answer(connection, report).give(caller)
 
 
 def leave() -> NoReturn:
@@ -66,10 +76,15 @@ def leave() -> NoReturn:
 
 
 class _Answer(Output):
-    """The output of a command, for the client."""
+    """The output of a command, for the client.
 
-    def __init__(self, connection: socket.socket) -> None:
+    Attributes:
+        report: tells the server of the answer.  It is called before the last piece, so before the next caller comes.
+    """
+
+    def __init__(self, connection: socket.socket, report: Callable[[], None]) -> None:
         super().__init__()
+        self.report = report
         self._connection = connection
 
     def give(self, caller: Caller) -> None:
@@ -81,6 +96,7 @@ class _Answer(Output):
         sys.addaudithook(partial(_guard, f"{state_directory()}{os.sep}hook"))
         words = HELPERS.get(os.path.basename(caller.line[0]), ())
         status = run_line([*words, *caller.line[1:]], self, True, partial(_ReadingSession, caller.parent))
+        self.report()
         self._connection.sendall(_PIECE.pack(_STATUS, status))
 
     def write(self, data: bytes | memoryview) -> None:
@@ -147,18 +163,21 @@ class _ReadingSession(Session):
         found = next((place for place in places(program) if os.path.isfile(place) and os.access(place, os.X_OK)), None)
         if found is None:
             leave()
+        self._answer.report()
         self._answer.send(_ARGUMENTS, b"".join(each + b"\0" for each in (found, *program.argv)))
         self._answer.send(_VARIABLES, b"".join(b"%b=%b\0" % each for each in program.environment.items()))
-        raise SystemExit
+        leave()
 
 
 def _guard(own: str, event: str, arguments: tuple[Any, ...]) -> None:
-    """End before anything is changed or started, or taken from a pipe (`sys.addaudithook`).
+    """End before anything is changed, started or taken from a pipe, and before a plugin is loaded (`sys.addaudithook`).
 
     Args:
         own: the directory of the hook's files, which may be written twice.
     """
-    if event == "open":
+    if event == "import":  # a plugin may keep state, or have effects that no audit event shows
+        harmless = arguments[0] != _PLUGINS
+    elif event == "open":
         harmless = not arguments[2] & WRITING and _stays(arguments[0])
     elif event == "socket.connect":  # a server answers late, and may be out of the caller's reach
         harmless = arguments[0].family == socket.AF_UNIX

@@ -42,14 +42,14 @@ def run(session: Session, options: Options) -> Result[None]:
     if hasattr(tool, "GREETING"):
         reply = _greeted(session, options, cast("Greets", tool))
     else:
-        reply = _reply(session, options, tool, _input(options) if tool.reads(options.words) else b"")
+        reply = _reply(session, options, tool, _input(session) if tool.reads(options.words) else b"")
     return Result(value=Secret(reply.data), newline=False, status=reply.status)
 
 
 def _greeted(session: Session, options: Options, tool: Greets) -> ToolReply:
     """Greet, then answer one line, with the options that it has besides those of the command line."""
     write(tool.GREETING)
-    data = _input(options, line=True)
+    data = _input(session, line=True)
     try:
         more = tool.options(data)
         if more:
@@ -115,9 +115,8 @@ def _failed(session: Session, options: Options, tool: Tool, error: FactoryWagerE
     return reply
 
 
-def _input(options: Options, *, line: bool = False) -> bytes:
+def _input(session: Session, *, line: bool = False) -> bytes:
     from ...cli.terminal.secret_input import read_stdin
-    from ...flow import Deadline
 
-    with Secret.adopt(read_stdin(Deadline(options.timeout), line=line)).lease() as view:
+    with Secret.adopt(read_stdin(session.start_deadline(), line=line)).lease() as view:
         return bytes(view)

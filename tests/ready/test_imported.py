@@ -1,0 +1,74 @@
+"""The daemon serves `fw run` in a project that `fw import` made, and follows its dotenv files."""
+
+from __future__ import annotations
+
+import json
+import re
+
+import pytest
+
+from harness.command_line import Done
+
+from .conftest import Ready
+
+pytestmark = pytest.mark.long
+
+_URL = "postgresql://app:made-up-Zq81xKv3@localhost:5432/shop?sslmode=prefer"
+_SECRET = "made-up-9f8Qz7Lk2Xw4Vb6N"
+
+
+@pytest.fixture
+def shop(fresh: Ready) -> Ready:
+    """A Next.js project, in which `.env.test` makes a reference of DATABASE_URL."""
+    package = {"name": "shop", "scripts": {"dev": "next dev"}, "dependencies": {"next": "15.1.0"}}
+    (fresh.directory / "package.json").write_text(json.dumps(package))
+    (fresh.directory / ".env").write_text(f'# Shop\nPORT=3000\nDATABASE_URL="{_URL}"\nSESSION_SECRET={_SECRET}\n')
+    (fresh.directory / ".env.test").write_text("DATABASE_URL=postgresql://localhost:5432/shop_test\n")
+    done = fresh.plain("import")
+    assert done.status == 0, done
+    fresh.plain("run", "true")  # caches the manifest, which a worker may not do
+    fresh.start()
+    return fresh
+
+
+def _run(shop: Ready, *, served: bool, env: dict[str, str] | None = None) -> Done:
+    """Run with the daemon first, so that it is the first to see a change, and compare with the plain program."""
+    words = ("run", "--", "env", "-u", "FACTORYWAGER_READY")
+    done = (shop.served if served else shop.refused)(*words, env=env)
+    assert done == shop.plain(*words, env=env)
+    return done
+
+
+def _parse(done: Done) -> dict[str, str]:
+    return dict(line.split("=", 1) for line in done.out.decode().splitlines())
+
+
+def test_comments_and_references(shop: Ready) -> None:
+    text = (shop.directory / ".env").read_text()
+    assert "# SESSION_SECRET=fw://" in text
+    (reference,) = re.findall(r"^DATABASE_URL=.*\$\{(\w+)\}", text, re.M)
+    given = _parse(_run(shop, served=True))
+    assert (given["SESSION_SECRET"], given[reference]) == (_SECRET, _URL)
+    assert "DATABASE_URL" not in given
+    assert _parse(_run(shop, served=True, env={"SESSION_SECRET": "own"}))["SESSION_SECRET"] == "own"
+
+
+def test_a_dotenv_file_that_appears_and_changes(shop: Ready) -> None:
+    first, local = _run(shop, served=True), shop.directory / ".env.development"
+    local.write_text("LOG_LEVEL=debug\n")
+    assert _run(shop, served=True) == first
+    local.write_text("LOG_LEVEL=debug\nSESSION_SECRET=development\n")
+    stopped = _run(shop, served=False)
+    assert (stopped.status != 0, stopped.out, ".env.development" in stopped.err) == (True, b"", True)
+    local.unlink()
+    assert _run(shop, served=True) == first
+
+
+def test_a_reference_that_is_removed(shop: Ready) -> None:
+    file = shop.directory / ".env"
+    (reference,) = re.findall(r"\$\{(\w+)\}", file.read_text())
+    assert reference in _parse(_run(shop, served=True))
+    file.write_text(re.sub(r"(?m)^DATABASE_URL=.*$", "DATABASE_URL=postgresql://localhost:5432/shop", file.read_text()))
+    done = _run(shop, served=False)  # `run` has a note to print
+    assert "DATABASE_URL" in done.err
+    assert _URL not in _parse(done).values()

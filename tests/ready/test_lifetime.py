@@ -1,0 +1,104 @@
+"""A daemon starts only where it holds nothing up, and ends when it is of no use."""
+
+from __future__ import annotations
+
+import json
+import os
+import shutil
+import signal
+import subprocess
+import sys
+
+import pytest
+
+from harness.parts import require
+from harness.process import PATIENCE, eventually
+
+from .conftest import Ready
+
+pytestmark = pytest.mark.long
+
+_FEW_FILES = ["sh", "-c", 'ulimit -Sn 1024; exec "$@"', "sh"]
+_SERVE = "import sys; from factorywager.ready.server import serve; serve(sys.argv[1], idle=float(sys.argv[2]))"
+
+
+@pytest.mark.parametrize("proc", [("--proc", "/proc"), ()], ids=["its own /proc", "the host's /proc"])
+def test_a_sandbox_ends_with_its_command(fresh: Ready, proc: tuple[str, ...]) -> None:
+    sandbox = [*require("bwrap"), "--dev-bind", "/", "/", "--unshare-pid", *proc]
+    if subprocess.run([*sandbox, "true"], capture_output=True).returncode != 0:
+        pytest.skip("this user may not make a sandbox")
+    assert fresh("get", "token", inside=sandbox) == (0, b"made-up-value\n", "")
+    assert list(fresh.runtime.iterdir()) == []
+
+
+def test_a_tracer_ends_with_its_command(fresh: Ready) -> None:
+    tracer = [*require("strace"), "-f", "-o", os.devnull, "-e", "trace=none"]
+    assert fresh("get", "token", inside=tracer).out == b"made-up-value\n"
+    assert list(fresh.runtime.iterdir()) == []
+
+
+def _is_served(ready: Ready, inside: list[str]) -> bool:
+    calls = ready.plain_calls
+    assert ready("get", "token", inside=inside) == (0, b"made-up-value\n", "")
+    return ready.plain_calls == calls
+
+
+def test_a_daemon_that_node_started_gives_way_to_the_shell(fresh: Ready) -> None:
+    """Node raises its limit of open files, and its children inherit that."""
+    (node,) = require("node")
+    fresh("-e", 'require("child_process").execSync("fw get token")', program=node, inside=_FEW_FILES)
+    (first,) = eventually(lambda: fresh.servers, "a server")
+    assert not _is_served(fresh, _FEW_FILES)
+    eventually(lambda: first not in fresh.servers, "the end of the first server")
+    eventually(lambda: _is_served(fresh, _FEW_FILES), "an answer of the second server")
+
+
+def test_a_daemon_in_use_gives_way_only_after_three_refusals(fresh: Ready) -> None:
+    server, other = fresh.start(), {"LC_ALL": "C"}
+    for _ in range(2):
+        fresh.served("get", "token")
+        fresh.refused("get", "token", env=other)
+        fresh.refused("get", "token", env=other)
+    assert fresh.servers == [server]
+    fresh.refused("get", "token", env=other)
+    eventually(lambda: not fresh.servers, "the end of the server")
+
+
+def _serve(ready: Ready, idle: float) -> subprocess.Popen[bytes]:
+    path = ready.runtime / "factorywager/ready-1"
+    server = subprocess.Popen([sys.executable, "-c", _SERVE, path, str(idle)], env=ready.env)
+    eventually(lambda: server.pid in ready.servers, "a server")
+    return server
+
+
+def test_only_answers_keep_a_daemon_running(fresh: Ready) -> None:
+    server = _serve(fresh, idle=3)
+    eventually(lambda: not fresh.servers, "the end of the server")  # each look is a connection
+    assert server.wait(PATIENCE) == 0
+
+
+def test_an_old_daemon_leaves_the_new_socket_alone(fresh: Ready) -> None:
+    """Logging out empties the runtime directory."""
+    old = _serve(fresh, idle=600)
+    try:
+        shutil.rmtree(fresh.runtime / "factorywager")
+        old.send_signal(signal.SIGSTOP)  # so that it ends after the new one has started
+        new = _serve(fresh, idle=600)
+        old.send_signal(signal.SIGCONT)
+        assert old.wait(PATIENCE) == 0
+        assert fresh.servers == [new.pid]
+        new.kill()
+        new.wait()
+    finally:
+        old.kill()
+
+
+def test_doctor_knows_whether_the_daemon_runs(fresh: Ready) -> None:
+    def describe() -> str:
+        return json.dumps(json.loads(fresh("doctor", "--all", "--json").out)["sections"])
+
+    os.kill(fresh.start(), signal.SIGKILL)  # its socket stays
+    eventually(lambda: not fresh.servers, "the end of the server")
+    assert "the daemon is not running" in describe()
+    fresh.start()
+    assert "the daemon is running" in describe()
