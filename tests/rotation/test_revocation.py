@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import json
 import sys
 from collections.abc import Iterator
 from pathlib import Path
@@ -14,7 +15,6 @@ from factorywager.flow.blocking import run
 from factorywager.model import Secret
 from factorywager.rotation import revocation
 from factorywager.rotation.commands.revoking import issuer_address
-from factorywager.rotation.revocation import revocable
 from harness.command_line import CommandLine
 from harness.issuers import GITHUB, ISSUERS, Issuer
 from harness.terminal import Terminal
@@ -37,9 +37,9 @@ def test_an_issuer_revokes_what_it_is_sent(issuer: Issuer, request: pytest.Fixtu
     name = request.node.callspec.params["issuer"]
     (token,) = issuer.valid
     login = base64.b64encode(f"user:{token}".encode()).decode()
-    assert revocation.issued(Secret(f'{{"auths": {{"example.com": {{"auth": "{login}"}}}}}}'), issuer.url) is not None
-    issued = revocation.issued(Secret(f"https://user:{token}@example.com/"), issuer.url)
-    assert issued is not None
+    docker = revocation.find_secrets(Secret(f'{{"auths": {{"example.com": {{"auth": "{login}"}}}}}}'), issuer.url)
+    (issued,), others = revocation.find_secrets(Secret(f"https://user:{token}@example.com/"), issuer.url)
+    assert (docker, others) == (([issued], []), [])
     assert (issued.interface.issuer, issued.credential, issued.at) == (name, token, issuer.url)
     assert run(revocation.revoke(operations(), issued))
     assert issuer.valid == set()
@@ -52,12 +52,15 @@ def test_an_issuer_revokes_what_it_is_sent(issuer: Issuer, request: pytest.Fixtu
 @pytest.mark.parametrize("value", ["made-up-9Xc4bY81", "sk_live_" + "a1B2" * 6, "xoxb-1234567890-abcdefABCDEFabcdef"])
 def test_what_no_issuer_revokes_is_sent_to_nobody(value: str) -> None:
     """Slack would take the bot of a bot's token out of its channels, and the new token is of the same bot."""
-    assert revocable(value) is None
+    assert revocation.find_secrets(Secret(value), None).issued == []
 
 
 def test_an_address_without_tls_is_one_on_this_machine() -> None:
     assert issuer_address("http://127.0.0.1:8080/") == "http://127.0.0.1:8080"
     assert issuer_address("https://gitlab.example.com") == "https://gitlab.example.com:443"
+    assert issuer_address("https://example.com:8443/tools/gitlab/") == "https://example.com:8443/tools/gitlab"
+    with pytest.raises(ArgumentValueError, match="not usable"):
+        issuer_address("https://example.com/gitlab?x=1")
     with pytest.raises(ArgumentValueError, match="has no TLS"):
         issuer_address("http://gitlab.example.com")
 
@@ -145,3 +148,83 @@ def test_a_rotation_ends_with_the_question(refuses: int, command: CommandLine, i
     terminal.type("y\n")
     terminal.expect("the old value works until it is revoked" if refuses else "GitHub has revoked the old value")
     assert terminal.end() == 0  # the entry has its new value
+
+
+READ, WRITE = "glpat-Rk3vQ9xLm2Rt7YwB4nHc", "glpat-Wk3vQ9xLm2Rt7YwB4nHd"
+PASSWORD = "Vx8Rm2Kq9TzLw4"
+
+
+@pytest.fixture
+def gitlab() -> Iterator[Issuer]:
+    made = Issuer(ISSUERS["GitLab"][1], READ, WRITE)
+    yield made
+    made.stop()
+
+
+def _replace(command: CommandLine, old: str, new: str = "made-up-new-value") -> None:
+    for value in (old, new):
+        assert command("set", "ci", stdin=value.encode()).status == 0
+
+
+def _is_searched(command: CommandLine, secret: str) -> bool:
+    (command.directory / "copy.txt").write_text(f"{secret}\n")
+    return {0: False, 20: True}[command("scan", "copy.txt").status]
+
+
+@pytest.mark.parametrize(
+    "old",
+    [
+        json.dumps({"read": READ, "write": WRITE}),
+        f"{READ},{WRITE}",
+        f"READ_TOKEN={READ}\nWRITE_TOKEN={WRITE}\nHOST=gitlab.example.com",
+    ],
+)
+@pytest.mark.long
+def test_every_token_in_a_value_is_revoked(old: str, command: CommandLine, gitlab: Issuer) -> None:
+    _replace(command, old)
+    assert _is_searched(command, WRITE)
+    done = command("revoke", "ci", "--yes", "--at", gitlab.url)
+    assert (done.status, gitlab.valid) == (0, set())
+    assert not _is_searched(command, WRITE)
+
+
+@pytest.mark.long
+def test_a_password_beside_a_token_is_searched_for_until_it_is_revoked(command: CommandLine, gitlab: Issuer) -> None:
+    _replace(command, json.dumps({"token": READ, "password": PASSWORD}))
+    for _ in range(2):  # the second attempt does not send the token again
+        done = command("revoke", "ci", "--yes", "--at", gitlab.url)
+        assert (done.status, len(gitlab.requests)) == (9, 1)
+        assert "Revoke its other secrets where they were made" in done.err
+    assert (_is_searched(command, READ), _is_searched(command, PASSWORD)) == (False, True)
+    assert command("revoke", "ci", "--done").status == 0
+    assert not _is_searched(command, PASSWORD)
+
+
+@pytest.mark.long
+def test_a_token_that_stays_in_use_does_not_protect_the_other(command: CommandLine, gitlab: Issuer) -> None:
+    _replace(command, json.dumps({"read": READ, "write": WRITE}), json.dumps({"read": READ}))
+    done = command("revoke", "ci", "--yes", "--at", gitlab.url)
+    assert (done.status, gitlab.valid) == (12, {READ})
+    assert "GitLab has revoked token 2 in the old value" in done.err
+
+
+def test_one_issuer_s_server_does_not_get_another_s_token(command: CommandLine, gitlab: Issuer) -> None:
+    _replace(command, json.dumps({"gitlab": READ, "github": GITHUB}))
+    done = command("revoke", "ci", "--yes", "--at", gitlab.url)
+    assert (done.status, gitlab.requests) == (9, [])
+    assert "tokens of several issuers" in done.err
+
+
+@pytest.mark.parametrize("other", [PASSWORD, "sk_live_" + "a1B2" * 6])
+@pytest.mark.parametrize("form", ["{} {}", "{},{}", "{}\n{}", '["{}", "{}"]', "TOKEN={}\nSECRET={}"])
+def test_a_secret_that_no_issuer_revokes_is_noticed(form: str, other: str) -> None:
+    issued, others = revocation.find_secrets(Secret(form.format(READ, other)), None)
+    assert ([each.credential for each in issued], len(others)) == ([READ], 1)
+
+
+@pytest.mark.long
+def test_replacing_one_secret_of_a_leaked_value_names_the_others(command: CommandLine) -> None:
+    assert command("set", "ci", stdin=json.dumps({"token": READ, "password": PASSWORD}).encode()).status == 0
+    done = command("rotate", "ci", "--leaked", "--driver", "generated", "--with", "member=password")
+    assert done.status == 0, done.err
+    assert "still has secrets from the leaked value: replace token too" in done.err

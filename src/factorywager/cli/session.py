@@ -8,7 +8,7 @@ from functools import cached_property
 from shlex import quote
 from typing import TYPE_CHECKING, Any, Final, NoReturn, TypeVar, cast
 
-from ..errors import AmbiguousError, ArgumentValueError, CanceledError, CorruptError
+from ..errors import AccessDeniedError, AmbiguousError, ArgumentValueError, CanceledError, ConflictError, CorruptError
 from ..flow import Deadline, blocking
 from ..model import Ref, Secret
 from ..model.ref import VAULT, checked_name, is_reserved
@@ -87,6 +87,24 @@ class Session:
         return bool(self._project_services)
 
     @property
+    def may_have_copies(self) -> bool:
+        """Whether a project may have copies of an entry elsewhere; with a named service, only if it has a team file.
+
+        It loads no module, so that commands outside of projects stay fast.
+        """
+        if not self.has_named_service:
+            return self.in_project
+        try:
+            below, directory = "", os.getcwd()
+        except OSError:  # it was deleted
+            return False
+        while directory != below:
+            if os.path.lexists(os.path.join(directory, "factorywager.team")):
+                return True
+            below, directory = directory, os.path.dirname(directory)
+        return False
+
+    @property
     def has_named_service(self) -> bool:
         """Whether the user has named a service, by an option or a variable."""
         return self.settings.find(SERVICE)[1] != "default"
@@ -103,6 +121,15 @@ class Session:
             return project(self)
 
         return own_services(load)
+
+    def tolerate_broken_manifest(self, names: Sequence[str] = ()) -> None:
+        """For commands that only read: if the manifest cannot be loaded, use the shared service where that is safe."""
+        try:
+            _ = self._project_services
+        except (ArgumentValueError, AccessDeniedError, ConflictError) as problem:
+            from ..project.broken_manifest import use_shared_service
+
+            use_shared_service(self, problem, names)
 
     @property
     def dry_run(self) -> bool:
@@ -141,15 +168,15 @@ class Session:
 
     def another(self, name: str) -> Operations:
         """The store of that name over a connection of its own, which the caller closes."""
-        return self.operations_on(self.providers.choice(self.settings.under(store=name)))
+        return self.operations_on(self.providers.choice(self.settings.under(store=name)), name)
 
-    def operations_on(self, store: Store | Choice) -> Operations:
-        """Operations on a different store, under the same terms; the caller closes them."""
+    def operations_on(self, store: Store | Choice, name: str | None = None) -> Operations:
+        """Operations on a store, under the same terms; the caller closes them.  ``name``: if it is not the usual one."""
         from ..model.operation import Caller
         from ..operations import Operations
 
         links = self.links
-        if self.alone and self.settings.store == "memory" and self.command not in ("bench", "doctor"):
+        if self.alone and (name or self.settings.store) == "memory" and self.command not in ("bench", "doctor"):
             from .memory_refusal import MemoryRefusal
 
             links = (*links, MemoryRefusal())

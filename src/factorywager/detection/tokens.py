@@ -297,6 +297,13 @@ def known(text: str) -> Token | None:
     return None
 
 
+def find_all(text: str) -> list[tuple[Token, str]]:
+    """Every credential of a known shape in the text, with its kind, in the text's order."""
+    found = [(match, token) for token in marked(text) for match in expression_of(token).finditer(text)]
+    found.sort(key=lambda each: each[0].start())
+    return [(token, match[0]) for match, token in found if token.is_match(match[0])]
+
+
 def known_in(value: memoryview) -> Token | None:
     """The same for a value in locked memory, without copying it; kinds with weak marks are left out.
 

@@ -1,4 +1,4 @@
-"""`attention`: entries that need attention: due, leaked, refused to a request, unused, or without a policy."""
+"""`attention`: entries that need attention: due, leaked, not the team's, refused, unused, or without a policy."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _READS: Final = frozenset({*(verb.name for verb in Verb.ALL if verb.reads), "cac
 
 # Commands that read values in order to examine them.
 _EXAMINING: Final = frozenset(
-    {"scan", "prove", "status", "check", "explain", "diff", "doctor", "purge", "rotate", "list"}
+    {"scan", "prove", "status", "check", "explain", "diff", "doctor", "purge", "rotate", "list", "ui"}
 )
 
 
@@ -27,6 +27,7 @@ class AttentionReason(StrEnum):
 
     DUE = "due"
     LEAKED = "leaked"
+    DIFFERS = "differs"
     REFUSED = "refused"
     UNUSED = "unused"
     FREE = "no policy"
@@ -54,6 +55,7 @@ def attention(
     unused: Mapping[Ref, str],
     replaced: Iterable[tuple[Ref, str]] = (),
     refused: Iterable[tuple[Ref, str]] = (),
+    differing: Iterable[tuple[Ref, str]] = (),
 ) -> list[Needy]:
     """Find the entries that need attention, the most urgent first.
 
@@ -64,11 +66,13 @@ def attention(
         leaked, unused: as a clause each.
         replaced: leaked values that the entries have no more, which may be gone, as a clause each.
         refused: requests of the project's programs that no rule allows, as a clause each.
+        differing: entries with another value in the team file, as a clause each.
 
     .. versionadded:: 1.4
     """
     found = [Needy(AttentionReason.LEAKED, ref, detail) for ref, detail in replaced]
     found += [Needy(AttentionReason.REFUSED, ref, detail) for ref, detail in refused]
+    found += [Needy(AttentionReason.DIFFERS, ref, detail) for ref, detail in differing]
     for info in infos:
         ref = Ref(info.service, info.name)
         if info.expires is not None and info.expires <= now + _SOON:

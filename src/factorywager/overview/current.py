@@ -43,5 +43,6 @@ def gathering(
         timedelta(seconds=unused),
         paths,
         session.store_option,
+        session.settings.store,
     )
     return Gathering(subject, datetime.now(UTC))

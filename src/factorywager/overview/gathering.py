@@ -1,4 +1,4 @@
-"""`Gathering`: makes an `Overview`, the cheap parts first.  It reads no value, except to search for copies of them."""
+"""`Gathering`: makes an `Overview`, the cheap parts first.  It reads values only to find and compare copies."""
 
 from __future__ import annotations
 
@@ -19,6 +19,7 @@ from .overview import Overview, with_copies
 
 if TYPE_CHECKING:
     from ..broker.uses import Use
+    from ..ledger.leaks import Leak
     from ..project.resolver import Resolver
 
 _RECENT: Final = timedelta(days=7)  # a request that was refused before then needs nobody any more
@@ -36,6 +37,7 @@ class Subject(NamedTuple):
         unused: after this time without a reader, an entry is unused.
         paths: where copies in plain text are searched for.
         option: as in `Overview`.
+        store: the store of ``operations``, as ``--store`` names it.
     """
 
     operations: Operations
@@ -47,6 +49,7 @@ class Subject(NamedTuple):
     unused: timedelta
     paths: Sequence[str] = ()
     option: str = ""
+    store: str = "auto"
 
 
 class Gathering:
@@ -116,6 +119,7 @@ class Gathering:
             elsewhere=elsewhere,
             listed=len(every),
             saved=saved,
+            spared=backups.find_spared(store),
             unsaved=len(unsaved) if is_alone(store) else 0,
         )
 
@@ -178,9 +182,12 @@ class Gathering:
         """Values that others may have seen, each with the command that ends them."""
         from ..ledger.leaks import recorded
 
-        overview = self.overview
-        present, replaced = {}, []
-        for leak in (yield from recorded(self.subject.operations, overview.entries)):
+        self._add_leaks((yield from recorded(self.subject.operations, self.overview.entries)), self.overview)
+
+    def _add_leaks(self, leaks: Sequence[Leak], overview: Overview) -> None:
+        """Add the leaks of one store; the overview's option names it."""
+        present, replaced = dict(overview.leaked), list(overview.replaced)
+        for leak in leaks:
             if leak.is_revoked or not (overview.is_everywhere or leak.ref.service in overview.services):
                 continue
             entry = overview.words(leak.ref)
@@ -195,32 +202,45 @@ class Gathering:
         self._add(leaked=present, replaced=replaced)
 
     def _team(self) -> Flow[None]:
-        """Values in the team's file that a former member could read."""
-        from ..project.team_file import reads_team
+        """Values in the team's file that a former member could read, have leaked, or differ from the user's."""
         from ..stores.team import place
         from ..stores.team.file import STORE
 
         overview, resolver = self.overview, self._resolver()
         is_here = overview.store == STORE
-        if not is_here and not (resolver and reads_team(resolver.manifest) and os.path.lexists(place.find(""))):
+        if not is_here and not (resolver and resolver.manifest.reads_team and os.path.lexists(place.find(""))):
             return
         from ..team_admin.team import Teams
 
         operations = self.subject.operations if is_here else self.subject.another(STORE)
         try:
             team = yield from Teams(operations).status()
+            if resolver is not None and not is_here:
+                yield from self._compare(resolver, operations)
         except FactoryWagerError as error:  # in a clone of somebody who is no member yet
             self._say(f"what a former member of the team could read is not known: {error}")
             return
         finally:
             if not is_here:
                 operations.close()
-        overview = overview._replace(option=overview.option or f" --store {STORE}")
+        overview = self.overview._replace(option=overview.option or f" --store {STORE}")
         known = [
             (ref, f"`factorywager rotate {overview.words(ref)} --leaked` replaces it; a former member could read it")
             for ref in team.exposed
         ]
         self._add(replaced=[*overview.replaced, *known])
+
+    def _compare(self, resolver: Resolver, team: Operations) -> Flow[None]:
+        """Secrets whose value in the team file is not the user's, and leaks that were noted for that file."""
+        from ..ledger.leaks import recorded
+        from ..project.team_copies import TeamCopies
+
+        manifest = resolver.manifest
+        copies = TeamCopies(manifest, self.subject.operations, team, self.subject.store)
+        found = yield from copies.find_differences(manifest.declarations.values())
+        self._add(differing=[(each.pair.own, each.detail) for each in found])
+        leaks = yield from recorded(team, (yield from team.list()))
+        self._add_leaks(leaks, self.overview._replace(option=f" --store {team.name}"))
 
     def _copies(self) -> Flow[None]:
         """Search the paths that the user has named, and add what stands there."""

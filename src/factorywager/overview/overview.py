@@ -30,6 +30,7 @@ class OverviewParts(NamedTuple):
         elsewhere: the number of entries of other services, as far as that is cheap to know.
         listed: the number of all entries that the store has named.
         saved: when the store was last backed up on this computer.
+        spared: the path of a backup whose entries have mostly vanished since.
         unsaved: the number of entries that changed since, or of all without a backup.
         variables: the project's variable of each entry that has one.
         absent: variables that the project requires and that have no entry in this store.
@@ -39,6 +40,7 @@ class OverviewParts(NamedTuple):
         leaked: values that others may have seen, each as a clause.
         replaced: the same for values that the entries have no more.
         refused: requests that no rule allows, each as a clause.
+        differing: entries with another value in the team file, each as a clause.
         usage: the reads of each entry, by the audit log.
         unused: entries that no program has read for long, each as a clause; ``None`` if that is not known.
         is_searched: whether copies in plain text were searched for.
@@ -57,6 +59,7 @@ class OverviewParts(NamedTuple):
     elsewhere: Mapping[str, int] = {}
     listed: int = 0
     saved: datetime | None = None
+    spared: str | None = None
     unsaved: int = 0
     variables: Mapping[Ref, str] = {}
     absent: Sequence[str] = ()
@@ -66,6 +69,7 @@ class OverviewParts(NamedTuple):
     leaked: Mapping[Ref, str] = {}
     replaced: Sequence[tuple[Ref, str]] = ()
     refused: Sequence[tuple[Ref, str]] = ()
+    differing: Sequence[tuple[Ref, str]] = ()
     usage: Mapping[Ref, Usage] = {}
     unused: Mapping[Ref, str] | None = None
     is_searched: bool = False
@@ -89,6 +93,7 @@ class Overview(OverviewParts):
             unused=self.unused or {},
             replaced=self.replaced,
             refused=self.refused,
+            differing=self.differing,
         )
 
     @cached_property
@@ -98,7 +103,8 @@ class Overview(OverviewParts):
 
     def words(self, ref: Ref) -> str:
         """An entry as a command takes it here: by its name alone, if that is enough."""
-        name = quote(ref.name) if ref.service == next(iter(self.services), None) else words_of(*ref)
+        is_plain = ref.service == next(iter(self.services), None) and not ref.name.startswith("-")
+        name = quote(ref.name) if is_plain else words_of(*ref)
         return f"{name}{self.option}"
 
 

@@ -6,7 +6,7 @@ import os
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ..errors import NotFoundError
+from ..errors import FactoryWagerError, NotFoundError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -55,6 +55,14 @@ def manifest(session: Session) -> Manifest | None:
     if may_have_project(here()):  # a quick check
         with suppress(NotFoundError):
             return project(session).manifest
+    return None
+
+
+def team_manifest(session: Session) -> Manifest | None:
+    """The manifest of this directory's project, if that reads a team file."""
+    with suppress(FactoryWagerError):  # a command with --service works in spite of a broken manifest
+        found = manifest(session)
+        return found if found is not None and found.reads_team else None
     return None
 
 

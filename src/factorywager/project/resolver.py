@@ -86,6 +86,7 @@ class Resolver:
         self.manifest = project.manifest
         self.operations = operations
         self.is_allowed = allowed
+        self.differing: list[str] = []  # variables whose value in the store in use is not the team's
         self._environment = environment
         self._timeout = timeout
         self._settings = settings
@@ -233,6 +234,10 @@ class Resolver:
         """The store to which a new value goes; ``None`` if no link of the chain keeps values."""
         return self._sources.destination(declaration)
 
+    def list_stores(self, declaration: Declaration) -> list[StoreSource]:
+        """The writable stores in its chain, in order."""
+        return [self._sources.store(name) for name in self.manifest.list_keepers(declaration)]
+
     def places(self, declaration: Declaration) -> list[str]:
         """The places of its chain's sources, in order; none is asked."""
         opened = self._sources.opened(ask=False)
@@ -251,6 +256,8 @@ class Resolver:
             asked = [self.dotenv.skip_stale(each) for each in asked if each.variable not in outcomes]
         search = Search(self._sources.opened(ask=ask, keeps=mint), deadline)
         found = yield from search.run([each for each in asked if each.compose is None])
+        if self.manifest.reads_team:
+            self.differing += yield from self._sources.warn_of_team(found.values(), deadline)
         if any(walk.value is not None and _may_refer(walk.value) for walk in found.values()):
             from .sources.references import replace_all
 

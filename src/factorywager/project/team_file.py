@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from ..errors import ConflictError, FactoryWagerError
+from ..model import Ref
 from ..stores.team import place
 from ..stores.team.file import FILE, STORE, decode
 from .manifest.compiled import Manifest
@@ -18,11 +19,6 @@ BY_HAND: Final = (
     f'write [sources.{SOURCE}] with `kind = "{STORE}"` into the project\'s file, '
     f"and `chain = {value(CHAIN)}` under [defaults]"
 )
-
-
-def reads_team(manifest: Manifest) -> bool:
-    """Whether a source of the project is a team's file."""
-    return any(said["kind"] == STORE for said in manifest.sources.values())
 
 
 def connect(directory: str, *, rehearse: bool = False) -> str:
@@ -43,8 +39,8 @@ def connect(directory: str, *, rehearse: bool = False) -> str:
     return file.shown
 
 
-def in_team_file(manifest: Manifest, names: Iterable[str]) -> list[str]:
-    """The variables among these that the nearest team's file has, by their names, which are not encrypted."""
+def list_team_entries() -> list[Ref]:
+    """The entries of the nearest team file, by their names, which are not encrypted."""
     path = place.find("")
     if not os.path.lexists(path):
         return []
@@ -52,7 +48,12 @@ def in_team_file(manifest: Manifest, names: Iterable[str]) -> list[str]:
         lines = decode(place.read(path)).lines
     except FactoryWagerError:
         return []  # `team list` reports it
-    there = {entry for entry, each in lines.items() if not all(line.gone for line in each)}
+    return [Ref(*names) for names, each in lines.items() if len(names) == 2 and not all(line.gone for line in each)]
+
+
+def in_team_file(manifest: Manifest, names: Iterable[str]) -> list[str]:
+    """The variables among these that the nearest team file has."""
+    there = set(list_team_entries())
     declared = manifest.declarations
     return [
         name

@@ -16,17 +16,19 @@ documents it:
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Mapping
+import re
+from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple
 from urllib.parse import quote
 
+from ..detection.heuristics import Look, look
 from ..detection.login import Login
-from ..detection.tokens import expression_of, known
+from ..detection.tokens import find_all
 from ..errors import CorruptError, PlatformError
 from ..flow import Deadline, Flow, Pause
 from ..matching.accesses import holds
-from ..matching.parts import parts
+from ..matching.parts import Parts, parts
 from ..model import Ref, Secret
 from ..stores.provider import is_alone
 from .rotations import texts_of
@@ -120,16 +122,6 @@ _BY_MARK: Final = {
 }
 
 
-def revocable(text: str) -> tuple[Interface, str] | None:
-    """The interface that revokes the credential in a text, and the credential; ``None`` if there is none."""
-    token = known(text)
-    found = None if token is None else expression_of(token).search(text)
-    if found is None:
-        return None
-    interface = next((each for mark, each in _BY_MARK.items() if found[0].startswith(mark)), None)
-    return None if interface is None else (interface, found[0])
-
-
 def is_revoked(status: int, body: bytes) -> bool | None:
     """Whether an answer to `Interface.revoke` means revoked, or not known to the issuer; ``None`` if it is unclear."""
     try:
@@ -165,22 +157,60 @@ class Issued(NamedTuple):
     at: str
 
 
-def issued(value: Secret, at: str | None) -> Issued | None:
-    """The credential in a value that its issuer revokes when it is sent; ``None`` if there is none.
+class Contents(NamedTuple):
+    """The secrets in a value.
+
+    Attributes:
+        issued: the credentials that their issuers revoke when they are sent, each once.
+        others: for every other secret, a sentence on how to revoke it.
+    """
+
+    issued: list[Issued]
+    others: list[str]
+
+
+def find_secrets(value: Secret | None, at: str | None) -> Contents:
+    """All secrets in a value, which counts as revoked only when each of them is.
 
     Args:
-        at: scheme, host and port of the server, in place of the issuer's own.
+        value: ``None`` if the store does not keep it.
+        at: the address of the server, in place of the issuer's own.
 
     .. versionadded:: 1.4
     """
+    text = ""
     with suppress(CorruptError):  # it is no text
-        text = value.reveal()
-        for each in (text, *(part.text for part in parts(text))):
-            found = revocable(each)
-            if found is not None:
-                interface, credential = found
-                return Issued(interface, credential, at or interface.at)
-    return None
+        text = "" if value is None else value.reveal()
+    within = parts(text)
+    tokens = {found: token for each in (text, *(part.text for part in within)) for token, found in find_all(each)}
+    # a URL with a login is a kind of token too, and its secret is the token within it
+    tokens = {
+        found: token for found, token in tokens.items() if not any(each in found for each in tokens.keys() - {found})
+    }
+    contents = Contents([], [])
+    for credential, token in tokens.items():
+        interface = next((each for mark, each in _BY_MARK.items() if credential.startswith(mark)), None)
+        if interface is None:
+            contents.others.append(token.revoke)
+        else:
+            contents.issued.append(Issued(interface, credential, at or interface.at))
+    if not tokens or _has_other_secret(text, within, tokens):
+        contents.others.append(f"Revoke {'its other secrets where they were' if tokens else 'it where it was'} made.")
+    return contents
+
+
+def _has_other_secret(text: str, within: Parts, tokens: Collection[str]) -> bool:
+    """Whether a text may hold a secret besides these tokens."""
+    if not within.is_complete:
+        return True
+    # a part that holds another one, such as docker's login in base64, is no secret of its own
+    inner = [part.text for part in within if not any(each.name.startswith(f"{part.name}.") for each in within)]
+    if any(not any(token in each for token in tokens) for each in inner):
+        return True
+    rest = " ".join(inner) if within.is_certain and inner else text
+    for token in tokens:
+        rest = rest.replace(token, " ")
+    return any(look(word) >= Look.PASSWORD for word in re.split(r"[\s,;:|]+", rest) if word)
 
 
 def revoke(operations: Operations, issued: Issued) -> Flow[bool]:

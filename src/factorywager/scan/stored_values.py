@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ..detection.common_words import LONGEST, is_ordinary
 from ..detection.names import named
+from ..detection.tokens import find_all
 from ..errors import BestPracticeWarning, NotFoundError, warn
 from ..flow import Flow
 from ..ledger import leaks
@@ -138,7 +139,8 @@ def gather(
         gone = {leak.ref for leak in known.leaks if leak.ref not in infos and service in (None, leak.ref.service)}
         refs = wanted | {ref for ref in gone if _why_not(ref.name, only, excepted) is None}
         kept = yield from earlier_values.earlier(operations, refs, known, asks=earlier, revoked=earlier)
-        unasked = kept.unasked | _add_earlier(kept.values, values, left_out, most=None if earlier else _MOST_EARLIER)
+        most, is_over = (None, None) if earlier else (_MOST_EARLIER, known.is_revoked)
+        unasked = kept.unasked | _add_earlier(kept.values, values, left_out, most, is_over)
     except BaseException:
         Gathered(list(values), []).wipe()
         raise
@@ -162,20 +164,38 @@ def _check_patterns(
         warn(f"no entry has the name {pattern}, which was to be left out", BestPracticeWarning)
 
 
-def _add(stored: StoredValue, values: _Values, left_out: list[SkippedEntry]) -> None:
-    """Add a value and the secrets within it, whose copies stand elsewhere by themselves."""
+def _add(
+    stored: StoredValue, values: _Values, left_out: list[SkippedEntry], is_over: Callable[[Secret], bool] | None = None
+) -> None:
+    """Add a value and the secrets within it, whose copies stand elsewhere by themselves.
+
+    Args:
+        is_over: whether one of these secrets is revoked, and so left out.
+    """
     with stored.value.bytes as view:
         text = view.tobytes().decode("utf-8", "replace")
     within = parts(text)
     values.add(stored)
-    for part in within:
-        values.add(stored._replace(value=Secret(part.text), members=(part.name,)))
+    inner = [(part.name, part.text) for part in within]
+    if not within.is_certain:  # a list of tokens, with commas or spaces between them
+        tokens = dict.fromkeys(found for _, found in find_all(text))
+        inner += [(f"token {number}", found) for number, found in enumerate(tokens, 1) if len(tokens) > 1]
+    for name, part in inner:
+        secret = Secret(part)
+        if is_over is not None and is_over(secret):
+            secret.wipe()
+        else:
+            values.add(stored._replace(value=secret, members=(name,)))
     if not within.is_complete:
         left_out.append(SkippedEntry(stored.refs[0], TOO_LARGE, is_replaced=stored.is_replaced, is_secret=True))
 
 
 def _add_earlier(
-    kept: Iterable[EarlierValue], values: _Values, left_out: list[SkippedEntry], most: int | None
+    kept: Iterable[EarlierValue],
+    values: _Values,
+    left_out: list[SkippedEntry],
+    most: int | None,
+    is_over: Callable[[Secret], bool] | None,
 ) -> set[Ref]:
     """Add earlier values, those that have leaked first, then the latest; returns the entries that have more."""
     left: set[Ref] = set()
@@ -186,7 +206,7 @@ def _add_earlier(
             left_out.append(SkippedEntry(each.ref, why, is_replaced=True, is_secret=True))
         elif most is None or number < most or each.leak is not None:
             earlier = StoredValue((each.ref,), each.value, written, is_replaced=True, is_revoked=each.is_revoked)
-            _add(earlier, values, left_out)
+            _add(earlier, values, left_out, is_over)
         else:
             each.value.wipe()
             left.add(each.ref)

@@ -83,7 +83,7 @@ def mending(selection: Selection) -> str | None:
     for needy in reasons:
         if (named := command_in(needy.detail)) is not None:
             return " ".join([named, *selection.given])
-    if not reasons:
+    if not reasons or reasons[0].why is AttentionReason.DIFFERS:  # the user has to choose a side
         return None
     return selection.of("delete" if reasons[0].why is AttentionReason.UNUSED else "rotate")
 

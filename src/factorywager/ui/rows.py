@@ -37,6 +37,7 @@ Cells: TypeAlias = Sequence[tuple[str, Tone, int]]
 MARKS: Final = {
     AttentionReason.DUE: ("●", Tone.SOON),
     AttentionReason.LEAKED: ("●", Tone.URGENT),
+    AttentionReason.DIFFERS: ("●", Tone.SOON),
     AttentionReason.REFUSED: ("?", Tone.SOON),
     AttentionReason.UNUSED: ("○", Tone.QUIET),
 }

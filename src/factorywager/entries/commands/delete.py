@@ -3,6 +3,9 @@
 In a project, only the project's own entries are deleted; `--service` names another service.  At a terminal the command
 asks first, unless `--yes` is given; scripts are not asked.  A warning names the files in which `migrate --replace` has
 put a reference to the entry.
+
+If `get NAME` would still find a stored value, for example in the service that all projects share, a warning says where.
+If nothing was deleted in that case, the command fails, even with `--missing-ok`.
 """
 
 from __future__ import annotations
@@ -14,6 +17,7 @@ from ...cli.output import shown
 from ...cli.results import Result
 from ...cli.session import Session
 from ...migration.reference_warnings import warn_of_files
+from ...project.leftovers import require_absent, warn_of_leftover
 
 if TYPE_CHECKING:
     from .documents import Deleted
@@ -37,8 +41,16 @@ def run(session: Session, options: Options) -> Result[Deleted]:
     if session.may_confirm(ref) and session.run(session.operations.exists(ref)):
         session.confirm(ref, f"Delete {shown(str(ref))} from the {session.store} store?")
     deleted = session.run(session.operations.delete(ref))
+    if session.may_have_copies and (session.store == "team" or not session.in_project):  # else it is a leftover
+        from ...project.other_copies import name_other_copies
+
+        name_other_copies(session, ref, deleted=True)
     if not deleted and not options.missing_ok:
         raise session.operations.missing(ref, ": nothing was deleted")
+    if deleted:
+        warn_of_leftover(session, options.name, ref)
+    else:
+        require_absent(session, options.name, ref)
     return Result(
         lambda: {
             "service": ref.service,

@@ -18,8 +18,10 @@ from ...cli.session import Session
 from ...errors import CanceledError, ConflictError, FactoryWagerError, InteractionNotAllowedError
 from ...model import Ref, Secret
 from ...model.storable import require_storable
+from ...project.current import team_manifest
 from ...project.demands import warn_of_rules
 from ...project.naming import to_store
+from ...project.other_copies import name_other_copies
 from ...stores.store import Options as StoreOptions
 from ..editor import Editor
 from ..moving import EntryLocation, info_of
@@ -35,6 +37,10 @@ class Options(ConfirmedOptions, InternalOptions):
 def run(session: Session, options: Options) -> Result[Edited]:
     if session.settings.interactive is False:
         raise InteractionNotAllowedError("an editor is needed, but nothing may be asked")
+    if session.in_project and team_manifest(session) is not None:
+        from ...project.team_changes import choose_session
+
+        session = choose_session(session, options.name)
     ref = to_store(session, options.name)
     with closing(Editor(ref.name, os.environ)) as editor:  # its folder's watcher is forked before a value is here
         before = session.run(session.operations.get(ref))
@@ -54,6 +60,8 @@ def run(session: Session, options: Options) -> Result[Edited]:
                 session.output.error(error)
                 if not session.prompts.confirm("Edit the text again?"):
                     raise CanceledError("nothing was changed") from None
+    if outcome != "unchanged" and session.may_have_copies:
+        name_other_copies(session, ref, deleted=outcome == "deleted")
     past = {"stored": options.done("stored", "store"), "deleted": options.done("deleted", "delete")}
     return Result(
         lambda: {

@@ -69,6 +69,7 @@ def find(session: Session, name: str, version: int | None = None) -> ReadValue:
     """
     if is_reference(name):
         return entry(session, parse(name), version)
+    session.tolerate_broken_manifest((name,))
     if not session.in_project:
         ref = session.ref(name)
         try:
@@ -79,6 +80,7 @@ def find(session: Session, name: str, version: int | None = None) -> ReadValue:
     from ...project.naming import declared, existing, shared
 
     if (own := existing(session, name)) is not None:
+        _warn_of_team(session, name)
         return entry(session, Reference(own), version)
     declaration = declared(session, name)
     missing: NotFoundError | None = None
@@ -90,6 +92,17 @@ def find(session: Session, name: str, version: int | None = None) -> ReadValue:
     if (other := shared(session, name)) is not None:
         return entry(session, Reference(other), version)
     raise missing or session.operations.missing(session.ref(name))
+
+
+def _warn_of_team(session: Session, name: str) -> None:
+    """Warn if the team file has another value than the user's own store."""
+    from ...project.current import team_manifest
+
+    if session.in_project and session.options.store != "team" and team_manifest(session) is not None:
+        from ...project.team_changes import find_other_copies
+
+        if (other := find_other_copies(session)) is not None:
+            other.warn_of_difference(name)
 
 
 def entry(session: Session, reference: Reference, version: int | None = None) -> ReadValue:

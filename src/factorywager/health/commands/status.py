@@ -1,4 +1,4 @@
-"""Shows the entries that need attention: due, leaked, refused to a program's request, or unused.
+"""Shows the entries that need attention: due, leaked, different in the team file, refused to a request, or unused.
 
 An entry is due if it expires within two weeks, or by the date in the project's file.  Copies in plain text are searched
 for only in the PATHs that you name; the exit status is 21 if something there cannot be searched.  Unused entries are

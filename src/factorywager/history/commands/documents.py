@@ -35,7 +35,7 @@ class Compared(TypedDict):
 class Needing(TypedDict):
     """An entry that needs attention."""
 
-    why: Literal["due", "leaked", "refused", "unused", "no policy"]
+    why: Literal["due", "leaked", "differs", "refused", "unused", "no policy"]
     service: str
     name: str
     detail: str

@@ -68,7 +68,8 @@ def run(session: Session, options: Options) -> Result[Checked]:
     usage = _usage(session) if options.code else None
     if usage is not None and usage.undeclared and failure is None:
         failure = ArgumentValueError("variables are not declared", hint=_advise_declaring(manifest))
-    report = _Report(manifest, outcomes, due, groups, usage, "" if usage is None else _base(session))
+    differing = [] if outcomes is None else list(dict.fromkeys(current.resolver(session).differing))
+    report = _Report(manifest, outcomes, due, groups, usage, "" if usage is None else _base(session), differing)
     summary = report.summarize(len(names), failed=failure is not None)
     if failure is not None:
         failure.message = summary  # the lines above it have the details
@@ -193,6 +194,7 @@ class _Report:
         groups: the rules of groups that do not hold.
         usage: ``None`` if the source code was not read.
         base: the directory from which its places are named.
+        differing: the variables whose value is not the team's; the resolver has warned of each.
     """
 
     def __init__(
@@ -203,7 +205,9 @@ class _Report:
         groups: list[str],
         usage: Comparison | None,
         base: str,
+        differing: list[str],
     ) -> None:
+        self._differing = differing
         self._manifest = manifest
         self._outcomes = outcomes
         self._due = due
@@ -221,7 +225,7 @@ class _Report:
         if failed:
             problems = len(self._find_problems()) + len(self._groups) + len(self._undeclared or ())
             return f"{head}, {_count(problems, 'problem')} found"
-        warnings = len(self._find_overdue()) + len(self._unused or ())
+        warnings = len(self._find_overdue()) + len(self._unused or ()) + len(self._differing)
         found = _count(warnings, "warning") if warnings else "no problems found"
         return f"{head}, {found}{' (values not checked)' if self._outcomes is None else ''}"
 
@@ -264,6 +268,7 @@ class _Report:
             "profiles": list(self._manifest.profiles),
             "variables": None if self._outcomes is None else [self._variable(*each) for each in self._outcomes.items()],
             "groups": self._groups,
+            "differs_from_team": self._differing,
             "undeclared": None
             if self._undeclared is None
             else [{"name": name, "places": places} for name, places in self._undeclared.items()],

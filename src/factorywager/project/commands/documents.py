@@ -90,6 +90,7 @@ class Checked(TypedDict):
     profiles: list[str]
     variables: Annotated[list[VariableChecked] | None, Schema(description="null with --offline")]
     groups: Annotated[list[str], Schema(description="those whose rule does not hold, each with why")]
+    differs_from_team: Annotated[list[str], Schema(description="variables with another value in the team file")]
     undeclared: Annotated[list[UndeclaredVariable] | None, Schema(description="null without --code")]
     unused: Annotated[list[UnusedVariable] | None, Schema(description="null without --code")]
 

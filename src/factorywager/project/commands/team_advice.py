@@ -9,7 +9,7 @@ from ...errors import FactoryWagerError
 from ...stores.team.file import FILE, STORE
 from ...team_admin.team import Teams
 from .. import current
-from ..team_file import BY_HAND, in_team_file, reads_team
+from ..team_file import BY_HAND, in_team_file
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 def team_advice(session: Session, missing: Sequence[str]) -> str | None:
     """The way to get these variables from the team's file; ``None`` if it has none of them, or the project reads it."""
     manifest = current.project(session).manifest
-    there = [] if reads_team(manifest) else in_team_file(manifest, missing)
+    there = [] if manifest.reads_team else in_team_file(manifest, missing)
     if not there:
         return None
     has = f"{FILE} has {', '.join(there)}"

@@ -256,6 +256,11 @@ class Manifest:
         return self.document["sources"]  # type: ignore[no-any-return]
 
     @property
+    def reads_team(self) -> bool:
+        """Whether one of the sources is a team file."""
+        return any(said["kind"] == "team" for said in self.sources.values())
+
+    @property
     def groups(self) -> Mapping[str, Mapping[str, Sequence[str]]]:
         """The rules over several declarations."""
         return self.document["groups"]  # type: ignore[no-any-return]
@@ -311,13 +316,14 @@ class Manifest:
 
         ``None`` for a value that is composed, that another program keeps, or whose chain has no such store.
         """
+        return next(iter(self.list_keepers(declaration)), None)
+
+    def list_keepers(self, declaration: Declaration) -> list[str]:
+        """All stores of its chain that may be written, in order."""
         if declaration.compose is not None or declaration.kept_as is not None:
-            return None
-        for link in declaration.chain:
-            said = self.sources[link.source]
-            if said["kind"] not in KEEP_NOTHING and not said.get("readonly"):
-                return link.source
-        return None
+            return []
+        sources = {link.source: self.sources[link.source] for link in declaration.chain}
+        return [name for name, said in sources.items() if said["kind"] not in KEEP_NOTHING and not said.get("readonly")]
 
     def broken_groups(self, present: Iterable[str], visible: Sequence[str] | None = None) -> list[BrokenGroup]:
         """The groups whose rule does not hold.

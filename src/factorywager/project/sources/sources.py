@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
-from ...errors import ArgumentValueError, FactoryWagerError, NotFoundError
+from ...errors import ArgumentValueError, BestPracticeWarning, FactoryWagerError, NotFoundError, warn
 from ...flow import Deadline, Flow
 from ...model import Ref, Secret
 from ...model.dangerous_variables import is_dangerous
@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from ...model.settings import Settings
     from ...transports.programs import Programs
     from ..project import Project
+    from .search import ChainWalk
 
 
 class Sources:
@@ -111,6 +112,26 @@ class Sources:
                 operations = self._of_provider(name, said["kind"])
             self._stores[name] = StoreSource(name, operations.declared(), self._manifest, service, self._reaches)
         return self._stores[name]
+
+    def warn_of_team(self, walks: Iterable[ChainWalk], deadline: Deadline) -> Flow[list[str]]:
+        """Warn of values from the store in use that hide another one in the team file; returns their variables."""
+        kinds = {name: said["kind"] for name, said in self._manifest.sources.items()}
+        own = [each.declaration for each in walks if each.source is not None and kinds[each.source.name] == "store"]
+        if not own or self._operations.name == "team":
+            return []
+        from ...model.settings import Settings
+        from ..team_copies import TeamCopies
+
+        store = (self._settings or Settings.current()).store
+        try:
+            team = self.store(next(name for name, kind in kinds.items() if kind == "team")).operations
+            copies = TeamCopies(self._manifest, self._operations.until(deadline), team.until(deadline), store)
+            found = yield from copies.find_differences(own)
+        except FactoryWagerError:  # a user who is no member works with values of their own
+            return []
+        for each in found:
+            warn(each.detail, BestPracticeWarning)
+        return [each.pair.name for each in found]
 
     def may_reach(self, ref: Ref) -> bool:
         """Whether references in the manifest and in the environment may lead there.

@@ -14,6 +14,9 @@ from ...ledger.journal import Journal
 from ...ledger.leaks import known
 from ...model import Ref
 from ...project import current
+from ...project.manifest.policy import has_policy
+from ...project.other_copies import name_remotes
+from ...project.team_file import in_team_file
 from ...project.trust import Trust
 from ..planned import Planned
 from ..planned import plan as planned
@@ -90,6 +93,7 @@ def due(session: Session, rotations: Rotations, *, dry_run: bool) -> Result[Rota
             failure = _either(session, failure, error)
         else:
             notes.append(note_of(session, done[-1]))
+            name_remotes(session, each.ref)
     status = _status(session, wanted)
     return shown(session, done, notes or "nothing is due", status=status, failure=failure)
 
@@ -124,7 +128,13 @@ def _planned(session: Session) -> list[Planned]:
     except NotFoundError:
         return []
     leaks = session.run(known(session.operations))
-    return session.run(planned(current.resolver(session), lambda: Trust().is_allowed(project), leaks=leaks))
+    found = session.run(planned(current.resolver(session), lambda: Trust().is_allowed(project), leaks=leaks))
+    if project.manifest.reads_team and session.store != "team":
+        declared, here = project.manifest.declarations, {each.variable for each in found}
+        others = [name for name, each in declared.items() if name not in here and has_policy(each)]
+        if shared := in_team_file(project.manifest, others):
+            session.output.warning(f"skipped {', '.join(shared)} in the team file: run this again with `--store team`")
+    return found
 
 
 def _status(session: Session, wanted: Sequence[Planned]) -> int:

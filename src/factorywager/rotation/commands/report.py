@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from shlex import quote
 from typing import TYPE_CHECKING, Any, cast
 
 from ...cli.results import Result, Table
 from ...cli.spans import iso_of
-from ...errors import FactoryWagerError
+from ...errors import CorruptError, FactoryWagerError
 from ...ledger.journal import Journal, Stage
+from ...matching.parts import parts
 from ...model.ref import typed
 from ..rotated import Rotated, said
 
@@ -36,6 +37,26 @@ def name_copies(session: Session, rotations: Rotations, task: Task) -> None:
                 )
             else:
                 session.output.warning(f"{ref.name} also holds the old value, and keeps it: {also}")
+
+
+@contextmanager
+def name_kept_secrets(session: Session, task: Task) -> Iterator[None]:
+    """Around the rotation of a leaked entry: warn of the secrets in it that have leaked too, and were not replaced."""
+    before = _read_secrets(session, task.ref) if task.leaked else {}
+    yield
+    after = _read_secrets(session, task.ref) if len(before) > 1 else {}
+    if kept := [name for text, name in after.items() if text in before]:
+        session.output.warning(f"{task.ref} still has secrets from the leaked value: replace {', '.join(kept)} too")
+
+
+def _read_secrets(session: Session, ref: Ref) -> dict[str, str]:
+    """The names of the secrets within an entry, by their texts."""
+    with suppress(CorruptError):  # it is no text
+        if (value := session.run(session.operations.get(ref))) is not None:
+            found = parts(value.reveal())
+            value.wipe()
+            return {part.text: part.name for part in found if found.is_certain}
+    return {}
 
 
 def _edit(session: Session, ref: Ref) -> str:

@@ -15,6 +15,7 @@ from ...cli.session import Session
 from ...errors import InteractionRequiredError, NotFoundError
 from ...ledger import leaks
 from ...project.naming import to_change, words
+from ...project.team_changes import choose_session, find_other_copies
 from . import revoking
 
 if TYPE_CHECKING:
@@ -35,6 +36,8 @@ class Options(RehearsedOptions):
 
 
 def run(session: Session, options: Options) -> Result[Revoked]:
+    if find_other_copies(session) is not None and not revoking.old_values(session, to_change(session, options.name)):
+        session = choose_session(session, options.name)
     ref = to_change(session, options.name)
     if options.undo:
         return _undo(session, options, ref)
@@ -44,12 +47,14 @@ def run(session: Session, options: Options) -> Result[Revoked]:
             raise session.operations.missing(ref)
         rotate = f"`factorywager rotate {words(session, ref)} --leaked` replaces the present one"
         return _result(session, ref, 0, f"no old value of {ref} is known to be valid still; {rotate}")
-    notes, left = revoking.RevocationOutcome([], old)
+    if not options.dry_run and (other := find_other_copies(session)) is not None:
+        other.warn(ref, deleted=not session.run(session.operations.exists(ref)))
+    notes, left, how = revoking.RevocationOutcome([], old)
     if not options.by_hand:
-        notes, left = revoking.send(session, ref, old, options.at, yes=options.yes)
+        notes, left, how = revoking.send(session, ref, old, options.at, yes=options.yes)
     if left and not options.dry_run:
         if not options.by_hand:
-            _ask(session, ref, revoking.how(left), notes)
+            _ask(session, ref, how, notes)
         revoking.tell(session, ref, left)
     if left:
         noted = "this would note" if options.dry_run else "noted"

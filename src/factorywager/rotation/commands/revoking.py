@@ -5,16 +5,20 @@
 
 from __future__ import annotations
 
+import re
 import time
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
 from ...cli.output import shown
-from ...detection.tokens import known_in
+from ...detection.tokens import find_all
 from ...errors import ConflictError, FactoryWagerError
 from ...ledger import leaks
+from ...model import Secret
 from ...operations.earlier_values import EarlierValue, earlier
 from ...project.naming import words
+from ...project.team_changes import find_other_copies
 from ...stores.origin import origin
 from .. import revocation
 
@@ -24,12 +28,15 @@ if TYPE_CHECKING:
 
 
 def issuer_address(text: str) -> str:
-    """The address of an issuer's server.
+    """The address of an issuer's server, which may be below a path.
 
     Raises:
         ArgumentValueError: the text is not an address, or the server has no TLS and is on another machine.
     """
-    return origin(text, 443 if text.startswith("https") else 80, "the address", "write it as https://HOST[:PORT]")
+    found = re.fullmatch(r"(https?://[^/]+)((?:/[\w~-][\w.~-]*)*)/*", text.strip(), re.ASCII)
+    server, path = (text, "") if found is None else found.groups()
+    hint = "write it as https://HOST[:PORT][/PATH]"
+    return origin(server, 443 if server.startswith("https") else 80, "the address", hint) + path
 
 
 class RevocationOutcome(NamedTuple):
@@ -37,11 +44,13 @@ class RevocationOutcome(NamedTuple):
 
     Attributes:
         notes: messages for the user.
-        left: the values that may still be valid.
+        left: the values that may still be valid, as a whole or in part.
+        how: instructions for revoking what is left of them by hand.
     """
 
     notes: list[str]
     left: list[EarlierValue]
+    how: str = ""
 
 
 def old_values(session: Session, ref: Ref) -> list[EarlierValue]:
@@ -62,59 +71,110 @@ def tell(session: Session, ref: Ref, old: Sequence[EarlierValue]) -> None:
 def send(
     session: Session, ref: Ref, old: Sequence[EarlierValue], at: str | None, *, yes: bool = False
 ) -> RevocationOutcome:
-    """Send old values to issuers that revoke what they are sent, after a question.
+    """Send the tokens in old values to issuers that revoke what they are sent, after a question.
 
     Args:
-        at: scheme, host and port of the issuer's server, in place of its own.
+        at: the address of the issuer's server, in place of its own.
         yes: ask no question.
 
     Raises:
-        ConflictError: an entry has one of them now.
+        ConflictError: an entry has one of them now; the other tokens of that value were sent.
         StoreError: it is not known whether the issuer has revoked one.
     """
-    notes: list[str] = []
-    left: list[EarlierValue] = []
-    for each in old:
-        issued = None if each.value is None else revocation.issued(each.value, at)
-        if issued is None or each.value is None:
-            left.append(each)
-            continue
-        issuer, what = issued.interface.issuer, f"the old value of {shown(str(ref))}"
+    sender = _Sender(session, ref, at, yes=yes)
+    left = []
+    try:
+        for each in old:
+            if not sender.revoke_value(each):
+                left.append(each)
+            if sender.holders:
+                raise session.operations.error(
+                    ConflictError,
+                    f"{', '.join(sender.holders)} has the old value now: it was not revoked",
+                    ref,
+                    hint="give that entry a new value first",
+                )
+    except FactoryWagerError:
+        for note in sender.notes:
+            session.output.note(note)
+        raise
+    return RevocationOutcome(sender.notes, left, " ".join(dict.fromkeys(sender.how)))
+
+
+class _Sender:
+    """Revokes the old values of one entry, token by token.
+
+    Attributes:
+        notes, how: see `RevocationOutcome`.
+        holders: the entries that still use one of the tokens.
+    """
+
+    def __init__(self, session: Session, ref: Ref, at: str | None, *, yes: bool) -> None:
+        self._session = session
+        self._ref = ref
+        self._at = at
+        self._yes = yes
+        self._known = session.run(leaks.look(session.operations))
+        self._outcomes: dict[str, bool] = {}  # by token: several old values may have the same one
+        self.notes: list[str] = []
+        self.how: list[str] = []
+        self.holders: dict[str, None] = {}
+
+    def revoke_value(self, old: EarlierValue) -> bool:
+        """Revoke and record what issuers revoke; returns whether that was every secret in the value."""
+        issued, others = revocation.find_secrets(old.value, self._at)
+        is_single = len(issued) + len(others) == 1
+        # --at is the server of one issuer, which must not get the tokens of another
+        is_ambiguous = self._at is not None and len({each.interface.issuer for each in issued}) > 1
+        if is_ambiguous:
+            self.notes.append("the old value has tokens of several issuers, so each needs your confirmation for --at")
+        revoked: list[Secret] = []
+        is_done = False
+        try:
+            for number, each in enumerate(issued, 1):
+                what = f"{'' if is_single else f'token {number} in '}the old value of {shown(str(self._ref))}"
+                if not is_single and self._known.is_revoked(Secret(each.credential)):
+                    self._outcomes[each.credential] = True
+                if each.credential not in self._outcomes:
+                    self._outcomes[each.credential] = self._send(each, what, yes=self._yes and not is_ambiguous)
+                    revoked += [Secret(each.credential)] if self._outcomes[each.credential] else []
+            valid = [each.credential for each in issued if not self._outcomes[each.credential]]
+            self.how += [*(token.revoke for each in valid for token, _ in find_all(each)), *others]
+            is_done = not valid and not others
+        finally:
+            if is_done and not self._session.dry_run:
+                tell(self._session, self._ref, [old])
+            elif revoked and not self._session.dry_run:  # so that a second attempt sends only the rest
+                self._session.run(leaks.revoke(self._session.operations, self._ref, revoked, int(time.time())))
+        return is_done
+
+    def _send(self, issued: revocation.Issued, what: str, *, yes: bool) -> bool:
+        """Send one token, if the user agrees and no entry has it; returns whether it is revoked."""
+        session, issuer = self._session, issued.interface.issuer
         if session.dry_run:
-            notes.append(f"this would send {what} to {issued.at}, where {issuer} revokes it")
-            continue
-        if not yes and not (
-            session.at_terminal and session.prompts.confirm(f"Send {what} to {issued.at}, where {issuer} revokes it?")
-        ):
-            left.append(each)
-            continue
-        holders = session.run(revocation.holders(session.operations, ref, issued.credential))
-        if holders:
-            raise session.operations.error(
-                ConflictError,
-                f"{', '.join(map(str, holders))} has the old value now: it was not revoked",
-                ref,
-                hint="give that entry a new value first",
-            )
+            self.notes.append(f"this would send {what} to {issued.at}, where {issuer} revokes it")
+            return True
+        question = f"Send {what} to {issued.at}, where {issuer} revokes it?"
+        if not yes and not (session.at_terminal and session.prompts.confirm(question)):
+            return False
+        if holders := self._find_holders(issued.credential):
+            self.holders |= dict.fromkeys(holders)
+            return False
         if session.run(revocation.revoke(session.operations, issued)):
-            tell(session, ref, [each])
-            notes.append(f"{issuer} has revoked {what}")
-        else:
-            left.append(each)
-            notes.append(f"{issued.at} does not accept {what}: it is revoked already, or of another server (--at URL)")
-    return RevocationOutcome(notes, left)
+            self.notes.append(f"{issuer} has revoked {what}")
+            return True
+        self.notes.append(f"{issued.at} does not accept {what}: it is revoked already, or of another server (--at URL)")
+        return False
 
-
-def how(old: Sequence[EarlierValue]) -> str:
-    """Instructions for revoking these values by hand."""
-    sentences: dict[str, None] = {}
-    for each in old:
-        token = None
-        if each.value is not None:
-            with each.value.bytes as view:
-                token = known_in(view)
-        sentences["Revoke it where it was made." if token is None else token.revoke] = None
-    return " ".join(sentences)
+    def _find_holders(self, credential: str) -> list[str]:
+        """The entries that use a token now, also in the team file."""
+        session = self._session
+        found = list(map(str, session.run(revocation.holders(session.operations, self._ref, credential))))
+        if (other := find_other_copies(session)) is not None:
+            with suppress(FactoryWagerError):  # `revoke` and `rotate` have warned that it cannot be read
+                there = session.run(revocation.holders(other.operations, self._ref, credential))
+                found += [f"{ref} in {other.place}" for ref in there]
+        return found
 
 
 def after_leak(session: Session, ref: Ref, at: str | None) -> list[str]:
@@ -124,11 +184,10 @@ def after_leak(session: Session, ref: Ref, at: str | None) -> list[str]:
     """
     old = [each for each in old_values(session, ref) if each.leak is not None]
     try:
-        notes, left = send(session, ref, old, at)
+        notes, left, how = send(session, ref, old, at)
     except FactoryWagerError as error:
-        notes, left = [error.message], old
+        notes, left, how = [error.message], old, ""
     if left:
-        notes.append(
-            f"the old value works until it is revoked. {how(left)} Then run `factorywager revoke {words(session, ref)}`"
-        )
+        then = f"{how} Then run" if how else "To try again, run"
+        notes.append(f"the old value works until it is revoked. {then} `factorywager revoke {words(session, ref)}`")
     return notes

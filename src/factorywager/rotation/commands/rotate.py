@@ -16,7 +16,7 @@ from __future__ import annotations
 import os
 import time
 from collections.abc import Sequence
-from contextlib import suppress
+from contextlib import AbstractContextManager, nullcontext, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
@@ -31,12 +31,14 @@ from ...model import standard_names
 from ...project import current
 from ...project.demands import warn_of_rules
 from ...project.naming import to_change
+from ...project.other_copies import name_remotes
+from ...project.team_changes import choose_session, find_other_copies
 from ...project.trust import Trust
 from ...transports.timers import KINDS
 from ..drivers import DRIVERS, fitting, make, names
 from ..planned import declared
 from ..rotations import Rotations, Task
-from .report import name_copies, note_of, shown
+from .report import name_copies, name_kept_secrets, note_of, shown
 from .revoking import after_leak, issuer_address
 
 if TYPE_CHECKING:
@@ -124,6 +126,8 @@ def run(session: Session, options: Options) -> Result[RotationsShown]:
         from .timer import install_rotation
 
         return install_rotation(session, options, options.install_timer)
+    if options.name is not None:
+        session = choose_session(session, options.name)
     rotations = Rotations(
         session.operations, make, os.environ, int(time.time()), ask=partial(read_secret, session, None)
     )
@@ -131,12 +135,24 @@ def run(session: Session, options: Options) -> Result[RotationsShown]:
         if options.due or options.plan:
             from .due import due, plan
 
-            return due(session, rotations, dry_run=options.dry_run) if options.due else plan(session)
-        if options.resume or options.undo or options.status:
+            if options.plan:
+                return plan(session)
+            with _update_copies(session):
+                return due(session, rotations, dry_run=options.dry_run)
+        if options.status:
             return _earlier(session, options, rotations)
+        if options.resume or options.undo:
+            with _update_copies(session):
+                return _earlier(session, options, rotations)
         return _rotate(session, options, rotations)
     finally:
         rotations.close()
+
+
+def _update_copies(session: Session) -> AbstractContextManager[None]:
+    """In a team project, the values that change in this block also reach their copies."""
+    other = None if session.dry_run else find_other_copies(session)
+    return nullcontext() if other is None else other.following()
 
 
 def _rotate(session: Session, options: Options, rotations: Rotations) -> Result[RotationsShown]:
@@ -146,7 +162,10 @@ def _rotate(session: Session, options: Options, rotations: Rotations) -> Result[
         accepted = session.run(rotations.rehearse(task))
         note = f"this would rotate {task.ref} in the {session.store} store"
         return shown(session, [], note if accepted else f"{note}, whose old value its target refuses already")
-    journal = session.run(rotations.rotate(task))
+    with _update_copies(session), name_kept_secrets(session, task):
+        journal = session.run(rotations.rotate(task))
+    if session.may_have_copies:
+        name_remotes(session, task.ref)
     if task.driver in _UNCHECKED and session.in_project:
         new = session.run(session.operations.require(task.ref))
         warn_of_rules(session, task.ref, new)

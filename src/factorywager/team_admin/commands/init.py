@@ -35,11 +35,11 @@ def run(session: Session, options: Options) -> Result[TeamBegun]:
 
 def _connect(session: Session, options: Options) -> Iterator[str]:
     """Have the project here read the team's file."""
-    from ...project.team_file import connect, reads_team
+    from ...project.team_file import connect
     from ...project.trust import Trust
 
     try:
-        if reads_team(current.project(session).manifest):
+        if current.project(session).manifest.reads_team:
             return
         was_allowed = Trust().is_allowed(current.project(session))
         changed = connect(os.path.realpath(os.curdir), rehearse=options.dry_run)

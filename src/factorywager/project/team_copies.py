@@ -1,0 +1,165 @@
+"""`TeamCopies`: a project's secrets that are both in the user's own store and in the team file."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from shlex import quote
+from typing import Final, NamedTuple
+
+from ..errors import FactoryWagerError
+from ..flow import Flow
+from ..model import Ref, Secret
+from ..model.ref import typed
+from ..model.reference import written
+from ..model.settings import Settings
+from ..model.several import Several
+from ..operations import Operations
+from ..stores.team.file import FILE, STORE
+from .manifest.compiled import Declaration, Manifest
+from .sources.store_source import StoreSource
+
+_REASON: Final = "compared with the team file"
+
+
+class Pair(NamedTuple):
+    """The two entries of one secret.
+
+    Attributes:
+        name: its variable, or the entry's name if it is not declared.
+    """
+
+    name: str
+    own: Ref
+    team: Ref
+
+
+class Difference(NamedTuple):
+    """A secret whose two entries have different values.
+
+    Attributes:
+        detail: a clause that says so, with the commands that resolve it.
+    """
+
+    pair: Pair
+    detail: str
+
+
+class TeamCopies:
+    """Compares the two stores.  It never prompts, and closes neither.
+
+    Args:
+        own_store: the user's own store, as ``--store`` names it.
+    """
+
+    def __init__(self, manifest: Manifest, own: Operations, team: Operations, own_store: str) -> None:
+        self._manifest = manifest
+        self._own_store = own_store
+        self.own, self.team = (each.declared().internally(_REASON) for each in (own, team))
+        self.own.interactive = self.team.interactive = False
+
+    def list_pairs(self, declaration: Declaration) -> list[Pair]:
+        """The entries that may hold a variable, strongest first; none unless its chain has both stores."""
+        if declaration.kept_as is not None or declaration.compose is not None:
+            return []
+        own, team = (self._list_refs(declaration, kind) for kind in ("store", STORE))
+        if own and team and len(own) != len(team):  # one source names a single service, whatever the profile
+            own, team = (own, [*team] * len(own)) if len(team) == 1 else ([*own] * len(team), team)
+        return [Pair(declaration.variable, *refs) for refs in zip(own, team, strict=False)]
+
+    def find_pair(self, ref: Ref, *, in_team: bool) -> Pair | None:
+        """The pair of an entry; ``None`` if the entry is not the project's, or its variable is not shared."""
+        for declaration in self._manifest.declarations.values():
+            for pair in self.list_pairs(declaration):
+                if ref == (pair.team if in_team else pair.own):
+                    return pair
+            if declaration.entry == ref.name and not self._list_refs(declaration, STORE):
+                return None
+        return Pair(ref.name, ref, ref) if ref.service in self._manifest.services else None  # `sync` copies these too
+
+    def find_differences(self, declarations: Iterable[Declaration]) -> Flow[list[Difference]]:
+        """The variables whose value in the user's store is not the team's.
+
+        Raises:
+            FactoryWagerError: a store cannot be read; for the team file, only if it has one of these variables.
+        """
+        pairs = [pair for each in declarations for pair in self.list_pairs(each)]
+        theirs = yield from read_entries(self.team, (pair.team for pair in pairs))
+        shared = {pair.name for pair in pairs if pair.team in theirs}
+        own: dict[Ref, Secret | None] = {}
+        try:
+            own = yield from read_entries(self.own, (pair.own for pair in pairs if pair.name in shared))
+            used = {pair.name: pair for pair in reversed(pairs) if own.get(pair.own) is not None}
+            differing = [pair for pair in used.values() if pair.team in theirs and theirs[pair.team] != own[pair.own]]
+        finally:
+            wipe_entries(own)
+            wipe_entries(theirs)
+        found = []
+        for pair in reversed(differing):
+            found.append(Difference(pair, (yield from self._describe(pair))))
+        return found
+
+    def spell_copy(self, pair: Pair, *, to_team: bool) -> str:
+        """The command that gives one entry the value of the other."""
+        own = self.own.name if self._own_store == "auto" else quote(self._own_store)
+        if to_team:
+            source, target, stores = pair.own, pair.team, f"{self._spell_own()}--to-store {STORE}"
+        else:
+            source, target, stores = pair.team, pair.own, f"--store {STORE} --to-store {own}"
+        return f"`fw copy {stores} --yes {typed(source)}{'' if source == target else f' {quote(written(target))}'}`"
+
+    def spell_delete(self, pair: Pair, *, in_team: bool) -> str:
+        """The command that deletes one of the entries."""
+        store = f"--store {STORE} " if in_team else self._spell_own()
+        return f"`fw delete {store}{typed(pair.team if in_team else pair.own)}`"
+
+    def _spell_own(self) -> str:
+        return "" if self._own_store == Settings.current().store else f"--store {quote(self._own_store)} "
+
+    def _list_refs(self, declaration: Declaration, kind: str) -> Sequence[Ref]:
+        for link in declaration.chain:
+            said = self._manifest.sources[link.source]
+            if said["kind"] == kind:
+                source = StoreSource(link.source, self.own, self._manifest, said.get("service"), lambda _: False)
+                return source.refs(declaration)
+        return ()
+
+    def _describe(self, pair: Pair) -> Flow[str]:
+        """The clause of a difference; the command that spreads the newer value comes first."""
+        dates = []
+        for operations, ref in ((self.own, pair.own), (self.team, pair.team)):
+            with suppress(FactoryWagerError):  # not every store lists its entries
+                infos = yield from operations.list(ref.service)
+                dates += [info.modified for info in infos if info.name == ref.name and info.modified is not None]
+        ways = [
+            f"to use the team's, run {self.spell_copy(pair, to_team=False)}",
+            f"to share yours, run {self.spell_copy(pair, to_team=True)}",
+        ]
+        newer = ""
+        if len(dates) == 2:
+            newer, ways = (" (yours is newer)", ways[::-1]) if dates[0] > dates[1] else (" (the team's is newer)", ways)
+        return f"{pair.name} in your {self.own.name} store differs from {FILE}{newer}; {'; '.join(ways)}"
+
+
+def read_entries(operations: Operations, refs: Iterable[Ref]) -> Flow[dict[Ref, Secret | None]]:
+    """The values of those entries that exist; ``None`` for one that is damaged or has a merge conflict."""
+    found: dict[Ref, Secret | None] = {}
+    for service, names in _group_by_service(refs):
+        values: Several[Secret] = yield from operations.get_readable(service, names)
+        found |= {Ref(service, name): value for name, value in values.items()}
+        found |= {Ref(service, name): None for name in values.unreadable}
+    return found
+
+
+def wipe_entries(values: Mapping[Ref, Secret | None]) -> None:
+    """Wipe what `read_entries` has returned."""
+    for value in values.values():
+        if value is not None:
+            value.wipe()
+
+
+def _group_by_service(refs: Iterable[Ref]) -> Iterator[tuple[str, list[str]]]:
+    names: dict[str, list[str]] = {}
+    for ref in dict.fromkeys(refs):
+        names.setdefault(ref.service, []).append(ref.name)
+    return iter(names.items())
