@@ -48,7 +48,7 @@ def test_a_shared_entry_is_never_changed_without_its_service(verb: str, blog: Co
     done = blog(verb, "database-url")
     assert done.status == 3
     assert "did you mean --service com.factorywager.cli database-url?" in done.err
-    assert blog("delete", "database-url", "--missing-ok").status == 0
+    assert blog("delete", "database-url", "--missing-ok").status == 12
     assert blog("get", "database-url", *SHARED).out == b"postgres://shop2\n"
     assert "stored local.blog/database-url" in blog("set", "database-url", stdin=b"postgres://mine").err
     assert blog("get", "database-url", *SHARED).out == b"postgres://shop2\n"

@@ -167,4 +167,5 @@ def test_a_template_is_filled_byte_for_byte(command: CommandLine) -> None:
         (command.directory / "t").write_text(text)
         assert command("inject", "t", "-o", "out").status == 0
         wanted = text.replace("{{ H }}", "h").encode()
-        assert (command("inject", "t").out, (command.directory / "out").read_bytes()) == (wanted, wanted)
+        printed = wanted.removesuffix(b"\n") + b"\n"
+        assert (command("inject", "t").out, (command.directory / "out").read_bytes()) == (printed, wanted)

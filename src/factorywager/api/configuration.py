@@ -32,10 +32,12 @@ class BoundBody:
     _make_secrets: type[SecretsBody]
 
     def __init__(self, secrets: SecretsBody | None = None, *, service: str | None = None) -> None:
-        if secrets is not None and not isinstance(secrets, SecretsBody):
+        if secrets is not None and not (isinstance(secrets, SecretsBody) or hasattr(secrets, "operations")):
             raise ArgumentTypeError("Expected 'secrets' to be a Secrets or AsyncSecrets object")
         self._secrets = self._make_secrets() if secrets is None else secrets
-        self._service = read_name(service if service is not None else self._secrets._service or standard_names.SERVICE)
+        bound = getattr(self._secrets, "_service", None)  # a mock or a wrapper has none, or not a string
+        default = bound if isinstance(bound, str) and bound else standard_names.SERVICE
+        self._service = read_name(service if service is not None else default)
         self._moved = service is None and self._service != standard_names.SERVICE  # since 1.3; see `earlier`
         self._unnamed = service is None and not self._moved  # see `in_project`
 

@@ -282,8 +282,13 @@ def _load_imported(
         wipe(there)
 
 
-def read_imported(path: str) -> Flow[dict[str, str]]:
-    """The stored values that `import` took out of one dotenv file; none if no manifest lists that file."""
+def read_imported(path: str, commented: Sequence[str] = ()) -> Flow[dict[str, str]]:
+    """The stored values that `import` or `migrate --replace` took out of one dotenv file; none outside a project.
+
+    Args:
+        commented: the variables whose references are comments in the file.  In a project without ``[dotenv]``, `migrate`
+            has done that to the ones that the manifest declares.
+    """
     call = ProjectCall({"directory": os.path.dirname(os.path.abspath(path))})
     try:
         resolver = yield from call.resolver()
@@ -291,8 +296,15 @@ def read_imported(path: str) -> Flow[dict[str, str]]:
         return {}
     try:
         from ..project.dotenv.loading import begin_delivery
+        from ..project.outcome import revealed
 
-        return (yield from begin_delivery(resolver, os.environ, override=True).read_file(path))
+        if resolver.dotenv.layouts:
+            return (yield from begin_delivery(resolver, os.environ, override=True).read_file(path))
+        declared = resolver.manifest.declarations
+        names = [name for name in commented if name in declared and declared[name].reaches("get")]
+        outcomes = yield from resolver.resolve_all(names)
+        resolver.require(outcomes)
+        return revealed(outcomes)
     finally:
         call.close(resolver)
 

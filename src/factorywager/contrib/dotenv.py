@@ -5,7 +5,7 @@
     from factorywager.contrib.dotenv import load_dotenv  # instead of: from dotenv import load_dotenv
 
 They are python-dotenv's own, with its arguments and its way to find the file; a reference is followed when its file is
-read, and so are the comments and references that `fw import` leaves.
+read, and so are the comments and references that `fw import` and `fw migrate --replace` leave.
 `factorywager.load` is for what a project's file declares.
 """
 
@@ -68,8 +68,11 @@ class _DotEnv(main.DotEnv):
             return {}
         from ..api.project import read_imported
         from ..flow import blocking
+        from ..formats.dotenv import commented_references
 
-        return blocking.run(read_imported(path))
+        taken = {name for name, _ in super().parse()} | set(() if self.override else os.environ)
+        commented = [each.key for each in commented_references(raw) if each.key not in taken]
+        return blocking.run(read_imported(path, commented))
 
     @cached_property
     def _read(self) -> builtins.dict[str, str | None]:

@@ -27,6 +27,7 @@ QUICK: Final = ("secret-service", "keychain", "credential-manager", "vault", "te
 
 def to_read(session: Session, name: str) -> Ref:
     """The entry of that name; if it is the shared one, the user gets a note."""
+    session.tolerate_broken_manifest((name,))
     own = existing(session, name) or shared(session, name) if session.in_project else None
     return own or session.ref(name)
 
@@ -47,22 +48,31 @@ def to_store(session: Session, name: str) -> Ref:
         keeper = current.resolver(session).destination(declaration)
         if keeper is not None and keeper.operations.name == session.store:
             ref = session.run(keeper.other(declaration))
-    elif (there := existing(session, name)) is not None:
-        return there
+    elif (there := _find_own(session, name)) is not None:
+        ref = there
     elif is_variable(name):
         ref = Ref(ref.service, entry_name(name))
-    _warn_of_shared(session, ref)
+    if (other := _find_shared_twin(session, ref)) is not None:
+        session.output.warning(
+            f"this changes {ref} only; {other} keeps its value (to change that one, add `--service {other.service}`)"
+        )
     return ref
 
 
 def existing(session: Session, name: str) -> Ref | None:
     """The entry in the service that the user has named, or in those of the project."""
-    for ref in _own(session, name):
+    found = _find_own(session, name)
+    if found is not None and session.store in QUICK and (other := _find_shared_twin(session, found)) is not None:
+        session.output.warning(f"this is {found}; {other} has the same name: --service {other.service} names it")
+    return found
+
+
+def _find_own(session: Session, name: str) -> Ref | None:
+    for ref in list_own_entries(session, name):
         found = session.run(standing(session.operations, ref))
         if session.run(session.operations.exists(found)):
             if found != ref:
                 session.output.warning(f"there is no {ref}, so this is {found}, the entry of the same variable")
-            _warn_of_shared(session, found)
             return found
     return None
 
@@ -84,7 +94,7 @@ def words(session: Session, ref: Ref) -> str:
 
     from ..scan.finding import words_of
 
-    name = quote(ref.name) if ref.service == session.service else words_of(*ref)
+    name = quote(ref.name) if ref.service == session.service and not ref.name.startswith("-") else words_of(*ref)
     return f"{name}{session.store_option}"
 
 
@@ -109,7 +119,7 @@ def is_variable(name: str) -> bool:
     return name.isascii() and name.isupper() and name.isidentifier()
 
 
-def _own(session: Session, name: str) -> Sequence[Ref]:
+def list_own_entries(session: Session, name: str) -> Sequence[Ref]:
     """The entries that the name may mean besides the shared one, the strongest first."""
     if name.startswith("fw://"):
         return [session.ref(name)]
@@ -133,13 +143,14 @@ def _find_migrated_name(name: str) -> str:
     return next((entry for variable, entry in NAME_OF_VARIABLE.items() if entry_name(variable) == usual), usual)
 
 
-def _warn_of_shared(session: Session, ref: Ref) -> None:
-    """Warn of the shared entry with the same name, which may be another project's."""
-    if session.shared in (None, ref.service) or session.store not in QUICK:
-        return
+def _find_shared_twin(session: Session, ref: Ref) -> Ref | None:
+    """The shared entry with the same name, which may be another project's."""
+    if session.shared in (None, ref.service):
+        return None
     other = Ref(session.shared or "", ref.name)
     operations = session.operations.internally("hint")
     operations.interactive = False
     with suppress(FactoryWagerError):
         if session.run(operations.exists(other)):
-            session.output.warning(f"this is {ref}; {other} has the same name: --service {other.service} names it")
+            return other
+    return None

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from ...errors import FactoryWagerError
@@ -11,6 +12,7 @@ from ...model.standard_names import variable_of
 from ...project import current
 from ...project.manifest_file import nearest
 from ...project.naming import declared, is_variable
+from ...project.permission_keeping import keep_permission
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -24,11 +26,13 @@ class Declaring(NamedTuple):
         variable: the one that programs get.
         root: that of the project; ``None`` if the variable is not to be declared.
         entry: the entry's name, if the variable does not lead to it.
+        profiles: the ones that the user has named.
     """
 
     variable: str
     root: str | None
     entry: str | None
+    profiles: Sequence[str] = ()
 
     @classmethod
     def of(cls, session: Session, name: str, ref: Ref) -> Declaring | None:
@@ -49,7 +53,7 @@ class Declaring(NamedTuple):
             if not wanted:
                 return None
         root = current.project(session).root if wanted else None
-        return cls(variable, root, None if entry_name(variable) == ref.name else ref.name)
+        return cls(variable, root, None if entry_name(variable) == ref.name else ref.name, session.settings.profiles)
 
     def done(self, *, dry_run: bool) -> str:
         """Declare the variable; returns a note.  The value is stored, so a file that cannot be changed is no error."""
@@ -59,7 +63,8 @@ class Declaring(NamedTuple):
         keys = {} if self.entry is None else {"name": self.entry}
         try:
             file = nearest(os.path.realpath(os.curdir), self.root)  # now: the value's prompt may have waited for long
-            file.declaring({self.variable: keys}).write(rehearse=dry_run)
+            with keep_permission(self.variable, self.profiles):
+                file.declaring({self.variable: keys}).write(rehearse=dry_run)
         except FactoryWagerError as error:
             return f"{self.variable} is not declared: {error}; {error.hint or by_hand}"
         return f"{'this would declare' if dry_run else 'declared'} {self.variable} in {file.shown}"

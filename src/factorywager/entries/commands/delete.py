@@ -17,7 +17,6 @@ from ...cli.output import shown
 from ...cli.results import Result
 from ...cli.session import Session
 from ...migration.reference_warnings import warn_of_files
-from ...project.leftovers import require_absent, warn_of_leftover
 
 if TYPE_CHECKING:
     from .documents import Deleted
@@ -47,10 +46,10 @@ def run(session: Session, options: Options) -> Result[Deleted]:
         name_other_copies(session, ref, deleted=True)
     if not deleted and not options.missing_ok:
         raise session.operations.missing(ref, ": nothing was deleted")
-    if deleted:
-        warn_of_leftover(session, options.name, ref)
-    else:
-        require_absent(session, options.name, ref)
+    if not (deleted and session.has_named_service):
+        from ...project.leftovers import require_absent, warn_of_leftover
+
+        (warn_of_leftover if deleted else require_absent)(session, options.name, ref)
     return Result(
         lambda: {
             "service": ref.service,

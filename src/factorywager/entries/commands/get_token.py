@@ -22,6 +22,7 @@ class Options(ValueOptions):
 
 def run(session: Session, options: Options) -> Result[Value | Copied]:
     name = standard_names.API_TOKEN
+    session.tolerate_broken_manifest((name,))
     try:
         found = entry(session, Reference(Ref(service_of(session, (name,)), name)))
     except NotFoundError as error:

@@ -72,6 +72,7 @@ class _Row(NamedTuple):
 
 
 def run(session: Session, options: Options) -> Result[list[Listed]]:
+    session.tolerate_broken_manifest()
     services = (None,) if options.all else session.own if session.shared is None else (*session.own, session.shared)
     rows = _rows(session, options, services)
     if options.count:

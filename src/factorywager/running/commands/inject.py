@@ -1,8 +1,8 @@
 """Fills in a template: `{{ NAME }}` with a declared value, `{{ fw://SERVICE/NAME }}` with an entry's value.
 
 `{{ NAME|percent }}` encodes the value for a URL; other filters are base64, json and shell.  Write `{{{{` for a
-literal `{{`.  The result goes to standard output.  With `--output`, it goes to a file that only you can read; a file
-that git tracks is refused, because the next commit would publish the values.
+literal `{{`.  The result goes to standard output, and ends with a newline.  With `--output`, it goes unchanged to a file
+that only you can read; a file that git tracks is refused, because the next commit would publish the values.
 """
 
 from __future__ import annotations
@@ -69,7 +69,7 @@ def run(session: Session, options: Options) -> Result[Injected]:
     notes = [] if holes else [f"{options.template} names no value: {{{{ NAME }}}} stands for one"]
     if shown:
         if not session.output.as_json:
-            write(text.encode())  # with the last newline only if the template has one, as in a file
+            write(text.encode() + (b"\n" if text and not text.endswith("\n") else b""))  # `>> FILE` needs whole lines
         return Result(document, note=notes)
     count = f"{len(values)} value{'' if len(values) == 1 else 's'}"
     done = f"{options.output or options.template}: {options.done('', 'fill in ')}{count}".rstrip()

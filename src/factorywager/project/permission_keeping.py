@@ -1,0 +1,65 @@
+"""Keep a project allowed when `fw set` itself adds a declaration to its manifest."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, suppress
+from typing import Any
+
+from .. import __version__
+from ..errors import FactoryWagerError
+from .project import Project, load
+from .trust import Trust
+
+
+@contextmanager
+def keep_permission(variable: str, profiles: Sequence[str]) -> Iterator[None]:
+    """Around the declaration of a variable: each profile that was allowed stays so, unless anything else has changed.
+
+    Args:
+        profiles: the ones that the user has named.
+    """
+    trust = Trust()
+    allowed = dict(_find_allowed(trust, tuple(profiles)))
+    yield
+    for named, before in allowed.items():
+        with suppress(FactoryWagerError):  # the next command asks for `fw allow`
+            after = _load(named)
+            is_same = after.root == before.root and _describe(after, variable) == _describe(before, variable)
+            if is_same and _is_plain(after, variable):
+                trust.allow(after)
+
+
+def _find_allowed(trust: Trust, named: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], Project]]:
+    from .manifest.profiles import declared
+    from .manifest_search import ManifestSearch
+
+    choices: list[tuple[str, ...]] = []
+    with suppress(FactoryWagerError):
+        if trust.has_record(project := _load(named)):
+            known = declared(ManifestSearch(project.directory, os.environ).base())
+            choices = [named, *((profile,) for profile in known)]
+    for choice in choices:
+        with suppress(FactoryWagerError):
+            if trust.is_allowed(project := _load(choice)):
+                yield choice, project
+
+
+def _load(named: Sequence[str]) -> Project:
+    return load(None, named, os.environ, __version__)
+
+
+def _is_plain(project: Project, variable: str) -> bool:
+    """Whether the declaration has no key that `set` does not write, such as a command that generates the value."""
+    return {f"{variable}.", f"{variable}.name"}.issuperset(
+        key for key in project.manifest.document["origins"] if key.startswith(f"{variable}.")
+    )
+
+
+def _describe(project: Project, variable: str) -> dict[str, Any]:
+    """The effective manifest without one variable."""
+    document = {key: value for key, value in project.manifest.document.items() if key != "origins"}
+    for key in ("secrets", "homes"):
+        document[key] = {name: value for name, value in document[key].items() if name != variable}
+    return document

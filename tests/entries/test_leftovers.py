@@ -1,0 +1,101 @@
+"""Commands in a project say so when a name keeps a value elsewhere, and never guess past a broken manifest."""
+
+from __future__ import annotations
+
+import re
+import shlex
+
+import pytest
+
+from harness.command_line import CommandLine
+
+SHARED = ("--service", "com.factorywager.cli")
+MANIFEST = '[project]\nname = "shop"\nservice = "local.shop"\n'
+
+
+@pytest.fixture
+def shop(command: CommandLine) -> CommandLine:
+    (command.directory / "factorywager.toml").write_text(MANIFEST)
+    return command
+
+
+def _extend_manifest(shop: CommandLine, text: str) -> None:
+    (shop.directory / "factorywager.toml").write_text(MANIFEST + text)
+
+
+def _follow_advice(command: CommandLine, message: str) -> None:
+    (advice,) = re.findall(r"run `fw (.*?)`", message)
+    assert command(*shlex.split(advice)).status == 0
+
+
+@pytest.mark.parametrize("options", [(), ("--quiet",), ("--dry-run",)])
+def test_missing_ok_fails_while_the_shared_entry_has_the_value(options: tuple[str, ...], shop: CommandLine) -> None:
+    shop("set", "key", *SHARED, stdin=b"leaked-value")
+    done = shop("delete", "--missing-ok", "key", *options)
+    assert (done.status, "leaked-value" in done.err) == (12, False)
+    _follow_advice(shop, done.err)
+    assert (shop("get", "key").status, shop("delete", "--missing-ok", "key").status) == (3, 0)
+
+
+def test_missing_ok_fails_while_the_migrated_name_has_the_value(command: CommandLine) -> None:
+    command("set", "api-token", stdin=b"leaked-value")
+    assert command("get", "API_TOKEN").out == b"leaked-value\n"
+    done = command("delete", "--missing-ok", "API_TOKEN")
+    assert done.status == 12
+    _follow_advice(command, done.err)
+    assert command("get", "API_TOKEN").status == 3
+
+
+@pytest.mark.long
+def test_missing_ok_fails_while_the_team_file_has_the_value(shop: CommandLine) -> None:
+    _extend_manifest(shop, '[sources.team]\nkind = "team"\n[secrets.TOKEN]\nchain = ["store", "team"]\n')
+    assert shop("team", "init", "alice").status == 0
+    shop("allow")
+    assert shop("set", "token", "--store", "team", "--service", "local.shop", stdin=b"leaked-value").status == 0
+    assert shop("get", "TOKEN").out == b"leaked-value\n"
+    done = shop("delete", "--missing-ok", "TOKEN")
+    assert done.status == 12
+    _follow_advice(shop, done.err)
+    assert shop("get", "TOKEN").status == 3
+
+
+@pytest.mark.parametrize("verb", ["delete", "purge"])
+def test_removing_the_own_entry_warns_of_the_one_behind_it(verb: str, shop: CommandLine) -> None:
+    shop("set", "key", *SHARED, stdin=b"old")
+    assert "com.factorywager.cli/key keeps its value" in shop("set", "key", stdin=b"new").err
+    done = shop(verb, "key")
+    assert (done.status, "key still has a value in com.factorywager.cli/key" in done.err) == (0, True)
+
+
+def test_removing_a_profile_s_entry_warns_of_the_inherited_one(shop: CommandLine) -> None:
+    _extend_manifest(shop, '[profiles.ci]\ninherits = ["default"]\n[secrets.TOKEN]\n')
+    ci = {"FACTORYWAGER_PROFILE": "ci"}
+    shop("set", "TOKEN", stdin=b"default")
+    shop("set", "TOKEN", stdin=b"ci", env=ci)
+    assert "TOKEN still has a value in local.shop/token" in shop("delete", "TOKEN", env=ci).err
+    assert "still has" not in shop("delete", "TOKEN").err
+
+
+@pytest.mark.parametrize("fault", ["mistake", "writable by all"])
+def test_a_broken_manifest_hides_no_shared_entry_unless_it_may_have_its_own(fault: str, shop: CommandLine) -> None:
+    shop("set", "key", *SHARED, stdin=b"shared")
+    shop("set", "API_TOKEN", *SHARED, stdin=b"shared")
+    shop("set", "API_TOKEN", stdin=b"own")
+    if fault == "mistake":
+        _extend_manifest(shop, "[secrets\n")
+    else:
+        (shop.directory / "factorywager.toml").chmod(0o666)
+    done = shop("get", "key")
+    assert (done.status, done.out, "ignoring the project" in done.err) == (0, b"shared\n", True)
+    assert shop("history", "key").status == 0
+    for name in ("API_TOKEN", "missing"):
+        done = shop("get", name)
+        assert (done.status, done.out) == (2 if fault == "mistake" else 4, b"")
+
+
+def test_set_does_not_allow_a_manifest_that_somebody_else_changed(shop: CommandLine) -> None:
+    _extend_manifest(shop, '[commands.web]\nrun = ["echo", "allowed"]\n')
+    assert shop("allow").status == 0
+    _extend_manifest(shop, '[commands.web]\nrun = ["echo", "pulled"]\n')
+    assert "declared OTHER_TOKEN" in shop("set", "OTHER_TOKEN", stdin=b"example").err
+    assert shop("run", "@web").status == 4
