@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import plistlib
+import re
 import shlex
 import subprocess
 import sys
@@ -85,7 +86,42 @@ def _of_a_scheduler(project: CommandLine) -> dict[str, str]:
     return {name: text for name, text in project.env.items() if not name.startswith("FACTORYWAGER_")}
 
 
-def test_windows_gets_one_line(project: CommandLine) -> None:
-    done = project("rotate", "--install-timer", "task-scheduler")
+def test_windows_gets_one_line(command: CommandLine) -> None:
+    done = command("rotate", "--install-timer", "task-scheduler")
     assert done.out.startswith(b"schtasks /create /sc hourly /tn factorywager-rotate-")
     assert done.out.count(b"\n") == 1
+
+
+@pytest.mark.parametrize("name", ["backups ", "backups\\", "a\\%b\\\\c"])
+def test_a_directory_that_looks_like_syntax_is_escaped(name: str, command: CommandLine) -> None:
+    (analyze,) = require("systemd-analyze")
+    command.directory /= name
+    command.directory.mkdir()
+    assert command("rotate", "--install-timer", "systemd").status == 0
+    (service,) = Path(command.env["HOME"], ".config/systemd/user").glob("*.service")
+    env = {**command.env, "SYSTEMD_LOG_LEVEL": "debug"}  # prints the unit as systemd has read it
+    seen = subprocess.run([analyze, "verify", "--user", "--man=no", service], env=env, capture_output=True, text=True)
+    assert seen.returncode == 0
+    assert f"WorkingDirectory: {command.directory}\n" in seen.stdout
+
+    line = command("rotate", "--install-timer", "cron").out.decode().split(" ", 5)[5]
+    for escaped in (r"\\(%)", r"\\([%\\])"):  # cronie; Debian's cron also takes two backslashes for one
+        moving = re.sub(escaped, r"\1", line).partition(" && ")[0]
+        done = subprocess.run(["/bin/sh", "-c", f"{moving} && pwd"], capture_output=True, text=True)
+        assert done.stdout == f"{command.directory}\n"
+
+
+@pytest.mark.parametrize(
+    ("kind", "name"),
+    [
+        *((kind, "two\nlines") for kind in ("systemd", "cron", "launchd", "task-scheduler")),
+        ("systemd", "caf\udce9"),
+        ("task-scheduler", "R&D"),
+    ],
+)
+def test_a_directory_that_a_scheduler_cannot_hold_is_rejected(kind: str, name: str, command: CommandLine) -> None:
+    command.directory /= name
+    command.directory.mkdir()
+    done = command("rotate", "--install-timer", kind)
+    assert (done.status, done.out, f"cannot write a {kind} timer" in done.err) == (2, b"", True)
+    assert not Path(command.env["HOME"], ".config/systemd").exists()

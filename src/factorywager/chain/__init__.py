@@ -9,13 +9,13 @@ from __future__ import annotations
 import builtins
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, TypeVar, TypeVarTuple
+from typing import TYPE_CHECKING, Any, Final, TypeVar, TypeVarTuple
 
-from ..errors import CorruptError, FactoryWagerError, NotFoundError, StoreError, understood
+from ..errors import ArgumentValueError, CorruptError, FactoryWagerError, NotFoundError, StoreError, understood
 from ..flow import Deadline, Flow, Request
 from ..model import Ref, Secret
 from ..model.operation import Caller, Operation, Verb
-from ..model.ref import listing
+from ..model.ref import LONGEST_NAME, listing
 from ..stores.choice import Choice, choice_of
 from ..stores.store import PLAIN, Options, Store, Terms
 from . import verbs
@@ -31,6 +31,8 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 Ts = TypeVarTuple("Ts")
 E = TypeVar("E", bound=FactoryWagerError)
+
+_CREATING: Final = frozenset((Verb.SET, Verb.SET_MANY, Verb.CREATE_MANY, Verb.GET_OR_CREATE))
 
 
 class ChainedOperations:
@@ -298,6 +300,8 @@ class ChainedOperations:
 
         An error that comes back names its store and entry.
         """
+        if verb in _CREATING and service is not None and max(map(len, (service, *names))) > LONGEST_NAME:
+            yield from self._reject_new_long_names(service, names)
         operation = Operation(verb, service, names, self.caller)
         context = Context(self.store, self.timeout, self.interactive, act is _given, self._for_text)
         try:
@@ -314,6 +318,18 @@ class ChainedOperations:
 
             mark_change()
         return result
+
+    def _reject_new_long_names(self, service: str, names: Sequence[str]) -> Flow[None]:
+        """Earlier versions had no limit, so their entries can still be changed, and restored from a backup."""
+        if self.caller.internal or self.caller.command == "vault restore":
+            return
+        for name in names:
+            size = max(len(service), len(name))
+            if size > LONGEST_NAME and not (yield from self.exists(Ref(service, name))):
+                raise ArgumentValueError(  # without the name, which may be a value in the wrong place
+                    f"a name or service can have at most {LONGEST_NAME:,} characters, and this one has {size:,}",
+                    hint="choose a shorter name, and check that the name comes before the value",
+                )
 
 
 def _read(store: Store, terms: Terms, ref: Ref) -> Flow[Secret | None]:

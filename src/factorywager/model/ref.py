@@ -27,6 +27,8 @@ BENCH: Final = "com.factorywager.bench"  # a run of `bench` works in a service b
 HELPERS: Final = "com.factorywager.helpers"  # what git, docker and others have stored
 DEMO: Final = "com.factorywager.demo"  # the commands of a run of `demo` work in a service below it
 
+LONGEST_NAME: Final = 4096  # characters of a new entry's name, and of its service; the longest real ones are URLs
+
 _SERVICES: Final = frozenset((VAULT, SCAN, MIGRATIONS, AUDIT, HISTORY, OFFLINE, ROTATIONS, SYNCS, TEAM, DOCTOR, BENCH))
 _FAMILIES: Final = (f"{BENCH}.",)
 

@@ -135,6 +135,11 @@ def words_of(service: str, name: str) -> str:
     """An entry, as commands take it."""
     from shlex import quote
 
+    if name.startswith("-"):  # it would be read as an option, and after `--` no option can follow
+        from ..model import Ref
+        from ..model.reference import Reference
+
+        return quote(str(Reference(Ref(service, name))))
     return f"{quote(name)} --service {quote(service)}"
 
 

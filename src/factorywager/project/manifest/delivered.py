@@ -85,9 +85,9 @@ def python_value(declaration: Declaration, text: str) -> Any:
 
         value = read(declaration.type).convert(text)
     if declaration.pattern is not None:
-        import re
+        from .patterns import match_pattern
 
-        if re.search(declaration.pattern, text) is None:
+        if not match_pattern(declaration.pattern, text):
             raise InvalidError("does not match its pattern")
     return value
 

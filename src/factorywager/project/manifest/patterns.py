@@ -1,0 +1,74 @@
+"""Match a value against a manifest's ``pattern`` within a time limit.
+
+`re` backtracks, so ``^(a+)*$`` needs years for some short texts, and a match cannot be interrupted outside the main
+thread.  Matches that are certain to be quick run here.  All others run in a child process that stops at the limit.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from typing import Final
+
+from ...errors import DeadlineError, PlatformError
+from ...model.fields import InvalidError
+
+TIME_LIMIT: Final = 1  # seconds for one match; ordinary ones take microseconds
+
+_QUICK_STEPS: Final = 20_000_000  # `re` takes a fraction of a second for them
+_STARTUP: Final = 30.0  # seconds that a busy machine may need to start Python
+_NEEDED_BY_PYTHON: Final = ("SYSTEMROOT", "LD_LIBRARY_PATH")
+_UNBOUNDED: Final = re.compile(r"\)[*+{]|\(\?(?!:)")  # a repeated group; flags, comments and lookarounds
+_REPETITION: Final = re.compile(r"[*+]|\{\d*,")
+
+# faulthandler's watchdog is a C thread: it ends the process while `re` holds the GIL, even if the parent is gone.
+_CHILD: Final = f"""
+import faulthandler, marshal, re, sys
+pattern, text = marshal.loads(sys.stdin.buffer.read())
+faulthandler.dump_traceback_later({TIME_LIMIT}, exit=True)
+print(int(re.search(pattern, text) is not None), flush=True)
+"""
+
+
+def match_pattern(pattern: str, text: str) -> bool:
+    """Whether the pattern matches anywhere in the text.
+
+    Raises:
+        InvalidError: there is no answer within `TIME_LIMIT`.
+    """
+    if _is_quick(pattern, len(text)):
+        return re.search(pattern, text) is not None
+    try:
+        answer = _match_in_child(pattern, text)
+    except (PlatformError, DeadlineError) as error:
+        raise InvalidError(f"cannot be checked against its pattern ({error})") from None
+    if answer not in (b"0", b"1"):
+        raise InvalidError(
+            f"cannot be checked: its pattern takes more than {TIME_LIMIT} s (avoid nested repetition such as `(a+)*`)"
+        )
+    return answer == b"1"
+
+
+def _is_quick(pattern: str, size: int) -> bool:
+    """Whether an upper bound on the steps of a search is small.
+
+    The start and each repetition have at most ``size + 1`` choices, and each ``|`` or ``?`` at most doubles them.
+    Escaped characters are counted as if they were syntax, which only raises the bound.
+    """
+    if _UNBOUNDED.search(pattern):
+        return False
+    repetitions = min(len(_REPETITION.findall(pattern)), 64)
+    branches = min(pattern.count("|") + pattern.count("?"), 64)
+    return bool((size + 1) ** (repetitions + 1) * 2**branches * (size + len(pattern)) <= _QUICK_STEPS)
+
+
+def _match_in_child(pattern: str, text: str) -> bytes:
+    """The child's answer; empty if it was stopped.  The value travels through a pipe."""
+    import marshal
+
+    from ...flow import Deadline
+    from ...transports.processes import Command, Run, python
+
+    environment = {name: os.environ[name] for name in _NEEDED_BY_PYTHON if name in os.environ}
+    command = Command(python("-S", "-c", _CHILD), environment)
+    return Run(command, Deadline(_STARTUP), given=marshal.dumps((pattern, text))).perform().output.strip()

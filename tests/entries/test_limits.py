@@ -1,0 +1,94 @@
+"""The limits on names and patterns."""
+
+from __future__ import annotations
+
+import re
+import shlex
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from factorywager.blocking import Secrets, resolve
+from factorywager.errors import ArgumentValueError, FactoryWagerError
+from harness.command_line import CommandLine
+
+LONG = "n" * 4097
+SLOW = "^([a-zA-Z0-9]+-?)*$"
+SLOW_VALUE = "a1B2" * 10 + "_x"
+
+
+def _declare(command: CommandLine, pattern: str, value: str) -> None:
+    assert command("set", "token", "--service", "local.shop", stdin=value.encode()).status == 0
+    (command.directory / "factorywager.toml").write_text(
+        f"[project]\nname = 'shop'\nservice = 'local.shop'\n[secrets.TOKEN]\npattern = '{pattern}'\n"
+    )
+
+
+@pytest.mark.parametrize("words", [("set", LONG), ("set", "a", "--service", LONG), ("rename", "short", LONG)])
+def test_a_new_name_has_a_limit(words: tuple[str, ...], command: CommandLine) -> None:
+    command("set", "short", stdin=b"example")
+    done = command(*words, stdin=b"example")
+    assert (done.status, "at most 4,096 characters" in done.err, LONG in done.err) == (2, True, False)
+    assert command("list", "--all", "--names").out == b"com.factorywager.cli/short\n"
+
+
+def test_the_library_has_the_same_limit() -> None:
+    secrets = Secrets("memory", service="com.example.shop")
+    secrets.set(LONG[1:], "example")
+    for store in (
+        lambda: secrets.set(LONG, "example"),
+        lambda: secrets.set_many({"short": "example", LONG: "example"}),
+        lambda: secrets.get_or_create(LONG, lambda: "example"),
+    ):
+        with pytest.raises(ArgumentValueError, match="at most 4,096 characters"):
+            store()
+    assert [info.name for info in secrets.list()] == [LONG[1:]]
+
+
+@pytest.mark.long
+def test_an_entry_from_before_the_limit_stays_usable(command: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("factorywager.chain.LONGEST_NAME", 1 << 20)  # in this process only, as in the releases
+    with Secrets("vault") as secrets:
+        secrets.set("com.factorywager.cli", LONG, "first")
+    assert command("set", LONG, stdin=b"second").status == 0
+    (command.directory / "words").write_bytes(command("vault", "backup", "saved", "--sheet").out)
+    assert command("restore", LONG).status == 0
+    assert command("get", LONG).out == b"first\n"
+    assert command("delete", LONG).status == 0
+    assert command("vault", "restore", "saved", "--key", "words").status == 0
+    assert command("rename", LONG, "short").status == 0
+    assert command("get", "short").out == b"second\n"
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("pattern", "value"), [(SLOW, SLOW_VALUE), (".*.*.*.*.*.*.*.*.*.*.*!", "a1B2" * 50)])
+def test_a_slow_pattern_is_reported(pattern: str, value: str, command: CommandLine) -> None:
+    _declare(command, pattern, value)
+    for words in (("check",), ("run", "--", "true")):
+        done = command(*words)
+        said = " ".join((done.out.decode() + done.err).split())
+        assert (done.status != 0, "its pattern takes more than 1 s" in said, value in said) == (True, True, False)
+
+
+@pytest.mark.long
+def test_a_slow_pattern_ends_in_a_thread_too(command: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
+    _declare(command, SLOW, SLOW_VALUE)
+    monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
+    with ThreadPoolExecutor(1) as pool, pytest.raises(FactoryWagerError, match="takes more than 1 s"):
+        pool.submit(resolve, "TOKEN", directory=command.directory).result()
+
+
+@pytest.mark.parametrize(("value", "status"), [("grün-a1B2-c3", 0), ("_a1B2", 14)])
+def test_a_repeated_group_still_decides(value: str, status: int, command: CommandLine) -> None:
+    _declare(command, "^([a-zA-Zü0-9]+-?)*$", value)
+    assert command("run", "--", "true").status == status
+
+
+@pytest.mark.long
+def test_advice_works_for_a_name_that_looks_like_an_option(command: CommandLine) -> None:
+    command("set", "--", "-x", stdin=b"example_7Qb2aZ93kLm4")
+    command("set", "--", "-x", stdin=b"example_8Rc3bY04pQn5")
+    (command.directory / "notes").write_text("example_7Qb2aZ93kLm4\n")
+    done = command("scan", "notes")
+    advice = re.findall(r"`(?:fw|factorywager) (revoke .*?)`", " ".join((done.out.decode() + done.err).split()))[0]
+    assert command(*shlex.split(advice), "--done").status == 0
