@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import tempfile
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -117,7 +118,8 @@ class Ready:
 
     def stop(self) -> None:
         for server in self.servers:
-            os.kill(server, 9)
+            with suppress(ProcessLookupError):  # a killed server's worker holds the socket a moment longer
+                os.kill(server, 9)
         shutil.rmtree(self.runtime)
 
 

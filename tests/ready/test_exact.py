@@ -74,8 +74,16 @@ def test_a_plugin_that_reads_a_variable_on_import(fresh: Ready, tmp_path: Path) 
 @pytest.mark.parametrize("name", ["LD_PRELOAD", "LD_AUDIT"])
 def test_an_injected_library_gets_no_daemon(fresh: Ready, name: str) -> None:
     """Such a library reads its own variables when it is loaded, as libfaketime reads FAKETIME."""
-    assert fresh("get", "token", env={name: "libm.so.6"}).out == b"made-up-value\n"
-    assert list(fresh.runtime.iterdir()) == []
+    os.kill(fresh.start(), signal.SIGKILL)
+    eventually(lambda: not fresh.servers, "the end of the server")
+    (path,) = fresh.runtime.glob("factorywager/ready-*[!k]")
+    fresh.env[name] = "libm.so.6"  # also for the server, so that nothing else tells the two apart
+    with subprocess.Popen([fresh.programs / "factorywager-plain", "serve", path], env=fresh.env) as server:
+        try:
+            eventually(lambda: fresh.servers, "a server")
+            assert fresh.refused("get", "token").out == b"made-up-value\n"
+        finally:
+            server.kill()
 
 
 def _count_unread(pipe: int) -> int:
@@ -176,3 +184,10 @@ def test_a_typed_run_repeats_its_warning(fresh: Ready) -> None:
     terminal = Terminal([str(fresh.programs / "fw"), "run", "true"], env=fresh.env, directory=fresh.directory)
     assert terminal.end() == 0
     assert "warning" in terminal.screen
+
+
+def test_a_copy_of_the_client_finds_the_plain_program_on_the_path(fresh: Ready) -> None:
+    copy = fresh.home / "fw"
+    copy.write_bytes((fresh.programs / "fw").read_bytes())
+    copy.chmod(0o755)
+    assert fresh("get", "token", program=str(copy), env=_PLAIN).out == b"made-up-value\n"
