@@ -186,3 +186,9 @@ def test_a_change_names_the_sync_remotes(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text(manifest)
     for words in (("set", "API_TOKEN"), ("rotate", "API_TOKEN", "--driver", "generated"), ("restore", "API_TOKEN")):
         assert "`fw sync apply backup` updates it" in _succeed(command, *words, stdin=OLD).err
+
+
+def test_a_rotation_names_a_url_of_the_team_that_contains_the_value(synced: CommandLine) -> None:
+    _succeed(synced, "set", "remote", *TEAM, stdin=f"https://oauth2:{OLD}@gitlab.example.com:8443/shop.git")
+    said = _succeed(synced, "rotate", "API_TOKEN", "--leaked", stdin=NEW).err
+    assert "/remote in factorywager.team also holds the old value" in said

@@ -11,9 +11,12 @@ from ...cli.results import Result, Table
 from ...cli.spans import iso_of
 from ...errors import CorruptError, FactoryWagerError
 from ...ledger.journal import Journal, Stage
+from ...matching.accesses import holds, secrets_in
 from ...matching.parts import parts
 from ...model.ref import typed
+from ...project.team_changes import find_other_copies
 from ..rotated import Rotated, said
+from ..rotations import texts_of
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -37,6 +40,20 @@ def name_copies(session: Session, rotations: Rotations, task: Task) -> None:
                 )
             else:
                 session.output.warning(f"{ref.name} also holds the old value, and keeps it: {also}")
+    with suppress(FactoryWagerError):  # a user who is no member cannot read the team file
+        _name_team_copies(session, task)
+
+
+def _name_team_copies(session: Session, task: Task) -> None:
+    """Warn of other entries with the old value in the team file, or with ``--store team`` in the user's own store."""
+    other = find_other_copies(session)
+    if other is None:
+        return
+    secrets = secrets_in(session.run(session.operations.require(task.ref)).reveal())
+    for ref, text in session.run(texts_of(other.operations, task.ref.service, everywhere=False)).items():
+        if ref.name not in (task.ref.name, *task.also) and holds(text, secrets):
+            edit = f"`fw edit --store {other.operations.name} {typed(ref)}`"
+            session.output.warning(f"{ref} in {other.place} also holds the old value, and keeps it: {edit} changes it")
 
 
 @contextmanager
