@@ -74,9 +74,11 @@ nav:  # docs/site.py adds the pages that are not named here
       - Tools: reference/tools.md
       - A project's file: reference/manifest.md
       - Environment: reference/environment.md
+      - Database TLS: reference/database-tls.md
       - Errors: reference/errors.md
       - File formats: reference/formats.md
       - Forms of a value: reference/forms.md
+      - Limits: reference/limits.md
       - Compatibility: reference/compatibility.md
       - Nouns: concepts.md
       - Security: SECURITY.md

@@ -9,7 +9,8 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from factorywager.broker.database import at_broker, database_of
+from factorywager.broker.database import database_of
+from factorywager.broker.database_url import at_broker
 from factorywager.broker.redis_sessions import _password
 from factorywager.detection.login import Login
 from factorywager.transports.postgresql import messages
@@ -49,7 +50,7 @@ def begun(started: Callable[..., Running], postgres: Postgres) -> Callable[..., 
 
 
 def url(running: Running, value: str) -> str:
-    found = at_broker(value.encode(), MARK, f"http://127.0.0.1:{running.port}")
+    found = at_broker(value.encode(), MARK, f"http://127.0.0.1:{running.port}", running.broker.environment)
     assert found is not None
     return found
 
@@ -209,7 +210,7 @@ def test_a_program_gets_no_option_for_tls(running: Running) -> None:
         f"postgresql+asyncpg://a%40b:{MARK}@127.0.0.1:{running.port}/shop?application_name=a+b"
     )
     found = database_of(value.encode())
-    assert (found.host, found.port, found.login, found.mode) == ("db.example.com", 5432, Login("a@b", "p/w"), "require")
+    assert (found.host, found.port, found.login) == ("db.example.com", 5432, Login("a@b", "p/w"))
 
 
 @pytest.mark.parametrize(

@@ -20,6 +20,7 @@ from factorywager.detection.login import Login, login_of
 from factorywager.errors import AuthenticationError
 from factorywager.flow import Deadline
 from factorywager.rotation.wire.mariadb_session import MariaDB
+from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
 from harness.parts import require
 from harness.ports import free_ports
 from harness.process import PATIENCE, Process, eventually
@@ -46,6 +47,7 @@ class Database:
     """
     Args:
         plugin: one of `PLUGINS`.
+        options: for the server's command line.
 
     Attributes:
         folder: has the log of all statements, `general`.
@@ -53,7 +55,7 @@ class Database:
 
     driver = "mariadb"
 
-    def __init__(self, plugin: str = "mysql_native_password") -> None:
+    def __init__(self, plugin: str = "mysql_native_password", *options: str) -> None:
         self.plugin = plugin
         self.overlap = plugin != "parsec"
         self.is_mysql = PLUGINS[plugin] == "mysql"
@@ -83,7 +85,7 @@ class Database:
         words = [f"--port={self.port}", "--bind-address=127.0.0.1", f"--socket={self.folder}/s"]
         words += [f"--pid-file={self.folder}/pid", f"--init-file={first}", "--innodb-flush-log-at-trx-commit=0"]
         words += ["--max-connections=10", "--general-log=1", f"--general-log-file={self.folder}/general"]
-        words += ["--innodb-buffer-pool-size=8M", *(_MYSQL if self.is_mysql else ())]
+        words += ["--innodb-buffer-pool-size=8M", *(_MYSQL if self.is_mysql else ()), *options]
         self.process = Process([*program, *words], env=self._environment)
         try:
             eventually(
@@ -101,7 +103,7 @@ class Database:
         return f"{'mysql' if self.is_mysql else 'mariadb'}://{login.user}:{login.password}@127.0.0.1:{self.port}/"
 
     def session(self, login: Login = ADMIN) -> MariaDB:
-        return MariaDB("127.0.0.1", self.port, login, "prefer", None, Deadline(PATIENCE))
+        return MariaDB("127.0.0.1", self.port, login, TlsPolicy(TlsMode.PREFER), Deadline(PATIENCE))
 
     def accept(self, *passwords: str) -> None:
         """Have it accept these passwords of the user, in the server's own words."""

@@ -14,6 +14,7 @@ from pathlib import Path
 
 from factorywager.detection.login import Login
 from factorywager.flow import Deadline
+from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
 from factorywager.transports.postgresql.session import PostgreSQL
 from harness.parts import require
 from harness.ports import free_ports
@@ -58,6 +59,7 @@ class Postgres:
             "ssl": "on",
             "ssl_cert_file": certificate,
             "ssl_key_file": key,
+            "ssl_ca_file": str(self.authority.file),
             "fsync": "off",
             "log_statement": "all",
             "max_connections": "100" if standby else "12",  # no fewer than the first server had
@@ -115,7 +117,7 @@ class Postgres:
         return f"postgresql://{login.user}:{login.password}@127.0.0.1:{self.port}/postgres"
 
     def session(self, login: Login = ADMIN) -> PostgreSQL:
-        return PostgreSQL("127.0.0.1", self.port, login, "postgres", {}, Deadline(PATIENCE))
+        return PostgreSQL("127.0.0.1", self.port, login, "postgres", TlsPolicy(TlsMode.PREFER), Deadline(PATIENCE))
 
     def query(self, *texts: str) -> None:
         """Run these as the administrator."""
@@ -123,11 +125,11 @@ class Postgres:
             for text in texts:
                 session.query(text)
 
-    def allow(self, method: str) -> None:
+    def allow(self, method: str, kind: str = "host") -> None:
         """Have logins of the role ``app`` demand this method from now on."""
         path = self._folder / "data" / "pg_hba.conf"
         others = [line for line in path.read_text().splitlines() if " app " not in line]
-        path.write_text("\n".join([f"host all app 127.0.0.1/32 {method}", *others, ""]))
+        path.write_text("\n".join([f"{kind} all app 127.0.0.1/32 {method}", *others, ""]))
         self.query("select pg_reload_conf()")
 
     @contextmanager

@@ -20,6 +20,7 @@ from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
 from factorywager.ledger.journal import Stage
 from factorywager.rotation.rotations import Task
+from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
 from factorywager.transports.postgresql.scram import verifier
 from factorywager.transports.postgresql.session import PostgreSQL
 from harness.postgres import ADMIN, Postgres
@@ -48,7 +49,9 @@ def server(shared: Postgres) -> Iterator[Postgres]:
 
 def accepts(server: Postgres, login: Login, port: int | None = None) -> bool:
     try:
-        with PostgreSQL("127.0.0.1", port or server.port, login, "postgres", {}, Deadline(PATIENCE)):
+        with PostgreSQL(
+            "127.0.0.1", port or server.port, login, "postgres", TlsPolicy(TlsMode.PREFER), Deadline(PATIENCE)
+        ):
             return True
     except AuthenticationError:
         return False

@@ -27,6 +27,7 @@ from factorywager.rotation.rotated import RotationState
 from factorywager.rotation.rotations import Task
 from factorywager.rotation.wire.amqp_session import Amqp, _frame
 from factorywager.testing import DriverConformance
+from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
 from harness.parts import require
 from harness.ports import free_ports
 from harness.process import PATIENCE, Process, eventually
@@ -104,7 +105,7 @@ class Server:
         return f"amqp://{login.user}:{login.password}@127.0.0.1:{self.port}/"
 
     def session(self, login: Login) -> Amqp:
-        return Amqp("127.0.0.1", self.port, login, False, Deadline(PATIENCE))
+        return Amqp("127.0.0.1", self.port, login, TlsPolicy(TlsMode.DISABLE), Deadline(PATIENCE))
 
 
 class User:
@@ -190,7 +191,9 @@ def test_a_user_without_a_password_gets_none(server: Server) -> None:
 def test_connections_end_after_a_leak(server: Server, user: User) -> None:
     ref = store("login", user.renew())
     name = login_of(stored(ref)).user
-    with Connection("127.0.0.1", server.port, login_of(stored(ref)), False, Deadline(PATIENCE)) as connection:
+    with Connection(
+        "127.0.0.1", server.port, login_of(stored(ref)), TlsPolicy(TlsMode.DISABLE), Deadline(PATIENCE)
+    ) as connection:
         connection.open()
         eventually(lambda: f"'{name}'" in str(server.api("GET", "connections")), "the server lists it", within=60)
         run(rotations().rotate(Task(ref, "rabbitmq", user.options, leaked=True)))
@@ -208,7 +211,9 @@ def test_the_old_user_of_two_stays_as_long_as_it_is_connected(server: Server) ->
     user = User(server, ("app_a", "app_b"))
     first = user.renew()
     ref, mine = store("login", first), rotations()
-    with Connection("127.0.0.1", server.port, login_of(first), False, Deadline(PATIENCE)) as connection:
+    with Connection(
+        "127.0.0.1", server.port, login_of(first), TlsPolicy(TlsMode.DISABLE), Deadline(PATIENCE)
+    ) as connection:
         connection.open()
         eventually(lambda: "'app_a'" in str(server.api("GET", "connections")), "the server lists it", within=60)
         journal = run(mine.rotate(Task(ref, "rabbitmq", user.options, overlap=0)))

@@ -20,6 +20,7 @@ from factorywager.ledger.journal import Stage
 from factorywager.rotation.rotations import Task
 from factorywager.rotation.wire.redis_session import Redis
 from factorywager.testing import DriverConformance
+from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
 from harness.parts import require
 from harness.ports import free_ports
 from harness.process import PATIENCE, Process, eventually
@@ -54,7 +55,7 @@ class Server:
         return f"redis://{login.user}:{login.password}@127.0.0.1:{self.port}/0"
 
     def session(self, login: Login = ADMIN) -> Redis:
-        return Redis("127.0.0.1", self.port, login, False, Deadline(PATIENCE))
+        return Redis("127.0.0.1", self.port, login, TlsPolicy(TlsMode.DISABLE), Deadline(PATIENCE))
 
     def renew(self) -> str:
         login = Login("app", os.urandom(8).hex())
@@ -198,6 +199,48 @@ def test_a_server_with_a_configuration_of_its_own(other: Callable[..., str], tmp
     assert (_client(again), _client(again.replace(FIRST, new))) == (False, True)
 
 
+WORKER = "user worker on >made-up ~* +@all"
+
+
+@pytest.mark.parametrize(
+    ("main_line", "included", "words"),
+    [
+        ("include {}/users.conf", WORKER, []),
+        ("include {}/user*.conf", WORKER, []),
+        ("include {}/users.conf", f"user default on >{FIRST} ~* &* +@all", []),
+        ("", "", ["--user", "worker", "on", ">made-up"]),
+    ],
+    ids=["include", "wildcard", "default user", "command line"],
+)
+def test_a_rewrite_that_would_stop_the_server_from_starting(
+    other: Callable[..., str], tmp_path: Path, main_line: str, included: str, words: list[str]
+) -> None:
+    config, text = tmp_path / "redis.conf", f"requirepass {FIRST}\n{main_line.format(tmp_path)}\n"
+    config.write_text(text)
+    (tmp_path / "users.conf").write_text(f"{included}\n")
+    url = other(str(config), *words)
+    ref = store("cache", url)
+    with pytest.raises(ConflictError, match="the server might not start"):
+        run(rotations().rotate(Task(ref, "redis", {})))
+    assert (stored(ref), config.read_text(), _client(url)) == (url, text, True)
+    assert _client(other(str(config), *words))
+
+
+def test_users_in_the_main_file_are_rewritten_only_if_that_can_be_seen(
+    other: Callable[..., str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    config = tmp_path / "redis.conf"
+    config.write_text(f"include {tmp_path}/limits.conf\nrequirepass {FIRST}\n{WORKER}\n")
+    (tmp_path / "limits.conf").write_text("maxclients 100\n")
+    ref = store("cache", other(str(config)))
+    for _ in range(2):
+        run(rotations().rotate(Task(ref, "redis", {})))
+    assert _client(other(str(config)).replace(FIRST, login_of(stored(ref)).password))
+    monkeypatch.setattr("factorywager.rotation.drivers.redis_config.is_here", lambda host: False)
+    with pytest.raises(ConflictError, match="users that may come from an included file"):
+        run(rotations().rotate(Task(ref, "redis", {})))
+
+
 def test_a_file_that_cannot_be_written(other: Callable[..., str], tmp_path: Path) -> None:
     config = tmp_path / "redis.conf"
     config.write_text(f"requirepass {FIRST}\n")
@@ -227,7 +270,7 @@ def test_a_server_that_is_one_of_several(other: Callable[..., str]) -> None:
 
     def session(url: str) -> Redis:
         port = int(url.rpartition(":")[2].partition("/")[0])
-        return Redis("127.0.0.1", port, Login("default", FIRST), False, Deadline(PATIENCE))
+        return Redis("127.0.0.1", port, Login("default", FIRST), TlsPolicy(TlsMode.DISABLE), Deadline(PATIENCE))
 
     def is_followed() -> bool:
         with session(first) as connection:

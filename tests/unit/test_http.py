@@ -20,6 +20,7 @@ from factorywager.errors import (
 )
 from factorywager.flow import Deadline, asynchronous, blocking
 from factorywager.transports import sockets
+from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
 from factorywager.transports.http import Client, Http
 from harness.forks import fork, status_of
 from harness.process import eventually
@@ -195,7 +196,7 @@ def test_a_server_that_ends_during_the_handshake_may_be_asked_again(client: Clie
     with ending(last) as port:
         of_http = refused(kind, drive, get(client, f"https://127.0.0.1:{port}"))
         with closing(sockets.Stream("127.0.0.1", port, Deadline(AMPLE))) as stream, pytest.raises(kind) as of_stream:
-            stream.encrypt(sockets.tls("require"))
+            stream.encrypt(TlsPolicy(TlsMode.REQUIRE))
     assert type(of_http) is type(of_stream.value) is kind
 
 

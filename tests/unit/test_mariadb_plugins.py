@@ -19,6 +19,7 @@ from factorywager.errors import AuthenticationError, PlatformError, UnavailableE
 from factorywager.flow import Deadline
 from factorywager.rotation.wire.mariadb_plugins import PLUGINS
 from factorywager.rotation.wire.mariadb_session import MariaDB
+from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
 from harness.process import PATIENCE
 from harness.web_server import Authority
 
@@ -118,9 +119,9 @@ def _packet(number: int, body: bytes) -> bytes:
     return len(body).to_bytes(3, "little") + bytes([number]) + body
 
 
-def log_in(server: MySQL, password: str = "made-up", mode: str = "prefer") -> None:
+def log_in(server: MySQL, password: str = "made-up", mode: TlsMode = TlsMode.PREFER) -> None:
     try:
-        with MariaDB("127.0.0.1", server.port, Login("app", password), mode, None, Deadline(PATIENCE)):
+        with MariaDB("127.0.0.1", server.port, Login("app", password), TlsPolicy(mode), Deadline(PATIENCE)):
             pass
     finally:
         server.stop()
@@ -153,5 +154,5 @@ def test_another_machine_gets_a_password_only_if_the_url_demands_tls(
         log_in(server)
     assert server.received == b""
     server = MySQL("made-up", b"\4", Authority(tmp_path).server())
-    log_in(server, mode="require")
+    log_in(server, mode=TlsMode.REQUIRE)
     assert server.received == b"made-up\0"

@@ -1,28 +1,46 @@
-"""SCRAM-SHA-256 as the RFC's example has it."""
+"""A PostgreSQL login against scripted answers that no real server gives."""
 
 from __future__ import annotations
 
 import pytest
 
+from factorywager.detection.login import Login
 from factorywager.errors import AuthenticationError, PlatformError
-from factorywager.transports.postgresql.scram import Scram
+from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
+from factorywager.transports.postgresql import messages
+from factorywager.transports.postgresql.proof import PasswordProof
 
-# RFC 7677, section 3
-_FIRST = b"n,,n=user,r=rOprNGfwEbeRWgbNEkqO"
-_CHALLENGE = b"r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096"
-_FINAL = b"c=biws,r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ="
-_ANSWER = b"v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4="
+SALT = b"W22ZaJ0SNY7soEsUEjb6gQ=="
 
 
-def test_the_rfcs_example() -> None:
-    login = Scram("pencil", "rOprNGfwEbeRWgbNEkqO", "user")
-    assert (login.first(), login.final(_CHALLENGE)) == (_FIRST, _FINAL)
-    login.check(_ANSWER)
+def begin_scram() -> tuple[PasswordProof, bytes]:
+    """A login that has sent its first message, and its nonce."""
+    proof = PasswordProof(Login("app", "made-up"), "db:5432", TlsPolicy(TlsMode.PREFER), None)
+    first = proof.answer(messages.WANTS_SASL.to_bytes(4) + b"SCRAM-SHA-256\0\0")
+    return proof, first.rpartition(b"r=")[2]
+
+
+@pytest.mark.parametrize("challenged", [False, True])
+@pytest.mark.parametrize("signature", [b"v=", b"v=AAAA", b"\xff"])
+def test_a_wrong_signature(signature: bytes, challenged: bool) -> None:
+    proof, nonce = begin_scram()
+    if challenged:
+        proof.answer(messages.SASL_GOES_ON.to_bytes(4) + b"r=%sx,s=%s,i=4096" % (nonce, SALT))
     with pytest.raises(AuthenticationError, match="may be an impostor"):
-        login.check(b"v=AAAA")
+        proof.answer(messages.SASL_ENDS.to_bytes(4) + signature)
+    assert not proof.is_given
 
 
-@pytest.mark.parametrize("challenge", [b"", b"r=other,s=AAAA,i=1", b"r=mine,s=AAAA,i=99999999", b"r=mine,s=?,i=1"])
-def test_what_is_no_challenge(challenge: bytes) -> None:
-    with pytest.raises(PlatformError, match="not SCRAM-SHA-256"):
-        Scram("made-up", "mine").final(challenge)
+@pytest.mark.parametrize("demand", [messages.DONE, messages.WANTS_PASSWORD, messages.WANTS_MD5])
+def test_a_server_that_abandons_scram(demand: int) -> None:
+    with pytest.raises(PlatformError, match="abandoned SCRAM"):
+        begin_scram()[0].answer(demand.to_bytes(4))
+
+
+@pytest.mark.parametrize(
+    "challenge", [b"", b"r=other,s=SALT,i=4096", b"r=NONCEx,s=SALT,i=9999999", b"r=NONCEx,s=?,i=4096"]
+)
+def test_a_malformed_challenge(challenge: bytes) -> None:
+    proof, nonce = begin_scram()
+    with pytest.raises(PlatformError, match="SCRAM"):
+        proof.answer(messages.SASL_GOES_ON.to_bytes(4) + challenge.replace(b"NONCE", nonce).replace(b"SALT", SALT))

@@ -6,14 +6,19 @@ A client sends its placeholder as the password.  The broker logs in with the rea
 from __future__ import annotations
 
 import asyncio
+import ssl
+from collections.abc import Mapping
 from contextlib import suppress
 from struct import unpack
 from typing import Final
 
-from ..errors import FactoryWagerError
+from ..errors import FactoryWagerError, PlatformError
+from ..transports.database_tls.context import create_tls_context
+from ..transports.database_tls.options import read_tls_policy
+from ..transports.database_tls.policy import TlsMode, TlsPolicy
+from ..transports.http_network import is_here
 from ..transports.postgresql import messages
 from ..transports.postgresql.proof import PasswordProof
-from ..transports.sockets import tls
 from .database import POSTGRESQL, Database
 from .refusal import Refusal
 from .routes import Routes, refusing
@@ -57,8 +62,9 @@ class _Peer:
 class PostgreSqlSessions:
     """See the module."""
 
-    def __init__(self, routes: Routes) -> None:
+    def __init__(self, routes: Routes, environment: Mapping[str, str]) -> None:
         self._routes = routes
+        self._environment = environment
         self._cancelable: dict[bytes, Database] = {}  # by the key with which a client cancels its query
 
     async def serve(self, stream: Stream, values: Values) -> None:
@@ -71,7 +77,7 @@ class PostgreSqlSessions:
         while (start := await client.start()) in messages.ENCRYPTIONS:
             await stream.write(b"N")  # it is on this machine
         if start.startswith(messages.CANCEL):
-            with suppress(Refusal, FactoryWagerError):  # the protocol has no answer for it
+            with suppress(Refusal, FactoryWagerError, OSError):  # the protocol has no answer for it
                 await self._cancel(start)
             return
         await stream.write(messages.demand(messages.WANTS_PASSWORD))
@@ -99,51 +105,58 @@ class PostgreSqlSessions:
         Raises:
             Refusal: there is no session, and the client does not know why.
         """
+        with refusing(database.host):
+            policy = read_tls_policy("postgresql", database.url, self._environment)
+            server = await self._connect(database, policy)
+            try:
+                async with asyncio.timeout(_PATIENCE):
+                    return server, await _logged_in(stream, _Peer(server), database, start, policy)
+            except BaseException:
+                server.break_off()
+                raise
+
+    async def _connect(self, database: Database, policy: TlsPolicy) -> Stream:
+        """A connection to the server, with TLS as the policy requires.
+
+        Raises:
+            Refusal, OSError, FactoryWagerError: there is none.
+        """
         server = await self._routes.connect(database.host, database.port, direct=True)
         try:
-            with refusing(database.host):
-                async with asyncio.timeout(_PATIENCE):
-                    is_secure = await _secured(server, database)
-                    return server, await _logged_in(stream, _Peer(server), database, start, is_secure=is_secure)
-        except BaseException:
+            async with asyncio.timeout(_PATIENCE):
+                await _start_tls(server, database, policy)
+                return server
+        except BaseException as error:
             server.break_off()
-            raise
+            if policy.mode != TlsMode.PREFER or not isinstance(error, ssl.SSLCertVerificationError):
+                raise
+        return await self._connect(database, policy._replace(mode=TlsMode.DISABLE))  # as libpq does
 
     async def _cancel(self, start: bytes) -> None:
         """Lead a client's wish to end its query to the server that has the query."""
         database = self._cancelable.get(start.removeprefix(messages.CANCEL))
         if database is None:
             return
-        server = await self._routes.connect(database.host, database.port, direct=True)
+        server = await self._connect(database, read_tls_policy("postgresql", database.url, self._environment))
         try:
-            await _secured(server, database)
             await server.write(messages.started(start))
             await server.read()  # it ends the connection when it has done that
         finally:
             server.close()
 
 
-async def _secured(server: Stream, database: Database) -> bool:
-    """Begin TLS as the value wants it; whether it has begun.
-
-    Raises:
-        OSError: it fails.
-        ArgumentValueError: a file with authorities cannot be used.
-        Refusal: the server does not speak it, and must.
-    """
-    if database.mode in ("disable", "allow"):
-        return False
+async def _start_tls(server: Stream, database: Database, policy: TlsPolicy) -> None:
+    if policy.mode == TlsMode.DISABLE:
+        return
     await server.write(messages.ASK_FOR_TLS)
     if await server.read() == b"S":
-        await server.secure(tls(database.mode, database.authorities), database.host)
-        return True
-    if database.mode != "prefer":
-        raise Refusal(502, f"{database.request} does not speak TLS, which sslmode={database.mode} demands")
-    return False
+        await server.secure(create_tls_context(policy), database.host)
+    else:
+        policy.check_unencrypted(database.request)
 
 
 async def _logged_in(
-    client: Stream, server: _Peer, database: Database, start: bytes, *, is_secure: bool
+    client: Stream, server: _Peer, database: Database, start: bytes, policy: TlsPolicy
 ) -> bytes | None:
     """Log in, and pass on what the server says until the session is ready.
 
@@ -154,7 +167,9 @@ async def _logged_in(
         OSError: the connection has ended.
         FactoryWagerError: the server wants another kind of login.
     """
-    proof = PasswordProof(database.login, database.request, in_clear=is_secure)
+    channel = server.stream.tls
+    in_clear = policy.allows_cleartext_password(encrypted=channel is not None, local=is_here(database.host))
+    proof = PasswordProof(database.login, database.request, policy, channel, in_clear=in_clear)
     await server.stream.write(messages.started(messages.named(start, database.login.user or "")))
     key = b""
     while True:
@@ -162,6 +177,8 @@ async def _logged_in(
         if kind == messages.AUTHENTICATION and (answer := proof.answer(body)) is not None:
             await server.stream.write(answer)
             continue
+        if not proof.is_accepted and kind not in messages.BEFORE_LOGIN:
+            raise PlatformError(f"{database.request} began a session without completing the login")
         await client.write(messages.message(kind, body))
         if kind == messages.KEY:
             key = body

@@ -69,6 +69,7 @@ class Broker:
     Attributes:
         password: whoever has it may use the broker: ``http://fw:PASSWORD@127.0.0.1:PORT`` is the proxy's URL.
         authority: the certificate, as PEM, that the program has to trust.
+        environment: the variables that hold TLS defaults for databases, such as ``PGSSLMODE``.
 
     Raises:
         ArgumentValueError: the proxy is one that cannot be used.
@@ -89,6 +90,7 @@ class Broker:
         self.password = password or secrets.token_urlsafe(24)
         self._authority = authority or Authority()
         self.authority = self._authority.pem
+        self.environment: dict[str, str] = {}
         self._routes = Routes(places, trusted, proxy, no_proxy)
         self._credentials = credentials
         self._passes = passes
@@ -126,13 +128,13 @@ class Broker:
     def _postgresql(self) -> PostgreSqlSessions:
         from .postgresql_sessions import PostgreSqlSessions
 
-        return PostgreSqlSessions(self._routes)
+        return PostgreSqlSessions(self._routes, self.environment)
 
     @cached_property
     def _redis(self) -> RedisSessions:
         from .redis_sessions import RedisSessions
 
-        return RedisSessions(self._routes)
+        return RedisSessions(self._routes, self.environment)
 
     def _ended(self, task: asyncio.Task[None]) -> None:
         self._tasks.discard(task)

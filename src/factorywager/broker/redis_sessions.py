@@ -5,10 +5,12 @@ A client sends its placeholder with AUTH or HELLO, before anything else.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Final
 
-from ..transports.sockets import tls
+from ..transports.database_tls.context import create_tls_context
+from ..transports.database_tls.options import read_tls_policy
+from ..transports.database_tls.policy import TlsMode
 from .database import REDIS, Database
 from .refusal import Refusal
 from .routes import Routes, refusing
@@ -22,8 +24,9 @@ _MOST: Final = 32  # words
 class RedisSessions:
     """See the module."""
 
-    def __init__(self, routes: Routes) -> None:
+    def __init__(self, routes: Routes, environment: Mapping[str, str]) -> None:
         self._routes = routes
+        self._environment = environment
 
     async def serve(self, stream: Stream, values: Values) -> None:
         """Serve a client to its end.
@@ -54,11 +57,13 @@ class RedisSessions:
             server.close()
 
     async def _opened(self, database: Database) -> Stream:
+        with refusing(database.host):
+            policy = read_tls_policy("redis", database.url, self._environment)
         server = await self._routes.connect(database.host, database.port, direct=True)
-        if database.mode != "disable":
+        if policy.mode != TlsMode.DISABLE:
             try:
                 with refusing(database.host):
-                    await server.secure(tls(database.mode, database.authorities), database.host)
+                    await server.secure(create_tls_context(policy), database.host)
             except BaseException:
                 server.break_off()
                 raise

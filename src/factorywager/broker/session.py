@@ -57,7 +57,7 @@ class BrokerSession:
         """
         if not (line := self._lines.readline()):
             return  # `run` has found no command to start
-        self._credentials.take(json.loads(line))
+        self._take(json.loads(line))
         try:
             asyncio.run(self._serve(alive))
         finally:
@@ -87,10 +87,15 @@ class BrokerSession:
         serving.cancel()
         await asyncio.gather(serving, return_exceptions=True)
 
+    def _take(self, handed: Mapping[str, Any]) -> None:
+        self._credentials.take(handed)
+        self._broker.environment.clear()
+        self._broker.environment.update(handed["tls_variables"])
+
     def _replied(self, handed: Mapping[str, Any]) -> Mapping[str, Any]:
         """Take other values, such as those of a new lease."""
         try:
-            self._credentials.take(handed)
+            self._take(handed)
         except FactoryWagerError as error:
             return {"error": error.message, "hint": error.hint}
         return self._opening.answer

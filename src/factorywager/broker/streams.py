@@ -115,6 +115,11 @@ class Stream(asyncio.Protocol):
         self._tls = tls
 
     @property
+    def tls(self) -> ssl.SSLObject | None:
+        """The TLS connection, once it has begun."""
+        return self._tls
+
+    @property
     def protocol(self) -> str | None:
         """What both sides have agreed to speak, when TLS has begun."""
         return self._tls.selected_alpn_protocol() if self._tls is not None else None

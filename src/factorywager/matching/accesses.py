@@ -5,14 +5,16 @@ The text may be a URL, a connection string, a document such as AWS's for databas
 
 from __future__ import annotations
 
+import json
 import re
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from functools import partial
 from typing import Final, NamedTuple
-from urllib.parse import quote, urlencode
+from urllib.parse import quote
 
 from ..detection.login import Login
-from .parts import Part, Parts, parts
+from .parts import Part, Parts, is_small, parts
+from .tls_names import is_tls_option, normalize_name
 
 _LAST: Final = re.compile(r"(?P<parent>(?:.*\.)?)\"?(?P<name>[^.\"]+)\"?")
 # The meaning of a member, by the end of its name.  The part before it names one server: DB_HOST and DB_USER.
@@ -20,12 +22,13 @@ _FIELD: Final = re.compile(
     r"(?P<of>.*?)(?:(?P<user>username|userid|user|uid|login|usr)|(?P<password>password|passwd|passphrase|pass|pwd|pw)"
     r"|(?P<host>hostaddr|hostname|host|server|servername|datasource|address|addr|endpoint)|(?P<port>port|portnumber)"
     r"|(?P<database>databasename|database|dbname|initialcatalog|db|path)"
-    r"|(?P<engine>engine|scheme|dialect|adapter|driver|connection|protocol)"
-    r"|(?P<secure>usessl|ssl|tls)|(?P<sslmode>sslmode)|(?P<sslrootcert>sslrootcert))"
+    r"|(?P<engine>engine|scheme|dialect|adapter|driver|connection|protocol))"
 )
 _PARTED: Final = re.compile(r"[\s_-]")
-_TLS: Final[tuple[str, ...]] = ("sslmode", "sslrootcert")  # of a URL's query, as libpq has them
-_YES: Final = ("true", "1", "yes", "on")
+_REPEATED: Final = re.compile(r"-[0-9]+\Z")  # `members` numbers the second option of a name
+_NESTED: Final = re.compile(r"(?i)\A(?:dialect)?options\.(?=ssl|tls)")  # Django, Sequelize
+_SERVICE: Final = re.compile(r"[?& ]service=|\Aservice=")
+_SHARED: Final = ("sslmode", "sslrootcert", "ssl", "tls", "usessl")  # apply to DB_HOST even without the prefix DB_
 
 
 class FoundLogin(NamedTuple):
@@ -36,8 +39,8 @@ class FoundLogin(NamedTuple):
         login: its user is ``None`` if the text has none.
         engine: the kind of server, as the text has it, in lower case: ``postgres``, ``mysql``; or empty.
         hosts: each with its port, if the text has one; empty if it has none.
-        rest: the part after the hosts in a URL: ``/database?sslmode=require``.
-        is_secure: whether the text asks for TLS.
+        path: the database, as in a URL: ``/shop``.
+        tls_options: every option that may be about TLS, as the text spells it, and libpq's ``service``.
         is_certain: whether the text can hardly be anything else; a password may have a colon, too.
         put: returns the whole text with a different login here; ``None`` keeps the user.
     """
@@ -46,8 +49,8 @@ class FoundLogin(NamedTuple):
     login: Login
     engine: str
     hosts: tuple[str, ...]
-    rest: str
-    is_secure: bool
+    path: str
+    tls_options: tuple[tuple[str, str], ...]
     is_certain: bool
     put: Callable[[Login], str]
 
@@ -63,7 +66,7 @@ class FoundLogin(NamedTuple):
 
 def accesses(text: str) -> list[FoundLogin]:
     """The logins in a text; none in a password by itself."""
-    return _accesses(parts(text, public=True))
+    return _accesses(parts(text, public=True), text)
 
 
 def secrets_in(text: str) -> list[Login]:
@@ -150,8 +153,15 @@ def _body(text: str) -> str:
     return text.rstrip("\r\n")
 
 
-def _accesses(every: Parts) -> list[FoundLogin]:
-    """The logins that the values of a text make."""
+def _accesses(every: Parts, text: str = "") -> list[FoundLogin]:
+    """The logins that the values of a text make.
+
+    Args:
+        text: the text itself, if the logins' TLS options are needed.
+    """
+    members = [*((part.name, part.text) for part in every), *_read_json_switches(text)] if text else []
+    if not _SERVICE.search(text):  # in a document, the word means something else
+        members = [member for member in members if member[0].rpartition(".")[2] != "service"]
     groups: dict[tuple[str, str], dict[str, Part]] = {}
     for part in every:
         last = _LAST.fullmatch(part.name)
@@ -160,28 +170,59 @@ def _accesses(every: Parts) -> list[FoundLogin]:
         if last is not None and field is not None and (part.is_certain or not every.is_certain):
             groups.setdefault((last["parent"], field["of"]), {}).setdefault(str(field.lastgroup), part)
     found = []
-    for (parent, _), fields in groups.items():
+    for (parent, prefix), fields in groups.items():
         if "password" in fields and fields["password"].text:
             common = groups.get((parent, ""), {})
-            found.append(_access({**common, **fields} if "user" in fields or "password" not in common else fields))
+            merged = {**common, **fields} if "user" in fields or "password" not in common else fields
+            found.append(_access(merged, tuple(_select_tls_options(members, parent, prefix))))
     return found
 
 
-def _access(fields: Mapping[str, Part]) -> FoundLogin:
+def _select_tls_options(members: list[tuple[str, str]], parent: str, prefix: str) -> Iterator[tuple[str, str]]:
+    """The TLS options beside a login whose members are named PARENT.PREFIX_USER and so on."""
+    siblings = [member for member in members if member[0].startswith(parent)]
+    names = {name for name, _ in siblings}
+    for full_name, text in siblings:
+        if full_name.rpartition(".")[0] in names:  # a piece of an option that is also here in full
+            continue
+        name = _NESTED.sub("", _REPEATED.sub("", full_name.removeprefix(parent).strip('"')))
+        short = normalize_name(name)
+        if not prefix:
+            if is_tls_option(name) or name == "service":
+                yield name, text
+        elif short in _SHARED or (short.startswith(prefix) and is_tls_option(short.removeprefix(prefix))):
+            yield short if short in _SHARED else short.removeprefix(prefix), text
+
+
+def _read_json_switches(text: str) -> Iterator[tuple[str, str]]:
+    """The booleans of a JSON document, such as ``"ssl": true``, which `parts` omits."""
+    try:
+        pending = [("", json.loads(text))] if text.lstrip().startswith("{") and is_small(text) else []
+    except (ValueError, RecursionError):
+        return
+    while pending:
+        name, value = pending.pop()
+        if isinstance(value, bool):
+            yield name, str(value).lower()
+        elif isinstance(value, dict):
+            pending += [(f"{name}.{key}" if name else key, member) for key, member in value.items()]
+        elif isinstance(value, list):
+            pending += [(f"{name}[{at}]", member) for at, member in enumerate(value)]
+
+
+def _access(fields: Mapping[str, Part], tls_options: tuple[tuple[str, str], ...]) -> FoundLogin:
     texts = {field: part.text for field, part in fields.items()}
     engine = texts.get("engine", "").lower()
     user = texts.get("user") or ("default" if engine.startswith("redis") else None)  # as its URLs mean it
     ports = texts.get("port", "").split(",")
     hosts = [each for each in texts.get("host", "").split(",") if each]
-    options: dict[str, str] = {option: texts[option] for option in _TLS if option in texts}
-    rest = f"/{quote(texts.get('database', ''), safe='')}" + (f"?{urlencode(options)}" if options else "")
     return FoundLogin(
         fields["password"].name,
         Login(user, texts["password"]),
         engine,
         tuple(_with_port(host, ports[min(at, len(ports) - 1)]) for at, host in enumerate(hosts)),
-        rest,
-        texts.get("secure", "").lower() in _YES,
+        f"/{quote(texts.get('database', ''), safe='')}",
+        tls_options,
         fields["password"].is_certain,
         partial(_put, fields["password"], fields.get("user")),
     )

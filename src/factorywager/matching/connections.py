@@ -276,7 +276,11 @@ def _without(mark: str, kind: str) -> Callable[[str], str]:
 
 
 def _go(document: Document) -> Iterator[Found]:
-    return _raw(document, _GO)
+    text = document.text
+    yield from _raw(document, _GO)
+    if _GO.fullmatch(text) and (query := text.find("?", text.rfind(")/"))) >= 0:
+        for found in _PARAMETER.finditer(text, query + 1):
+            yield _member(document, unquote(found[1]), found.span(2), _of_form, _encoded)
 
 
 def _address(document: Document) -> Iterator[Found]:

@@ -13,6 +13,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ..detection.names import is_setting, named
+from .tls_names import is_tls_option
 
 if TYPE_CHECKING:
     from ..formats.found import Found
@@ -133,6 +134,8 @@ def _of_member(found: Found, put: Callable[[str], str], depth: int, public: bool
         yield Part(within, part.text, begin, end, partial(_put_within, put, part), counts, part.is_certain)
     if not tells_all:
         yield Part(name, found.value, begin, end, put, is_secret)
+    elif public and is_tls_option(found.key.rpartition(".")[2]):  # needed whole: `C:\ca.pem` looks like an assignment
+        yield Part(name, found.value, begin, end, put, False)
 
 
 def _is_address(found: Found) -> bool:

@@ -6,10 +6,13 @@ import socket
 import ssl
 from collections.abc import Callable
 from functools import partial
-from typing import Any, Final, Self
+from typing import TYPE_CHECKING, Any, Final, Self
 
-from ..errors import ArgumentValueError, FactoryWagerError, PlatformError, UnavailableError
+from ..errors import FactoryWagerError, PlatformError, UnavailableError
 from ..flow import Abandonable, Deadline
+
+if TYPE_CHECKING:
+    from .database_tls.policy import TlsPolicy
 
 # The peer has gone, with TLS's word for it or without, as when it is killed: nothing is wrong with TLS, and a later try
 # may succeed (`ssl`, "Exceptions").
@@ -96,30 +99,6 @@ def plain(host: str) -> str | bytes:
     return host.encode() if host.isascii() else host
 
 
-def tls(mode: str, authorities: str | None = None) -> ssl.SSLContext:
-    """TLS as a database's URL wants it; the modes are libpq's (PostgreSQL's manual, 34.19).
-
-    Args:
-        mode: ``verify-full`` checks certificate and name, ``verify-ca`` the certificate, and any other one nothing.
-        authorities: a PEM file of the certificate authorities to trust, in place of the system's.
-
-    Raises:
-        ArgumentValueError: the file cannot be used.
-    """
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.check_hostname = mode == "verify-full"
-    if mode not in ("verify-ca", "verify-full"):
-        context.verify_mode = ssl.CERT_NONE
-    elif authorities is None:
-        context.load_default_certs()
-    else:
-        try:
-            context.load_verify_locations(authorities)
-        except OSError as error:  # ssl.SSLError too
-            raise ArgumentValueError(f"{authorities} cannot be used: {error.strerror or 'no reason'}") from None
-    return context
-
-
 class Stream:
     """A connection to one server, on the calling thread.
 
@@ -131,7 +110,8 @@ class Stream:
 
     def __init__(self, host: str, port: int, deadline: Deadline) -> None:
         self.place = f"{host}:{port}"
-        self._host = host
+        self.host = host
+        self.is_untrusted = False  # whether `encrypt` has rejected the server's certificate
         self._deadline = deadline
         try:
             self._socket: Socket | TLSSocket = dial(host, port, deadline)
@@ -143,28 +123,30 @@ class Stream:
         self._reader.close()
         self._socket.close()
 
-    def encrypt(self, context: ssl.SSLContext) -> None:
-        """Speak TLS from now on."""
+    @property
+    def tls(self) -> ssl.SSLSocket | None:
+        """The TLS connection, once `encrypt` has succeeded."""
+        return self._socket if isinstance(self._socket, ssl.SSLSocket) else None
+
+    def encrypt(self, policy: TlsPolicy) -> None:
+        """Speak TLS from now on.
+
+        Raises:
+            ArgumentValueError: one of the policy's files cannot be used.
+        """
+        from .database_tls.context import create_tls_context  # HTTP does not need it
+
+        context = create_tls_context(policy)
         context.sslsocket_class = TLSSocket
         try:
             self._socket.limit()
-            sock: Any = context.wrap_socket(self._socket, server_hostname=plain(self._host))
+            sock: Any = context.wrap_socket(self._socket, server_hostname=plain(self.host))
         except OSError as error:
+            self.is_untrusted = isinstance(error, ssl.SSLCertVerificationError)
             raise self._explained(error) from None
         sock.deadline = self._deadline
         self._reader.close()
         self._socket, self._reader = sock, sock.makefile("rb")
-
-    def encrypt_as(self, mode: str, authorities: str | None, *, offered: bool) -> None:
-        """Speak TLS as a database's URL requires; not if the server offers none and ``sslmode=prefer`` allows that.
-
-        Raises:
-            PlatformError: the server offers no TLS, and the mode requires it.
-        """
-        if offered:
-            self.encrypt(tls(mode, authorities))
-        elif mode != "prefer":
-            raise PlatformError(f"{self.place} does not speak TLS, which sslmode={mode} demands")
 
     def send(self, data: bytes) -> None:
         try:
@@ -216,6 +198,10 @@ class ServerSession:
         except BaseException:
             stream.close()
             raise
+
+    @property
+    def host(self) -> str:
+        return self._stream.host
 
     def __enter__(self) -> Self:
         return self

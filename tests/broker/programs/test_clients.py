@@ -15,6 +15,7 @@ from harness.brokered import TOKEN, Shop
 from harness.parts import require
 from harness.postgres import ADMIN, Postgres
 from harness.terminal import at_terminal
+from harness.web_server import Authority
 
 pytestmark = pytest.mark.long
 
@@ -169,6 +170,29 @@ def test_psql_uses_a_database_whose_password_it_does_not_have(shop: Shop) -> Non
         assert user == ADMIN.user, done.err
         assert ADMIN.password not in url
         assert place not in url
+
+
+def test_the_broker_takes_tls_settings_from_the_commands_environment(shop: Shop) -> None:
+    require("psql")
+    postgres = Postgres()
+    try:
+        place = f"127.0.0.1:{postgres.port}"
+        shop.places[place] = postgres.port
+        assert shop("set", "DATABASE_URL", "--yes", stdin=postgres.url(ADMIN).encode()).status == 0
+        terminal = at_terminal(shop, "rule", "add", "DATABASE_URL")
+        terminal.expect("add this? [y/N]")
+        terminal.type("y\n")
+        assert terminal.end() == 0
+        runs = []
+        for ca in (postgres.authority.file, Authority(shop.directory, "other").file):
+            (shop.directory / "ca.pem").write_bytes(ca.read_bytes())
+            (shop.directory / ".env").write_text("PGSSLMODE=verify-full\nPGSSLROOTCERT=ca.pem\n")
+            words = ("sh", "-c", 'psql "$DATABASE_URL" -XAtc "select 1"')
+            runs.append(shop.behind(*words, options=("--env-file", ".env")))
+    finally:
+        postgres.stop()
+    assert runs[0].out == b"1\n", runs[0].err
+    assert "is not trusted" in runs[1].err
 
 
 def test_boto3_is_told_that_the_broker_does_not_know_its_key(shop: Shop) -> None:

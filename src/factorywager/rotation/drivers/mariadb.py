@@ -20,7 +20,7 @@ from ..wire.mariadb import name
 from ..wire.mariadb_plugins import NATIVE, PLUGINS
 from ..wire.mariadb_session import MariaDB
 from . import ENGINES, server
-from .server import ServerDriver, settings, unclear
+from .server import ServerDriver, unclear
 
 # A proxy greets with a version of its own.
 _IS_MARIADB: Final = "select lower(version()) like '%mariadb%'"
@@ -149,6 +149,7 @@ class MariaUser(ServerDriver):
     """See the module."""
 
     schemes = ("mariadb", "mysql")
+    protocol = "mysql"
     engines = ENGINES["mariadb"]
     port = 3306
     facts = Facts(overlap=True, patience=server.PATIENCE)
@@ -157,9 +158,7 @@ class MariaUser(ServerDriver):
         return self.work(partial(self._revoke, value.reveal(), valid.reveal(), sessions))
 
     def connect(self, url: SplitResult, login: Login) -> MariaDB:
-        said = settings(url)
-        mode, authorities = said.get("sslmode", "prefer"), said.get("sslrootcert")
-        return MariaDB(url.hostname or "", url.port or self.port, login, mode, authorities, self.deadline)
+        return MariaDB(url.hostname or "", url.port or self.port, login, self.tls_policy(url), self.deadline)
 
     # --- on the thread that blocks ------------------------------------------------------------------
 

@@ -26,7 +26,7 @@ from ...transports.postgresql.messages import kept_as_md5, literal, name
 from ...transports.postgresql.scram import ROUNDS, verifier
 from ...transports.postgresql.session import FULL, PostgreSQL
 from . import ENGINES, server
-from .server import ServerDriver, settings, unclear
+from .server import ServerDriver, unclear
 
 OPTIONS: Final = {
     "roles": "two roles that take turns (given twice); the entry has the URL of one",
@@ -48,6 +48,7 @@ class Postgres(ServerDriver):
     """See the module."""
 
     schemes = ("postgresql", "postgres")
+    protocol = "postgresql"
     engines = ENGINES["postgresql"]
     port = 5432
     turns = "roles"
@@ -61,12 +62,13 @@ class Postgres(ServerDriver):
     def connect(self, url: SplitResult, login: Login) -> PostgreSQL:
         named = unquote(url.path.removeprefix("/"))
         place = url.hostname or "", url.port or self.port
+        policy = self.tls_policy(url)
         try:
-            return PostgreSQL(*place, login, named or login.user or "", settings(url), self.deadline)
+            return PostgreSQL(*place, login, named or login.user or "", policy, self.deadline)
         except PlatformError as error:
             if named or error.native != _NO_DATABASE:
                 raise
-        return PostgreSQL(*place, login, _USUAL, settings(url), self.deadline)
+        return PostgreSQL(*place, login, _USUAL, policy, self.deadline)
 
     # --- on the thread that blocks ------------------------------------------------------------------
 

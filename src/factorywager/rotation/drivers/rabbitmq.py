@@ -19,6 +19,7 @@ from ...detection.login import Login
 from ...errors import ArgumentValueError, ConflictError, PlatformError
 from ...flow import Flow
 from ...model import Secret
+from ...transports.database_tls.policy import TlsMode
 from ...transports.http import Client, Http
 from ..driver import Facts, Means
 from ..wire.amqp_session import Amqp
@@ -43,7 +44,7 @@ class RabbitUser(ServerDriver):
 
     schemes = ("amqp", "amqps")
     engines = ENGINES["rabbitmq"]
-    secure = "amqps"
+    protocol = "amqp"
     port = 5672
     turns = "users"
     facts = Facts(patience=_CACHED)
@@ -60,9 +61,9 @@ class RabbitUser(ServerDriver):
         return self.work(partial(self._revoke, value.reveal(), valid.reveal(), sessions))
 
     def connect(self, url: SplitResult, login: Login) -> Amqp:
-        secure = url.scheme == "amqps"
-        port = url.port or (5671 if secure else self.port)
-        return Amqp(url.hostname or "", port, login, secure, self.deadline)
+        policy = self.tls_policy(url)
+        port = url.port or (self.port if policy.mode == TlsMode.DISABLE else 5671)
+        return Amqp(url.hostname or "", port, login, policy, self.deadline)
 
     # --- on the thread that blocks ------------------------------------------------------------------
 

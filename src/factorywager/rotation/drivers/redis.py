@@ -17,6 +17,7 @@ from ...model import Secret
 from ..driver import Facts
 from ..wire.redis_session import Redis
 from . import ENGINES, server
+from .redis_config import find_rewrite_risk
 from .server import ServerDriver
 
 OPTIONS: Final = server.OPTIONS
@@ -31,9 +32,9 @@ _ELSEWHERE: Final = (
 class RedisUser(ServerDriver):
     """See the module."""
 
-    schemes = ("redis", "rediss")
+    schemes = ("redis", "rediss", "valkey", "valkeys")
     engines = ENGINES["redis"]
-    secure = "rediss"
+    protocol = "redis"
     port = 6379
     names_user = False  # a URL without one means the user `default`
     facts = Facts(overlap=True)
@@ -42,8 +43,7 @@ class RedisUser(ServerDriver):
         return self.work(partial(self._revoke, value.reveal(), valid.reveal(), sessions))
 
     def connect(self, url: SplitResult, login: Login) -> Redis:
-        secure = url.scheme == "rediss"
-        return Redis(url.hostname or "", url.port or self.port, login, secure, self.deadline)
+        return Redis(url.hostname or "", url.port or self.port, login, self.tls_policy(url), self.deadline)
 
     # --- on the thread that blocks ------------------------------------------------------------------
 
@@ -89,7 +89,7 @@ class RedisUser(ServerDriver):
         """Refuse a user whose new password would change more than that, or be forgotten.
 
         Raises:
-            ConflictError: there is none, it needs no password, or the server has no file, or has replicas.
+            ConflictError: there is none, it needs no password, or the server cannot save it, or has replicas.
         """
         said = session.command("ACL", "GETUSER", user)
         if not isinstance(said, list):  # a change would make one
@@ -110,9 +110,16 @@ class RedisUser(ServerDriver):
                 "the server is one of several, and each has passwords of its own: the others would refuse the new one",
                 hint="change it on each of them, then store it with `factorywager rotate NAME --driver by-hand`",
             )
-        if not facts.get("config_file", "unknown") and not _acl_file(session):
+        if _acl_file(session):
+            return
+        if not facts.get("config_file", "unknown"):
             raise ConflictError(
                 "the server has no file of its own, and forgets a change when it stops", hint=_ELSEWHERE
+            )
+        if risk := find_rewrite_risk(session):
+            raise ConflictError(
+                f"saving the password needs CONFIG REWRITE, after which the server might not start: {risk}",
+                hint=f"move its users to an `aclfile`; or {_ELSEWHERE}",
             )
 
 
@@ -127,6 +134,8 @@ def _keep(session: Redis) -> None:
     except PlatformError as error:
         if not _has_no_file(error):
             raise
+        if risk := find_rewrite_risk(session):
+            raise PlatformError(f"after CONFIG REWRITE, it might not start: {risk}") from None
         session.command("CONFIG", "REWRITE")
 
 

@@ -7,11 +7,11 @@ password, and the option ``url`` has the rest.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
 from typing import Any, ClassVar, Final, Self, TypeVar
-from urllib.parse import SplitResult, parse_qsl, quote, unquote, urlsplit
+from urllib.parse import SplitResult, quote, unquote, urlencode, urlsplit
 
 from ...detection.login import Login
 from ...errors import ArgumentValueError, AuthenticationError, ConflictError, PlatformError, UnavailableError
@@ -19,6 +19,8 @@ from ...flow import Deadline, Flow, Work
 from ...matching.accesses import FoundLogin, accesses, with_login
 from ...matching.parts import parts
 from ...model import Ref, Secret
+from ...transports.database_tls.options import TLS_SCHEMES, Engine, read_tls_policy
+from ...transports.database_tls.policy import TlsPolicy
 from ..driver import Facts, Means
 from ..within import MEMBER, several
 from . import ENGINES
@@ -45,7 +47,7 @@ class ServerDriver(Generated):
 
     Attributes:
         schemes: of its URLs.
-        secure: the scheme that means TLS, if there is one.
+        protocol: decides which TLS defaults apply.
         engines: an expression for the names of such a server in documents.
         port: where such servers listen by default.
         names_user: whether a URL must name the user.
@@ -54,7 +56,7 @@ class ServerDriver(Generated):
     """
 
     schemes: ClassVar[tuple[str, ...]]
-    secure: ClassVar[str] = ""
+    protocol: ClassVar[Engine]
     engines: ClassVar[str]
     port: ClassVar[int]
     names_user: ClassVar[bool] = True
@@ -211,6 +213,13 @@ class ServerDriver(Generated):
         """
         raise NotImplementedError
 
+    def tls_policy(self, url: SplitResult) -> TlsPolicy:
+        """
+        Raises:
+            ArgumentValueError: a TLS option is unknown, or cannot be enforced.
+        """
+        return read_tls_policy(self.protocol, url, self._means.environment)
+
     def accepts(self, value: str) -> bool:
         """Whether the server accepts a value's login; blocks."""
         try:
@@ -290,10 +299,14 @@ class ServerDriver(Generated):
         access, given = self.access(value), list(_urls(self._url or ""))
         found = [url for url in given if url.scheme.partition("+")[0] in self.schemes and url.hostname]
         if access is not None and access.hosts:
-            scheme = access.engine if access.engine.partition("+")[0] in self.schemes else self.schemes[0]
-            scheme = self.secure if access.is_secure and self.secure else scheme
+            scheme = access.engine.partition("+")[0]
             user = f"{quote(access.login.user, safe='')}@" if access.login.user else ""
-            found = list(_urls(f"{scheme}://{user}{','.join(access.hosts)}{access.rest}"))
+            own = _urls(f"{scheme if scheme in self.schemes else self.schemes[0]}://{user}{','.join(access.hosts)}")
+            named = {url.hostname: url for url in found}
+            found = [_merge_tls(url._replace(path=access.path), named.get(url.hostname)) for url in own]
+        if access is not None:
+            options = urlencode(access.tls_options, quote_via=quote)
+            found = [url._replace(query=f"{options}&{url.query}".strip("&")) for url in found]
         is_named = not self.names_user or (access is not None and access.login.user)
         if not found or not (is_named or found[0].username):
             raise ArgumentValueError(
@@ -313,9 +326,12 @@ def unclear() -> Iterator[None]:
         raise
 
 
-def settings(url: SplitResult) -> Mapping[str, str]:
-    """The options in a URL's query."""
-    return dict(parse_qsl(url.query))
+def _merge_tls(url: SplitResult, given: SplitResult | None) -> SplitResult:
+    """The entry's URL with the TLS requirements of the option ``url`` for the same host."""
+    if given is None:
+        return url
+    query = f"{given.query}&ssl=true" if given.scheme in TLS_SCHEMES else given.query
+    return url._replace(query=query, fragment=given.fragment)
 
 
 def _urls(text: str) -> Iterator[SplitResult]:

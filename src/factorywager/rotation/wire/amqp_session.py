@@ -9,7 +9,8 @@ from typing import Final
 from ...detection.login import Login
 from ...errors import AuthenticationError, PlatformError
 from ...flow import Deadline
-from ...transports.sockets import ServerSession, tls
+from ...transports.database_tls.policy import TlsMode, TlsPolicy
+from ...transports.sockets import ServerSession
 
 _HEADER: Final = b"AMQP\x00\x00\x09\x01"
 _START, _START_OK, _TUNE, _CLOSE = ((10, number) for number in (10, 11, 30, 50))
@@ -22,9 +23,6 @@ _CAPABILITY: Final = b"\x1cauthentication_failure_closet\x01"
 class Amqp(ServerSession):
     """A session that has logged in, for the length of a ``with`` block, on the calling thread.
 
-    Args:
-        secure: whether the broker speaks TLS; its certificate is verified.
-
     Raises:
         AuthenticationError: the broker does not accept the login.  Any other reason is another error.
         UnavailableError: it cannot be reached, or ended the connection.
@@ -32,12 +30,12 @@ class Amqp(ServerSession):
         PlatformError: it does not speak this protocol, or TLS failed.
     """
 
-    def __init__(self, host: str, port: int, login: Login, secure: bool, deadline: Deadline) -> None:
-        super().__init__(host, port, deadline, partial(self._log_in, login, secure))
+    def __init__(self, host: str, port: int, login: Login, policy: TlsPolicy, deadline: Deadline) -> None:
+        super().__init__(host, port, deadline, partial(self._log_in, login, policy))
 
-    def _log_in(self, login: Login, secure: bool) -> None:
-        if secure:
-            self._stream.encrypt(tls("verify-full"))
+    def _log_in(self, login: Login, policy: TlsPolicy) -> None:
+        if policy.mode != TlsMode.DISABLE:
+            self._stream.encrypt(policy)
         self._stream.send(_HEADER)
         self._expect(_START)
         self._stream.send(_frame(_START_OK, _answer(login)))

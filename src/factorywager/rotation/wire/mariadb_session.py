@@ -8,6 +8,7 @@ from typing import Final
 from ...detection.login import Login
 from ...errors import AuthenticationError, PlatformError, UnavailableError
 from ...flow import Deadline
+from ...transports.database_tls.policy import TlsMode, TlsPolicy
 from ...transports.http_network import is_here
 from ...transports.sockets import ServerSession
 from . import mariadb as wire
@@ -20,10 +21,6 @@ _FOR_NOW: Final = frozenset({1040, 1203, 1226, 1053})  # too many connections, o
 class MariaDB(ServerSession):
     """A session, for the length of a ``with`` block, on the calling thread.
 
-    Args:
-        mode: as ``sslmode`` of PostgreSQL's URLs has it; see `tls`.
-        authorities: a PEM file, for the modes that verify.
-
     Raises:
         AuthenticationError: the server does not accept the password.  Any other reason is another error.
         UnavailableError: it cannot be reached, or takes no more connections.
@@ -31,13 +28,9 @@ class MariaDB(ServerSession):
         PlatformError: it wants another kind of login, or TLS failed.
     """
 
-    def __init__(
-        self, host: str, port: int, login: Login, mode: str, authorities: str | None, deadline: Deadline
-    ) -> None:
+    def __init__(self, host: str, port: int, login: Login, policy: TlsPolicy, deadline: Deadline) -> None:
         self._number = 0
-        # With `prefer`, an impostor could ask for the password itself.
-        self._may_show = mode != "prefer" or is_here(host)
-        super().__init__(host, port, deadline, partial(self._log_in, login, mode, authorities))
+        super().__init__(host, port, deadline, partial(self._log_in, login, policy))
 
     def query(self, text: str) -> list[list[str | None]]:
         """The rows of a simple query.
@@ -56,13 +49,15 @@ class MariaDB(ServerSession):
             rows.append(list(wire.values(row)))
         return rows
 
-    def _log_in(self, login: Login, mode: str, authorities: str | None) -> None:
+    def _log_in(self, login: Login, policy: TlsPolicy) -> None:
         greeting = wire.greeting(self._packet())
-        encrypted = greeting.speaks_tls and mode != "disable"
+        encrypted = greeting.speaks_tls and policy.mode != TlsMode.DISABLE
         if encrypted:
             self._send(wire.ask_for_tls())
-        if mode != "disable":
-            self._stream.encrypt_as(mode, authorities, offered=greeting.speaks_tls)
+            self._stream.encrypt(policy)
+        else:
+            policy.check_unencrypted(self._stream.place)
+        in_clear = policy.allows_cleartext_password(encrypted=encrypted, local=is_here(self.host))
         proof = native_answer(login.password, greeting.challenge)
         self._send(wire.login(login.user or "", proof, encrypted=encrypted))
         plugin: Plugin | None = None
@@ -71,7 +66,7 @@ class MariaDB(ServerSession):
                 name, _, challenge = body[1:].partition(b"\0")
                 plugin, asked = (
                     PLUGINS.get(name.decode("ascii", "replace").removeprefix("client_")),
-                    LoginChallenge(challenge, encrypted and self._may_show),
+                    LoginChallenge(challenge, in_clear),
                 )
             elif plugin is not None:
                 asked = asked._replace(more=body.removeprefix(wire.GOES_ON))

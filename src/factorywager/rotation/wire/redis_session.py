@@ -8,7 +8,8 @@ from typing import Final, TypeAlias
 from ...detection.login import Login
 from ...errors import AuthenticationError, PlatformError, UnavailableError
 from ...flow import Deadline
-from ...transports.sockets import ServerSession, tls
+from ...transports.database_tls.policy import TlsMode, TlsPolicy
+from ...transports.sockets import ServerSession
 
 Reply: TypeAlias = "bytes | int | list[Reply] | None"
 
@@ -22,9 +23,6 @@ _FOR_NOW: Final = ("LOADING", "BUSY", "MASTERDOWN", "ERR max number of clients")
 class Redis(ServerSession):
     """A session, for the length of a ``with`` block, on the calling thread.
 
-    Args:
-        secure: whether the server speaks TLS; its certificate is verified.
-
     Raises:
         AuthenticationError: the server does not accept the password.  Any other reason is another error.
         UnavailableError: it cannot be reached, or takes no more connections.
@@ -32,8 +30,8 @@ class Redis(ServerSession):
         PlatformError: it refused something else, or TLS failed.
     """
 
-    def __init__(self, host: str, port: int, login: Login, secure: bool, deadline: Deadline) -> None:
-        super().__init__(host, port, deadline, partial(self._log_in, login, secure))
+    def __init__(self, host: str, port: int, login: Login, policy: TlsPolicy, deadline: Deadline) -> None:
+        super().__init__(host, port, deadline, partial(self._log_in, login, policy))
 
     def command(self, *words: str) -> Reply:
         """Send a command; returns the server's answer.
@@ -45,9 +43,9 @@ class Redis(ServerSession):
         self._stream.send(b"*%d\r\n" % len(raw) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in raw))
         return self._reply()
 
-    def _log_in(self, login: Login, secure: bool) -> None:
-        if secure:
-            self._stream.encrypt(tls("verify-full"))
+    def _log_in(self, login: Login, policy: TlsPolicy) -> None:
+        if policy.mode != TlsMode.DISABLE:
+            self._stream.encrypt(policy)
         self.command("AUTH", login.user or "default", login.password)
 
     def _reply(self) -> Reply:

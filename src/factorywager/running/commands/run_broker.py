@@ -135,8 +135,9 @@ class BrokeredRun:
             PlatformError: the broker cannot work.
             ArgumentValueError: a name of ``--give`` is not one of the variables.
         """
-        from ...broker.database import at_broker
+        from ...broker.database_url import at_broker
         from ...broker.environment import through
+        from ...transports.database_tls.client_defaults import select_tls_variables
 
         environment = dict(prepared.environment)
         given = {*map(spelled, self.given)}
@@ -155,12 +156,14 @@ class BrokeredRun:
             for name, value in environment.items()
             if value == parent.get(name) and name not in given and is_secret(name, value)
         ]
-        answer = self._process.hand_over(self._document(program))  # last, because the broker takes a while to start
+        tls_variables = select_tls_variables({**parent, **prepared.environment})
+        document = {**self._document(program), "tls_variables": tls_variables}
+        answer = self._process.hand_over(document)  # last, because the broker takes a while to start
         self._held, self._authorities = self._process.leave(), answer.file
         rules = [rule for name in self._placeholders for rule in declarations[name].requests]
         environment = through(environment, answer.proxy, answer.file, answer.replaced, rules)
         for variable, mark in self._placeholders.items():
-            if url := at_broker(self._values.get(variable), mark, answer.proxy):
+            if url := at_broker(self._values.get(variable), mark, answer.proxy, tls_variables):
                 # its reference has the placeholder too, and may be the only variable that does
                 environment |= {name: url.encode() for name, value in environment.items() if value == mark.encode()}
         if not self._is_told:

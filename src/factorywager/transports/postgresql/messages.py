@@ -18,6 +18,7 @@ ERROR: Final = b"E"
 READY: Final = b"Z"
 ROW: Final = b"D"
 KEY: Final = b"K"
+BEFORE_LOGIN: Final = (ERROR, b"N", b"v")  # may precede a login's success: errors, notices, the protocol's version
 
 # The demands of an authentication message
 DONE: Final = 0
@@ -66,9 +67,9 @@ def password(text: bytes) -> bytes:
     return message(b"p", text)
 
 
-def sasl_first(text: bytes) -> bytes:
+def sasl_first(mechanism: str, text: bytes) -> bytes:
     """The first message of a login by SCRAM."""
-    return message(b"p", b"SCRAM-SHA-256\0" + pack("!I", len(text)) + text)
+    return message(b"p", mechanism.encode() + b"\0" + pack("!I", len(text)) + text)
 
 
 def hashed(user: str, secret: str, salt: bytes) -> bytes:

@@ -2,57 +2,110 @@
 
 from __future__ import annotations
 
-from struct import unpack
+from typing import TYPE_CHECKING, Final
 
 from ...detection.login import Login
 from ...errors import PlatformError
+from ..database_tls.policy import TlsPolicy
 from . import messages
-from .scram import Scram
+
+if TYPE_CHECKING:
+    from ssl import SSLObject, SSLSocket
+
+    from .scram import Scram
+
+# As `require_auth` names them
+_METHODS: Final = {
+    messages.DONE: "none",
+    messages.WANTS_PASSWORD: "password",
+    messages.WANTS_MD5: "md5",
+    messages.WANTS_SASL: "scram-sha-256",
+}
 
 
 class PasswordProof:
-    """Answers what a server demands until it lets the user in.
+    """Answers a server's authentication requests, as far as the policy allows, until it lets the user in.
 
     Args:
         place: the server, for errors.
-        in_clear: whether it may get the password itself, over TLS.
+        channel: the TLS connection, if there is one.
+        in_clear: whether the server may get the password itself.
 
     Attributes:
-        is_given: whether it has demanded a proof, and got it.
+        is_given: whether the server has asked for a proof, and got it.
+        is_accepted: whether the server has let the user in.
     """
 
-    def __init__(self, login: Login, place: str, *, in_clear: bool = False) -> None:
+    def __init__(
+        self,
+        login: Login,
+        place: str,
+        policy: TlsPolicy,
+        channel: SSLSocket | SSLObject | None,
+        *,
+        in_clear: bool = False,
+    ) -> None:
         self._login = login
         self._place = place
+        self._policy = policy
+        self._channel = None if policy.channel_binding == "disable" else channel
         self._in_clear = in_clear
-        self._scram = Scram(login.password)
-        self.is_given = False
+        self._scram: Scram | None = None
+        self.is_given = self.is_accepted = False
 
     def answer(self, demand: bytes) -> bytes | None:
         """What to send for the body of an authentication message: perhaps nothing; ``None`` when the user is in.
 
         Raises:
-            PlatformError: the server wants another kind of login.
+            PlatformError: the server wants another kind of login, or one that the policy forbids.
             AuthenticationError: it cannot prove that it knows the password.
         """
-        user, password = self._login.user or "", self._login.password
-        (wanted,) = unpack("!I", demand[:4])
+        wanted, body = int.from_bytes(demand[:4]), demand[4:]
+        if self._scram is not None and not self.is_given:
+            return self._continue_scram(self._scram, wanted, body)
+        if self.is_given and wanted != messages.DONE:
+            raise PlatformError(f"{self._place} asks for a second login")
+        if not self.is_given:
+            self._check_method(wanted)
         match wanted:
             case messages.DONE:
+                self.is_accepted = True
                 return None
             case messages.WANTS_PASSWORD if self._in_clear:
                 self.is_given = True
-                return messages.password(password.encode() + b"\0")
+                return messages.password(self._login.password.encode() + b"\0")
             case messages.WANTS_MD5:
                 self.is_given = True
-                return messages.hashed(user, password, demand[4:])
+                return messages.hashed(self._login.user or "", self._login.password, body)
             case messages.WANTS_SASL:
-                return messages.sasl_first(self._scram.first())
-            case messages.SASL_GOES_ON:
-                return messages.password(self._scram.final(demand[4:]))
-            case messages.SASL_ENDS:
-                self._scram.check(demand[4:])
-                self.is_given = True
-                return b""
+                return self._begin_scram(body)
             case _:
                 raise PlatformError(f"{self._place} wants a login that is neither SCRAM nor MD5")
+
+    def _check_method(self, wanted: int) -> None:
+        allowed = self._policy.auth_methods
+        if allowed is not None and _METHODS.get(wanted) not in allowed:
+            raise PlatformError(f"{self._place} uses an authentication method that require_auth does not allow")
+        if wanted != messages.WANTS_SASL:
+            self._reject_unbound()
+
+    def _reject_unbound(self) -> None:
+        if self._policy.channel_binding == "require":
+            raise PlatformError(f"{self._place} does not offer channel binding, which channel_binding=require demands")
+
+    def _begin_scram(self, body: bytes) -> bytes:
+        from .scram import Scram  # scramp is slow to import
+
+        self._scram = Scram(self._login.password, body.decode("ascii", "replace").split("\0"), self._channel)
+        if not self._scram.mechanism.endswith("-PLUS"):
+            self._reject_unbound()
+        return messages.sasl_first(self._scram.mechanism, self._scram.first())
+
+    def _continue_scram(self, scram: Scram, wanted: int, body: bytes) -> bytes:
+        if wanted == messages.SASL_GOES_ON:
+            return messages.password(scram.final(body))
+        if wanted != messages.SASL_ENDS:
+            raise PlatformError(f"{self._place} abandoned SCRAM without proving that it knows the password")
+        scram.check(body)
+        self.is_given = True
+        return b""

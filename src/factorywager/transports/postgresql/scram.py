@@ -1,79 +1,93 @@
-"""SCRAM-SHA-256 (RFC 5802, RFC 7677): a login that shows the server no password, and the verifier that it keeps."""
+"""SCRAM-SHA-256 (RFC 5802, RFC 7677) as PostgreSQL uses it: the login, by scramp, and the verifier that it stores."""
 
 from __future__ import annotations
 
 import hashlib
 import hmac
 import os
-import unicodedata
-from base64 import b64decode, b64encode
-from typing import Final
+import re
+from base64 import b64encode
+from collections.abc import Collection
+from typing import TYPE_CHECKING, Final
+
+from scramp import ScramClient, ScramException
+from scramp.utils import saslprep
 
 from ...errors import AuthenticationError, PlatformError
 
-ROUNDS: Final = 4096  # PostgreSQL's own default; a random password needs no more
+if TYPE_CHECKING:
+    from ssl import SSLObject, SSLSocket
+
+ROUNDS: Final = 4096  # PostgreSQL's default, and the fewest that RFC 7677 and scramp accept
 _MOST_ITERATIONS: Final = 1_000_000  # a server may ask for any number, and this takes a second
+_MECHANISMS: Final = ("SCRAM-SHA-256", "SCRAM-SHA-256-PLUS")
 
 
 class Scram:
-    """One login, without channel binding: `first`, then `final` with the answer to that, then `check`.
+    """One login: `first`, then `final` with the server's answer, then `check`.
 
     Args:
-        nonce: only for the RFC's example.
+        offered: the server's mechanisms.
+        channel: the TLS connection to bind the login to, if the server supports that.
+
+    Raises:
+        PlatformError: no offered mechanism can be used.
     """
 
-    def __init__(self, password: str, nonce: str | None = None, user: str = "") -> None:
-        self._password = password
-        self._nonce = nonce or b64encode(os.urandom(18)).decode()
-        self._bare = f"n={user},r={self._nonce}"
-        self._signature = b""
+    def __init__(self, password: str, offered: Collection[str], channel: SSLSocket | SSLObject | None) -> None:
+        binding = None if channel is None else ("tls-server-end-point", channel)
+        try:
+            # PostgreSQL ignores the user name here, and uses that of the startup message.
+            self._client = ScramClient([name for name in _MECHANISMS if name in offered], "-", "", binding)
+        except ScramException as error:
+            raise PlatformError(f"cannot log in with SCRAM-SHA-256: {error}") from None
+        self._client.password = _prepare_password(password)  # its constructor rejects some that PostgreSQL accepts
+        self.mechanism: str = self._client.mechanism_name
 
     def first(self) -> bytes:
         """The client's first message."""
-        return f"n,,{self._bare}".encode()
+        return str(self._client.get_client_first()).encode()
 
     def final(self, challenge: bytes) -> bytes:
         """The client's last message.
 
         Raises:
-            PlatformError: the server does not speak this protocol.
+            PlatformError: the challenge is malformed, or its iteration count is out of range.
         """
+        count = re.search(rb",i=([0-9]{1,18})", challenge)
+        if count is not None and not ROUNDS <= int(count[1]) <= _MOST_ITERATIONS:
+            raise PlatformError(f"the server's SCRAM iteration count is not between {ROUNDS} and {_MOST_ITERATIONS}")
         try:
-            said = dict(part.split("=", 1) for part in challenge.decode().split(","))
-            nonce, salt, iterations = said["r"], b64decode(said["s"], validate=True), int(said["i"])
-        except (ValueError, KeyError):
+            self._client.set_server_first(challenge.decode())
+            return str(self._client.get_client_final()).encode()
+        except (ScramException, ValueError):
             raise PlatformError("the server's login is not SCRAM-SHA-256") from None
-        if not nonce.startswith(self._nonce) or not 1 <= iterations <= _MOST_ITERATIONS:
-            raise PlatformError("the server's login is not SCRAM-SHA-256")
-        client, server = _keys(self._password, salt, iterations)
-        without_proof = f"c=biws,r={nonce}"
-        signed = f"{self._bare},{challenge.decode()},{without_proof}".encode()
-        stored = hashlib.sha256(client).digest()
-        proof = bytes(a ^ b for a, b in zip(client, hmac.digest(stored, signed, "sha256"), strict=True))
-        self._signature = hmac.digest(server, signed, "sha256")
-        return f"{without_proof},p={b64encode(proof).decode()}".encode()
 
     def check(self, answer: bytes) -> None:
         """
         Raises:
-            AuthenticationError: the server does not know the password either.
+            AuthenticationError: the server does not know the password.
         """
-        if answer != b"v=" + b64encode(self._signature):
-            raise AuthenticationError("the server could not prove that it knows the password: it may be an impostor")
+        try:
+            self._client.set_server_final(answer.decode())
+        except (ScramException, ValueError):
+            raise AuthenticationError(
+                "the server could not prove that it knows the password: it may be an impostor"
+            ) from None
 
 
-def verifier(password: str, salt: bytes | None = None, rounds: int = ROUNDS) -> str:
-    """The text that PostgreSQL keeps of a password, made here, so that the server never sees the password itself."""
-    salt = os.urandom(16) if salt is None else salt
-    client, server = _keys(password, salt, rounds)
-    stored = hashlib.sha256(client).digest()
-    parts = [b64encode(part).decode() for part in (salt, stored, server)]
+def verifier(password: str, rounds: int = ROUNDS) -> str:
+    """The text that PostgreSQL stores for a password, made here, so that the server never sees the password itself."""
+    salt, rounds = os.urandom(16), max(rounds, ROUNDS)
+    salted = hashlib.pbkdf2_hmac("sha256", _prepare_password(password), salt, rounds)
+    client, server = (hmac.digest(salted, name, "sha256") for name in (b"Client Key", b"Server Key"))
+    parts = [b64encode(part).decode() for part in (salt, hashlib.sha256(client).digest(), server)]
     return f"SCRAM-SHA-256${rounds}:{parts[0]}${parts[1]}:{parts[2]}"
 
 
-def _keys(password: str, salt: bytes, iterations: int) -> tuple[bytes, bytes]:
-    """The client's key and the server's."""
-    # SASLprep (RFC 4013) leaves ASCII as it is; of the rest this is the part that matters
-    prepared = password if password.isascii() else unicodedata.normalize("NFKC", password)
-    salted = hashlib.pbkdf2_hmac("sha256", prepared.encode(), salt, iterations)
-    return hmac.digest(salted, b"Client Key", "sha256"), hmac.digest(salted, b"Server Key", "sha256")
+def _prepare_password(password: str) -> bytes:
+    """PostgreSQL uses a password as it is if SASLprep rejects it (its manual, "SCRAM-SHA-256 Authentication")."""
+    try:
+        return str(saslprep(password) or password).encode()
+    except ScramException:
+        return password.encode()

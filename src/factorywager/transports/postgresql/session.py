@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection
 from functools import partial
 from struct import unpack, unpack_from
 from typing import Final
@@ -10,6 +10,7 @@ from typing import Final
 from ...detection.login import Login
 from ...errors import AuthenticationError, PlatformError, UnavailableError
 from ...flow import Deadline
+from ..database_tls.policy import TlsMode, TlsPolicy
 from ..sockets import ServerSession
 from . import messages
 from .proof import PasswordProof
@@ -20,9 +21,6 @@ _LONGEST: Final = 1 << 20  # bytes of one message: an error, or a row of ours
 
 class PostgreSQL(ServerSession):
     """A session, for the length of a ``with`` block, on the calling thread.
-
-    Args:
-        options: those of a URL's query: ``sslmode`` and ``sslrootcert``, with the same meaning as for libpq.
 
     Attributes:
         process: the number of the server's process, as the server or a pooler before it says.
@@ -36,11 +34,17 @@ class PostgreSQL(ServerSession):
     """
 
     def __init__(
-        self, host: str, port: int, login: Login, database: str, options: Mapping[str, str], deadline: Deadline
+        self, host: str, port: int, login: Login, database: str, policy: TlsPolicy, deadline: Deadline
     ) -> None:
         self.process = 0
         self._is_known = False
-        super().__init__(host, port, deadline, partial(self._begin, login, database, options))
+        try:
+            super().__init__(host, port, deadline, partial(self._begin, login, database, policy))
+        except PlatformError:
+            if policy.mode != TlsMode.PREFER or not self._stream.is_untrusted:
+                raise
+            plain = policy._replace(mode=TlsMode.DISABLE)  # as libpq does
+            super().__init__(host, port, deadline, partial(self._begin, login, database, plain))
 
     def query(self, text: str) -> list[list[str | None]]:
         """The rows of a simple query.
@@ -51,18 +55,20 @@ class PostgreSQL(ServerSession):
         self._stream.send(messages.query(text))
         return self._until_ready()
 
-    def _begin(self, login: Login, database: str, options: Mapping[str, str]) -> None:
-        mode = options.get("sslmode", "prefer")
-        if mode not in ("disable", "allow"):
+    def _begin(self, login: Login, database: str, policy: TlsPolicy) -> None:
+        if policy.mode != TlsMode.DISABLE:
             self._stream.send(messages.ASK_FOR_TLS)
-            self._stream.encrypt_as(mode, options.get("sslrootcert"), offered=self._stream.read(1) == b"S")
+            if self._stream.read(1) == b"S":
+                self._stream.encrypt(policy)
+            else:
+                policy.check_unencrypted(self._stream.place)
         self._stream.send(messages.startup(login.user or "", database))
-        self._log_in(login)
+        self._log_in(login, policy)
         self._is_known = True
         self._until_ready()
 
-    def _log_in(self, login: Login) -> None:
-        proof = PasswordProof(login, self._stream.place)
+    def _log_in(self, login: Login, policy: TlsPolicy) -> None:
+        proof = PasswordProof(login, self._stream.place, policy, self._stream.tls)
         refusals = {messages.REFUSED}
         while True:
             kind, body = self._message(refusals)

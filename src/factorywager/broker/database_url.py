@@ -1,0 +1,55 @@
+"""`at_broker`: the URL that leads a program to its database through the broker."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final
+from urllib.parse import SplitResult, quote, unquote, urlsplit
+
+from ..errors import ArgumentValueError
+from ..matching.tls_names import is_tls_option
+from ..transports.database_tls.client_defaults import read_libpq_defaults
+from ..transports.database_tls.options import split_options
+from .database import POSTGRESQL, database_of
+
+# What overrides a client's own defaults for the unencrypted connection to the broker.
+_TO_BROKER: Final = {
+    "sslmode": "disable",
+    "channel_binding": "disable",
+    "require_auth": "password",
+}
+
+
+def at_broker(value: bytes | None, placeholder: str, proxy: str, environment: Mapping[str, str]) -> str | None:
+    """The URL that a program gets for a database's: it leads to the broker, which speaks TLS in its place.
+
+    Args:
+        proxy: the broker's URL.
+        environment: the variables from which the broker takes TLS defaults.
+    """
+    database = database_of(value)
+    if database is None:
+        return None
+    url, user = database.url, quote(database.login.user or "", safe="")
+    kept = [each for each in url.query.split("&") if each and not is_tls_option(unquote(each.partition("=")[0]))]
+    if database.engine == POSTGRESQL:
+        kept += _override_defaults(url, environment)
+    options = f"?{'&'.join(kept)}" if kept else ""
+    scheme = {"rediss": "redis", "valkeys": "valkey"}.get(url.scheme, url.scheme)
+    return f"{scheme}://{user}:{placeholder}@127.0.0.1:{urlsplit(proxy).port}{url.path}{options}"
+
+
+def _override_defaults(url: SplitResult, environment: Mapping[str, str]) -> list[str]:
+    """Options that stop a client from applying PGSSLMODE and the like to the broker, which enforces them itself.
+
+    They are only added where needed, because some clients reject libpq's options.
+    """
+    try:
+        sources = read_libpq_defaults(dict(split_options(url)).get("service"), environment)
+    except ArgumentValueError:
+        return []  # reported when the program connects
+    defaults = {name: text for _, options in sources for name, text in options}
+    overrides = {name: text for name, text in _TO_BROKER.items() if name in defaults}
+    if defaults.get("sslrootcert") == "system":  # libpq allows it with verify-full only
+        overrides |= {"sslmode": "disable", "sslrootcert": ""}
+    return [f"{name}={text}" for name, text in overrides.items()]

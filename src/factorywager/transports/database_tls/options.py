@@ -1,0 +1,262 @@
+"""`read_tls_policy`: the one place that interprets the TLS options of a database URL.
+
+Clients spell the same settings differently, so each option is first translated to a common setting.  Where options
+contradict each other, the stricter one wins.  An option that looks like TLS and is not known is an error: ignoring it
+could send a password to a server that the user's own client rejects.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any, Final, Literal
+from urllib.parse import SplitResult, unquote
+
+from ...errors import ArgumentValueError
+from ...matching.tls_names import is_tls_option, normalize_name
+from .client_defaults import read_libpq_defaults, read_mysql_defaults
+from .policy import TlsMode, TlsPolicy
+
+Engine = Literal["postgresql", "mysql", "redis", "amqp"]
+Settings = dict[str, Any]
+
+TLS_SCHEMES: Final = ("rediss", "valkeys", "amqps")
+_LIBPQ_MODES: Final = {
+    "disable": TlsMode.DISABLE,
+    "allow": TlsMode.DISABLE,  # libpq tries TLS second; we do not
+    "prefer": TlsMode.PREFER,
+    "require": TlsMode.REQUIRE,
+    "verify-ca": TlsMode.VERIFY_CA,
+    "verify-full": TlsMode.VERIFY_FULL,
+}
+_POSTGRESQL_MODES: Final = {
+    **_LIBPQ_MODES,
+    **{name.title().replace("-Ca", "CA").replace("-", ""): mode for name, mode in _LIBPQ_MODES.items()},  # Npgsql
+    "no-verify": TlsMode.REQUIRE,  # node-postgres
+}
+_MYSQL_MODES: Final = {  # in lower case
+    **{name.lower(): mode for name, mode in _POSTGRESQL_MODES.items()},
+    "disabled": TlsMode.DISABLE,
+    "none": TlsMode.DISABLE,
+    "preferred": TlsMode.PREFER,
+    "required": TlsMode.REQUIRE,
+    "verify_ca": TlsMode.VERIFY_CA,
+    "verify_identity": TlsMode.VERIFY_FULL,
+    "skip-verify": TlsMode.REQUIRE,  # Go's driver
+}
+_FLAGS: Final = {
+    **dict.fromkeys(("true", "1", "yes", "on"), True),
+    **dict.fromkeys(("false", "0", "no", "off"), False),
+}
+_NEGATED: Final = {word: not flag for word, flag in _FLAGS.items()}
+_CERT_REQUIREMENTS: Final = {
+    **dict.fromkeys(("none", "cert_none", "false", "0"), False),
+    **dict.fromkeys(("required", "cert_required", "optional", "cert_optional", "1", "2"), True),
+}
+_VERSIONS: Final = {"tlsv1": "TLSv1", "tlsv1.1": "TLSv1_1", "tlsv1.2": "TLSv1_2", "tlsv1.3": "TLSv1_3"}
+_AUTH_METHODS: Final = frozenset({"password", "md5", "gss", "sspi", "scram-sha-256", "oauth", "none"})
+
+# The keys of the next two tables are normalized option names.
+_TEXTS: Final = {
+    **dict.fromkeys(("sslrootcert", "rootcertificate", "sslca", "sslcapath", "sslcacerts", "sslcadata"), "ca"),
+    **dict.fromkeys(("cacertfile", "cafile", "capath", "attrsslca"), "ca"),
+    **dict.fromkeys(("sslcert", "sslcertfile", "certfile"), "cert"),
+    **dict.fromkeys(("sslkey", "sslkeyfile", "keyfile"), "key"),
+    **dict.fromkeys(("sslcrldir", "sslcrlpath"), "crl_dir"),
+    "sslcrl": "crl",
+    "sslpassword": "key_password",
+}
+_CHOICES: Final[Mapping[str, tuple[str, Mapping[str, Any]]]] = {
+    **dict.fromkeys(("sslverifycert", "sslverifyservercert", "verifyservercertificate"), ("verify", _FLAGS)),
+    **dict.fromkeys(("sslrejectunauthorized", "tlsrejectunauthorized"), ("verify", _FLAGS)),
+    **dict.fromkeys(("trustservercertificate", "noverifyssl"), ("verify", _NEGATED)),
+    **dict.fromkeys(("sslverifyidentity", "sslcheckhostname"), ("verify_host", _FLAGS)),
+    "sslcertreqs": ("verify", _CERT_REQUIREMENTS),
+    "sslaccept": ("verify", {"strict": True, "accept_invalid_certs": False}),
+    "verify": ("verify", {"verify_peer": True, "verify_none": False}),
+    "requiressl": ("encrypt", _FLAGS),
+    "ssldisabled": ("enable", _NEGATED),
+    "skipssl": ("enable", _NEGATED),
+    "sslminprotocolversion": ("min_version", _VERSIONS),
+    "sslmaxprotocolversion": ("max_version", _VERSIONS),
+    "channelbinding": ("channel_binding", {word: word for word in ("disable", "prefer", "require")}),
+    "sslcertmode": ("send_cert", {"allow": True, "disable": False}),
+    # These values change nothing about what a server must prove.
+    "gssencmode": ("", {"disable": None, "prefer": None}),
+    "sslnegotiation": ("", {"postgres": None}),
+    "sslsni": ("", _FLAGS),
+    "sslcompression": ("", _FLAGS),
+}
+_SWITCHES: Final = ("ssl", "tls", "usessl", "usetls", "sslenabled", "tlsenabled", "enablessl", "enabletls")
+# For these settings, the larger value is the stricter one.
+_ORDERED: Final = ("mode", "enable", "encrypt", "verify", "verify_host", "channel_binding", "min_version")
+
+
+def read_tls_policy(engine: Engine, url: SplitResult, environment: Mapping[str, str]) -> TlsPolicy:
+    """The TLS policy for a URL.  Its options override the defaults in the client's variables and files.
+
+    Raises:
+        ArgumentValueError: a mode or a TLS option is unknown, or cannot be enforced.
+    """
+    options = split_options(url)
+    sources = []
+    if engine == "postgresql":
+        sources = read_libpq_defaults(dict(options).get("service"), environment)
+    elif engine == "mysql":
+        sources = read_mysql_defaults(environment)
+    defaults: Settings = {}
+    for source, pairs in sources:
+        defaults |= _parse_options(engine, pairs, source)
+    own = _parse_options(engine, options, "the connection string")
+    if url.scheme.partition("+")[0] in TLS_SCHEMES:
+        own["enable"] = True
+    if "mode" not in own and (own.get("enable") or own.get("verify") or "ca" in own):
+        # The URL asks for TLS, so a default mode may only make it stricter.
+        own["mode"] = max(_choose_mode(engine, own), defaults.get("mode", TlsMode.DISABLE))
+    return _build_policy(engine, defaults | own)
+
+
+def split_options(url: SplitResult) -> list[tuple[str, str]]:
+    """A URL's options, split as libpq does: ``+`` and ``#`` are ordinary characters."""
+    query = f"{url.query}#{url.fragment}" if url.fragment else url.query
+    pairs = (option.partition("=") for option in query.split("&") if option)
+    return [(unquote(name), unquote(value)) for name, _, value in pairs]
+
+
+def _parse_options(engine: Engine, options: Iterable[tuple[str, str]], source: str) -> Settings:
+    settings: Settings = {}
+    for name, text in options:
+        if not is_tls_option(name):
+            continue
+        shown = name if re.fullmatch(r"[A-Za-z_. -]{1,40}", name) else "a TLS option"
+        try:
+            translated = list(_translate_option(engine, normalize_name(name), text))
+        except LookupError:
+            raise ArgumentValueError(
+                f"{shown} in {source} is not a supported TLS option",
+                hint="correct or remove it; the documentation lists the supported options under Database TLS",
+            ) from None
+        except ValueError as error:
+            raise ArgumentValueError(f"{shown} in {source} has an unsupported value; use {error}") from None
+        for setting, value in translated:
+            if setting in _ORDERED:
+                settings[setting] = max(value, settings.get(setting, value))
+            elif setting and settings.setdefault(setting, value) != value:
+                raise ArgumentValueError(f"{shown} in {source} contradicts an earlier option; remove one of them")
+    return settings
+
+
+def _translate_option(engine: Engine, name: str, text: str) -> Iterator[tuple[str, Any]]:
+    """The settings that one option stands for.
+
+    Raises:
+        LookupError: the option is unknown.
+        ValueError: its value is unknown; the message lists valid ones.
+    """
+    if name in _SWITCHES and text.startswith("{"):  # mysql2: ssl={"rejectUnauthorized":true}
+        try:
+            members = json.loads(text)
+        except (ValueError, RecursionError):
+            raise ValueError("a JSON object") from None
+        yield "enable", True
+        for member, value in members.items():
+            yield from _translate_option(engine, f"ssl{normalize_name(member)}", str(value))
+    elif name in _SWITCHES and text.lower() in _FLAGS:
+        # JDBC's useSSL=true does not verify the server.
+        yield "encrypt" if (engine, name) == ("mysql", "usessl") else "enable", _FLAGS[text.lower()]
+    elif name in _SWITCHES or name == "sslmode":
+        yield "mode", _parse_mode(engine, text)
+    elif name in _TEXTS:
+        if text:
+            yield _TEXTS[name], text
+    elif name == "requireauth":
+        if text:
+            yield "auth_methods", _parse_auth_methods(text)
+    elif name == "tlsversion":
+        versions = [_choose(_VERSIONS, each.strip()) for each in text.split(",")]
+        yield from (("min_version", min(versions)), ("max_version", max(versions)))
+    else:
+        setting, choices = _CHOICES[name]
+        yield setting, _choose(choices, text)
+        if name.endswith("rejectunauthorized"):  # a member of Node's `ssl` object, whose presence turns TLS on
+            yield "enable", True
+
+
+def _choose(choices: Mapping[str, Any], text: str) -> Any:
+    if text.lower() not in choices:
+        raise ValueError(f"one of: {', '.join(choices)}")
+    return choices[text.lower()]
+
+
+def _parse_mode(engine: Engine, text: str) -> TlsMode:
+    if engine == "mysql":
+        if text.lower() not in _MYSQL_MODES:
+            raise ValueError("one of: DISABLED, PREFERRED, REQUIRED, VERIFY_CA, VERIFY_IDENTITY")
+        return _MYSQL_MODES[text.lower()]
+    if text not in _POSTGRESQL_MODES:
+        raise ValueError(f"one of: {', '.join(_LIBPQ_MODES)}")
+    return _POSTGRESQL_MODES[text]
+
+
+def _parse_auth_methods(text: str) -> frozenset[str]:
+    """``require_auth``: a list of allowed methods, or of excluded ones with a leading ``!``."""
+    words = frozenset(text.split(","))
+    if words <= _AUTH_METHODS:
+        return words
+    if words <= {f"!{method}" for method in _AUTH_METHODS}:
+        return _AUTH_METHODS - {word[1:] for word in words}
+    raise ValueError(f"a list of: {', '.join(sorted(_AUTH_METHODS))}")
+
+
+def _choose_mode(engine: Engine, settings: Settings, *, ca_implies_tls: bool = True) -> TlsMode:
+    verified = TlsMode.VERIFY_CA if settings.get("verify_host") is False else TlsMode.VERIFY_FULL
+    if "mode" in settings:
+        mode: TlsMode = settings["mode"]
+    elif settings.get("enable"):
+        mode = TlsMode.REQUIRE if settings.get("verify") is False else verified
+    elif settings.get("ca") == "system":
+        mode = TlsMode.VERIFY_FULL
+    elif "ca" in settings and ca_implies_tls:
+        mode = TlsMode.VERIFY_CA if engine in ("postgresql", "mysql") else verified
+    else:
+        mode = TlsMode.PREFER if engine in ("postgresql", "mysql") else TlsMode.DISABLE
+    if settings.get("enable") or settings.get("encrypt"):
+        mode = max(mode, TlsMode.REQUIRE)
+    if settings.get("enable") and engine in ("redis", "amqp") and settings.get("verify") is not False:
+        mode = max(mode, verified)  # their clients have no `sslmode` that could turn verification off
+    if settings.get("verify") or settings.get("verify_host"):
+        mode = max(mode, verified)
+    return mode
+
+
+def _build_policy(engine: Engine, settings: Settings) -> TlsPolicy:
+    # libpq's default CA file is used if there is TLS, and does not require it.
+    mode = _choose_mode(engine, settings, ca_implies_tls=engine != "postgresql")
+    if mode == TlsMode.PREFER and engine in ("redis", "amqp"):
+        raise ArgumentValueError("this protocol cannot negotiate TLS, so `prefer` has no meaning; remove that option")
+    ca, cert, key = (settings.get(name) for name in ("ca", "cert", "key"))
+    if engine != "postgresql" and settings.get("verify") is False and mode < TlsMode.VERIFY_CA:
+        ca = None
+    if ca == "system":
+        if mode < TlsMode.VERIFY_FULL:
+            raise ArgumentValueError("sslrootcert=system requires sslmode=verify-full")
+        ca = None
+    elif ca is None and mode == TlsMode.VERIFY_CA and engine in ("postgresql", "mysql"):
+        raise ArgumentValueError(
+            "verifying the CA without the host name needs a CA file: add sslrootcert=FILE, or use sslmode=verify-full"
+        )
+    if engine != "postgresql" and (settings.get("channel_binding") == "require" or "auth_methods" in settings):
+        raise ArgumentValueError("channel_binding and require_auth are PostgreSQL options; remove them")
+    return TlsPolicy(
+        mode,
+        ca,
+        tuple(settings[name] for name in ("crl", "crl_dir") if name in settings),
+        cert if settings.get("send_cert", True) else None,
+        key,
+        settings.get("key_password"),
+        settings.get("min_version"),
+        settings.get("max_version"),
+        settings.get("channel_binding", "prefer"),
+        settings.get("auth_methods"),
+    )

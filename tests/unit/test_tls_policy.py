@@ -1,0 +1,85 @@
+"""How TLS options combine.  The tests with real servers and clients are in tests/broker and tests/rotation."""
+
+from __future__ import annotations
+
+from urllib.parse import urlsplit
+
+import pytest
+
+from factorywager.errors import ArgumentValueError
+from factorywager.matching.accesses import accesses
+from factorywager.transports.database_tls.options import read_tls_policy
+from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
+
+
+def read_policy(url: str, **environment: str) -> TlsPolicy:
+    engine = next(name for name in ("postgresql", "mysql", "redis", "amqp") if url.startswith(name))
+    return read_tls_policy(engine, urlsplit(url), environment)
+
+
+@pytest.mark.parametrize(
+    ("url", "mode", "ca"),
+    [
+        ("postgresql://db/x?schema=public&pgbouncer=true", TlsMode.PREFER, None),
+        ("postgresql://db/x?sslrootcert=a+b.pem", TlsMode.VERIFY_CA, "a+b.pem"),
+        ("postgresql://db/x?sslmode=verify-full&sslmode=disable", TlsMode.VERIFY_FULL, None),
+        ("postgresql://db/x?application_name=a#b&sslmode=verify-full", TlsMode.VERIFY_FULL, None),
+        ("postgresql://db/x?ssl=true&sslmode=disable", TlsMode.REQUIRE, None),
+        ("postgresql://db/x?sslmode=no-verify", TlsMode.REQUIRE, None),
+        ("mysql://db/x?useSSL=false&verifyServerCertificate=false", TlsMode.PREFER, None),
+        ("mysql://db/x?ssl-mode=DISABLED", TlsMode.DISABLE, None),
+        ("mysql://db/x?ssl-mode=REQUIRED&ssl-ca=ca.pem", TlsMode.REQUIRE, "ca.pem"),
+        ('mysql://db/x?ssl={"rejectUnauthorized":false}', TlsMode.REQUIRE, None),
+        ("mysql://db/x?tls=skip-verify", TlsMode.REQUIRE, None),
+        ("redis://cache/0", TlsMode.DISABLE, None),
+        ("redis://cache/0?ssl=true", TlsMode.VERIFY_FULL, None),
+        ("rediss://cache/0?ssl=false&sslmode=disable", TlsMode.VERIFY_FULL, None),
+        ("rediss://cache/0?ssl_check_hostname=false&ssl_ca_certs=ca.pem", TlsMode.VERIFY_CA, "ca.pem"),
+        ("amqps://queue/?cacertfile=ca.pem&verify=verify_peer&heartbeat=30", TlsMode.VERIFY_FULL, "ca.pem"),
+    ],
+)
+def test_the_policy_of_a_url(url: str, mode: TlsMode, ca: str | None) -> None:
+    assert read_policy(url)[:2] == (mode, ca)
+
+
+def test_a_default_cannot_weaken_a_url() -> None:
+    assert read_policy("postgresql://db/x?ssl=true", PGSSLMODE="disable").mode == TlsMode.VERIFY_FULL
+
+
+@pytest.mark.parametrize(
+    "url",
+    [
+        "postgresql://db/x?sslmode=made-up-secret",
+        "postgresql://db/x?sslfactory=made-up-secret",
+        "postgresql://db/x?ssl_made-up-secret1",
+        "postgresql://db/x?service=made-up-secret",
+        "postgresql://db/x?require_auth=md5,!password",
+        "mysql://db/x?ssl={made-up-secret",
+        "mysql://db/x?ssl-ca=made-up-secret&ssl_ca=other",
+        "mysql://db/x?trustCertificateKeyStorePassword=made-up-secret",
+        "mysql://db/x?channel_binding=require",
+        "redis://cache/0?sslmode=prefer",
+    ],
+)
+def test_what_cannot_be_enforced_is_an_error_without_its_value(url: str) -> None:
+    with pytest.raises(ArgumentValueError) as caught:
+        read_policy(url)
+    assert "made-up-secret" not in f"{caught.value} {caught.value.hint}"
+
+
+def test_a_remote_server_gets_no_cleartext_password_over_opportunistic_tls() -> None:
+    assert not read_policy("postgresql://db/x").allows_cleartext_password(encrypted=True, local=False)
+    assert read_policy("postgresql://db/x?sslmode=require").allows_cleartext_password(encrypted=True, local=False)
+
+
+@pytest.mark.parametrize(
+    ("text", "options"),
+    [
+        ("postgresql://a:b@db/x?sslrootcert=C:/certs/ca.pem&schema=x", {"sslrootcert": "C:/certs/ca.pem"}),
+        ('{"user": "a", "password": "b", "service": "billing", "ssl": {"ca": "ca.pem"}}', {"ssl.ca": "ca.pem"}),
+        ("PGUSER=a\nPGPASSWORD=b\nPGSSLMODE=require\nREDIS_TLS=1\nSSL_CERT_FILE=x", {"sslmode": "require"}),
+    ],
+)
+def test_the_tls_options_of_an_entry(text: str, options: dict[str, str]) -> None:
+    (access,) = accesses(text)
+    assert dict(access.tls_options) == options
