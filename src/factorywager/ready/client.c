@@ -82,6 +82,7 @@ static void execute_plain(char **argv) {
         snprintf(path, sizeof path, "%.*sfactorywager-plain", slash ? (int)(slash + 1 - places[i]) : 0, places[i]);
         execv(path, argv);
     }
+    execvp("factorywager-plain", argv); /* this file is a copy, for example in ~/bin */
 }
 
 /* Become the plain program.  `option`, if there is one, tells it what has happened here (plain.py). */
