@@ -1,4 +1,4 @@
-"""The limits on names and patterns."""
+"""The limits on names and patterns, and text that looks like syntax."""
 
 from __future__ import annotations
 
@@ -92,3 +92,10 @@ def test_advice_works_for_a_name_that_looks_like_an_option(command: CommandLine)
     done = command("scan", "notes")
     advice = re.findall(r"`(?:fw|factorywager) (revoke .*?)`", " ".join((done.out.decode() + done.err).split()))[0]
     assert command(*shlex.split(advice), "--done").status == 0
+
+
+def test_braces_in_a_setting_are_text_for_init(command: CommandLine) -> None:
+    (command.directory / ".env").write_text("GREETING='Hello {{name}}'\nAPI_TOKEN={{ vault_api_token }}\n")
+    assert command("init").status == 0
+    assert command("run", "--", "printenv", "GREETING").out == b"Hello {{name}}\n"
+    assert command("run", "--", "printenv", "API_TOKEN").out == b""

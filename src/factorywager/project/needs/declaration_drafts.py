@@ -151,6 +151,9 @@ class Drafts:
         if proposed is not None:
             draft.types.append(proposed)
         judgement = judge(name, found.value, secret=found.secret, example=example)
+        if judgement.stays and "{{" in found.value and named(name, "") is not True:
+            around = judge(name, re.sub(r"\{\{[^{}]*\}\}", "", found.value))  # loaders pass {{…}} on as text
+            judgement = around if around.why_not == "configuration" else judgement
         if judgement.suspicion is not None or _WITH_PASSWORD.search(found.value):
             draft.is_secret.append(True)
         elif judgement.why_not == "configuration" or judgement.why_not.startswith("public"):
