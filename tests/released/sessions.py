@@ -2,8 +2,8 @@
 
     PYTHONPATH=src:tests python -m released.sessions COMMIT PROGRAM          in the root of today's checkout
 
-PROGRAM is the released ``factorywager``, with that release's ``python`` beside it.  Each example runs twice in a new home
-directory: in a plain folder, and in a project.  The result is ``COMMIT/sessions.json``.
+PROGRAM is the released ``factorywager``, with that release's ``python`` beside it.  Each example runs twice in a new
+home directory: in a plain folder, and in a project.  The result is ``COMMIT/sessions.json``.
 
 A line is a command without the program's name, or one of: ``cd DIR``, ``mv DIR DIR``, ``cat FILE``, ``> FILE LINE…``
 (write), ``>> FILE LINE…`` (append) and ``python CODE``.  ``<<< TEXT`` at the end is standard input.  Standard output is

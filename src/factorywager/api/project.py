@@ -286,8 +286,8 @@ def read_imported(path: str, commented: Sequence[str] = ()) -> Flow[dict[str, st
     """The stored values that `import` or `migrate --replace` took out of one dotenv file; none outside a project.
 
     Args:
-        commented: the variables whose references are comments in the file.  In a project without ``[dotenv]``, `migrate`
-            has done that to the ones that the manifest declares.
+        commented: the variables whose references are comments in the file.  In a project without ``[dotenv]``,
+            `migrate` has done that to the ones that the manifest declares.
     """
     call = ProjectCall({"directory": os.path.dirname(os.path.abspath(path))})
     try:

@@ -18,7 +18,7 @@ from .processes import python
 
 KINDS: Final = ("systemd", "cron", "launchd", "task-scheduler")
 
-# What a scheduler's syntax cannot carry: control characters, and bytes that are not UTF-8; for cmd.exe also its operators.
+# What a scheduler cannot carry: control characters, and bytes that are not UTF-8; for cmd.exe also its operators.
 _UNWRITABLE: Final = re.compile(r"[\x00-\x1f\x7f\ud800-\udfff]")
 _UNWRITABLE_FOR_CMD: Final = re.compile(r'[\x00-\x1f\x7f\ud800-\udfff"%&^|<>]')
 

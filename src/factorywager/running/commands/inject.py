@@ -1,8 +1,8 @@
 """Fills in a template: `{{ NAME }}` with a declared value, `{{ fw://SERVICE/NAME }}` with an entry's value.
 
 `{{ NAME|percent }}` encodes the value for a URL; other filters are base64, json and shell.  Write `{{{{` for a
-literal `{{`.  The result goes to standard output, and ends with a newline.  With `--output`, it goes unchanged to a file
-that only you can read; a file that git tracks is refused, because the next commit would publish the values.
+literal `{{`.  The result goes to standard output, and ends with a newline.  With `--output`, it goes unchanged to a
+file that only you can read; a file that git tracks is refused, because the next commit would publish the values.
 """
 
 from __future__ import annotations
