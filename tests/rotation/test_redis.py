@@ -233,12 +233,13 @@ def test_users_in_the_main_file_are_rewritten_only_if_that_can_be_seen(
     config.write_text(f"include {tmp_path}/limits.conf\nrequirepass {FIRST}\n{WORKER}\n")
     (tmp_path / "limits.conf").write_text("maxclients 100\n")
     ref = store("cache", other(str(config)))
+    mine = rotations()
     for _ in range(2):
-        run(rotations().rotate(Task(ref, "redis", {})))
+        run(mine.rotate(Task(ref, "redis", {})))
     assert _client(other(str(config)).replace(FIRST, login_of(stored(ref)).password))
     monkeypatch.setattr("factorywager.rotation.drivers.redis_config.is_here", lambda host: False)
     with pytest.raises(ConflictError, match="users that may come from an included file"):
-        run(rotations().rotate(Task(ref, "redis", {})))
+        run(mine.rotate(Task(ref, "redis", {})))
 
 
 def test_a_file_that_cannot_be_written(other: Callable[..., str], tmp_path: Path) -> None:
