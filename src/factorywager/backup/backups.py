@@ -1,4 +1,4 @@
-"""Backups that this computer makes: the time of the last one, their names in a folder, and the removal of old ones.
+"""Backups that this computer makes: the time of the last one, and their names in a folder.
 
 A backup of another computer is left alone.
 """
@@ -14,9 +14,9 @@ from zlib import crc32
 
 from ..errors import StoreError, UnavailableError
 from ..model.home import default_home, records_home
-from ..transports.files.private import create_private, make_directory, read_private, remove
+from ..transports.files.private import create_private, discard, make_directory, read_private
 
-_ROOM: Final = "backups"
+ROOM: Final = "backups"
 _IDENTITY: Final = "this-home"  # no store has such a name
 _IDENTITY_BYTES: Final = 16
 _DAY: Final = timedelta(days=1)
@@ -41,13 +41,13 @@ def identity() -> bytes:
     """Random bytes that only this home has, by which its backups are known among others; see `identify`."""
     found = bytearray(_IDENTITY_BYTES)
     with suppress(StoreError):
-        read_private(records_home(_ROOM, _IDENTITY), memoryview(found))
+        read_private(records_home(ROOM, _IDENTITY), memoryview(found))
     return bytes(found)
 
 
 def _make(name: str, content: bytes) -> str:
     """The path of a file, which is made unless it is there."""
-    path = records_home(_ROOM, name)
+    path = records_home(ROOM, name)
     for directory in (os.path.dirname(os.path.dirname(path)), os.path.dirname(path)):
         make_directory(directory)
     with suppress(FileExistsError):
@@ -61,7 +61,7 @@ def latest(store: str) -> datetime | None:
     .. versionadded:: 1.4
     """
     try:
-        made = datetime.fromtimestamp(os.stat(records_home(_ROOM, store)).st_mtime, UTC)
+        made = datetime.fromtimestamp(os.stat(records_home(ROOM, store)).st_mtime, UTC)
     except (OSError, UnavailableError):
         return None
     return None if made > datetime.now(UTC) + _DAY else made
@@ -76,22 +76,37 @@ def new_name(store: str) -> str:
     return f"{_beginning(store)}{now:%Y-%m-%d-%H%M%S}-{now.microsecond // 1000:03}.age"
 
 
-def prune(folder: str, store: str, keep: int, made: str) -> list[str]:
-    """Remove the older backups of this computer's store; returns their names.
+def list_newest_first(folder: str, store: str, made: str) -> list[str]:
+    """The names of this computer's backups of a store.
 
     Args:
-        keep: how many are left.
         made: the name of the one that was just made.  Those with a later date are older: a clock was wrong.
-
-    Raises:
-        AccessDeniedError, PlatformError: one cannot be removed.
     """
     ours = re.compile(re.escape(_beginning(store)) + r"\d{4}-\d\d-\d\d-\d{6}-\d{3}\.age")
     found = [name for name in os.listdir(folder) if ours.fullmatch(name)]
-    old = sorted(found, key=lambda name: (name <= made, name))[:-keep]
-    for name in old:
-        remove(f"{folder}{os.sep}{name}")
-    return old
+    return sorted(found, key=lambda name: (name <= made, name), reverse=True)
+
+
+def note_spared(store: str, folder: str, name: str | None) -> None:
+    """Record for `status` which backup in a folder has entries that have vanished since, or that none has.
+
+    Raises:
+        StoreError, OSError: that cannot be recorded.
+    """
+    if name is not None or os.path.dirname(find_spared(store) or "") == folder:
+        discard(records_home(ROOM, f"{store}.spared"))
+    if name is not None:
+        _make(f"{store}.spared", os.fsencode(os.path.join(folder, name)))
+
+
+def find_spared(store: str) -> str | None:
+    """The path that `note_spared` recorded, while that backup exists."""
+    try:
+        with open(records_home(ROOM, f"{store}.spared"), "rb") as file:
+            path = os.fsdecode(file.read())
+    except (OSError, UnavailableError):
+        return None
+    return path if os.path.isfile(path) else None
 
 
 def _beginning(store: str) -> str:

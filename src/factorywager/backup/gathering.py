@@ -24,6 +24,7 @@ from ..stores.provider import is_native
 from ..stores.whole import Copies, WholeEntry
 from .lines import BackupEntry, Folder, Piece, is_users
 from .records import ROOMS, RecordKind
+from .retention import hash_entry
 
 if TYPE_CHECKING:
     from ..operations import Operations
@@ -40,6 +41,7 @@ class Gathering:
 
     Attributes:
         entries: how many, without the program's records.
+        hashes: of these entries, for the backup's index.
         runs: how many of each kind can be resumed or undone.
         lost: a clause for each thing that could not be read.
     """
@@ -47,6 +49,7 @@ class Gathering:
     def __init__(self, operations: Operations) -> None:
         self._operations = operations.internally("a backup").declared()
         self.entries = 0
+        self.hashes: list[str] = []
         self.runs: Counter[str] = Counter()
         self.lost: list[str] = []
 
@@ -68,7 +71,10 @@ class Gathering:
                 continue
             if whole.lost:
                 self.lost.append(f"{whole.lost} former value{'s' * (whole.lost > 1)} of {whole.ref} cannot be read")
-            self.entries += is_users(whole.ref)
+            if is_users(whole.ref):
+                self.entries += 1
+                # other stores may give an entry a new creation date with each value
+                self.hashes.append(hash_entry(whole.ref, whole.created if store.name == "vault" else None))
             yield BackupEntry(whole)
         if not self.entries and not self.lost:
             raise self._operations.error(

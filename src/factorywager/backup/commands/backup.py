@@ -23,7 +23,7 @@ from ...errors import ArgumentValueError, CorruptError, NotFoundError, StoreErro
 from ...model.home import default_home
 from ...stores.provider import is_alone
 from ...transports.timers import KINDS, Timer, digest
-from .. import backups
+from .. import backups, retention
 from ..file import rehearse, save
 from ..gathering import Gathering
 from ..lines import Head, encoded
@@ -98,13 +98,20 @@ def run(session: Session, options: Options) -> Result[BackupMade]:
         size = sum(map(len, lines))
     else:
         size = save(place, recipients, lines, over=options.force and not is_folder)
+        if is_folder:
+            retention.write_index(os.path.basename(place), gathering.hashes)
         if is_alone(session.store) and not gathering.lost:
             with suppress(StoreError, OSError):  # the backup is made, whether or not `status` knows of it
                 backups.note(session.store)
-    removed = []
+    removed: Sequence[str] = ()
     is_safe = not gathering.lost and not (sheets and options.json)  # the words come last, and may not be read
     if options.keep is not None and is_safe and not options.dry_run:
-        removed = backups.prune(options.file, session.store, options.keep, os.path.basename(place))
+        removed, spared = retention.prune(options.file, session.store, options.keep, os.path.basename(place))
+        for name in spared:
+            session.output.warning(
+                f"kept {os.path.join(options.file, name)}: later backups lack most of its entries. "
+                "Restore it with `fw vault restore`, or delete it"
+            )
     entries = f"{gathering.entries} {'entry' if gathering.entries == 1 else 'entries'}"
     notes = [f"{options.done('saved', 'save')} {entries} of the {session.store} store in {place}", *gathering.lost]
     if removed:

@@ -1,0 +1,102 @@
+"""Decides which old backups can be removed, so that a lost store does not push out every backup that has its entries.
+
+Backups are encrypted to keys that may not be on this computer, so the home keeps an index of each: a short hash for
+every entry.  The hash covers no value.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from hashlib import blake2b
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from ..errors import StoreError
+from ..model.home import records_home
+from ..model.stored_format import StoredFormat
+from ..transports.files.private import create_whole, discard, make_directory, remove
+from . import backups
+
+if TYPE_CHECKING:
+    from datetime import datetime
+
+    from ..model import Ref
+
+FORMAT: Final = StoredFormat("the index of a backup", 1)
+
+_LARGER: Final = 1.25  # a store only shrinks by deletions, but a backup also varies with its recipients and records
+
+
+class Pruning(NamedTuple):
+    """The names of the backups beyond the number to keep.
+
+    Attributes:
+        spared: those that stay because most of their entries are in no later backup, the newest first.
+    """
+
+    removed: Sequence[str] = ()
+    spared: Sequence[str] = ()
+
+
+def hash_entry(ref: Ref, created: datetime | None) -> str:
+    """Identify an entry in an index.  With ``created``, a new entry under the name of a lost one is a different one."""
+    return blake2b(repr((*ref, created and created.timestamp())).encode(), digest_size=8).hexdigest()
+
+
+def write_index(name: str, hashes: Iterable[str]) -> None:
+    """Record the entries of a backup.  If that fails, `prune` falls back on its size."""
+    with suppress(StoreError, OSError):
+        path = _locate_index(name)
+        make_directory(os.path.dirname(path))
+        create_whole(path, " ".join([str(FORMAT.number), *hashes, "end"]).encode())
+
+
+def prune(folder: str, store: str, keep: int, made: str) -> Pruning:
+    """Remove this computer's older backups of a store, except those whose entries have mostly vanished since.
+
+    Args:
+        keep: how many recent ones stay.
+        made: the name of the one that was just made.
+
+    Raises:
+        AccessDeniedError, PlatformError: one cannot be removed.
+    """
+    covered: set[str] = set()
+    largest = 0
+    removed, spared = [], []
+    for number, name in enumerate(backups.list_newest_first(folder, store, made)):
+        path = os.path.join(folder, name)
+        try:
+            size = os.path.getsize(path)
+        except FileNotFoundError:  # another run has just removed it
+            continue
+        index = _read_index(name)
+        if number >= keep:
+            is_needed = size > largest * _LARGER if index is None else 2 * len(index - covered) > len(index)
+            if not is_needed:
+                remove(path)
+                with suppress(StoreError, OSError):
+                    discard(_locate_index(name))
+                removed.append(name)
+                continue
+            spared.append(name)
+        covered |= index or set()
+        largest = max(largest, size)
+    with suppress(StoreError, OSError):
+        backups.note_spared(store, os.path.realpath(folder), spared[0] if spared else None)
+    return Pruning(removed[::-1], spared)
+
+
+def _read_index(name: str) -> set[str] | None:
+    """The hashes of a backup's entries; ``None`` if it has no usable index."""
+    with suppress(StoreError, OSError, ValueError), open(_locate_index(name), encoding="ascii") as file:
+        number, *hashes, end = file.read().split()
+        FORMAT.checked(number)
+        if end == "end":
+            return set(hashes)
+    return None
+
+
+def _locate_index(name: str) -> str:
+    return os.path.join(records_home(backups.ROOM, "indexes"), f"{name}.index")

@@ -1,0 +1,78 @@
+"""`--keep` does not remove the last backup from before a store was lost."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+
+from harness.backups import KEY
+from harness.command_line import CommandLine
+
+pytestmark = pytest.mark.long
+
+_NAMES = ("db-password", "stripe-key", "github-token")
+
+
+def _fill(command: CommandLine, *names: str, value: bytes = b"made-up") -> None:
+    (command.directory / "backups").mkdir(exist_ok=True)
+    for name in names:
+        assert command("set", name, stdin=value).status == 0
+
+
+def _back_up(command: CommandLine) -> str:
+    done = command("vault", "backup", "backups", "--to", str(KEY.public), "--keep", "1", "--json")
+    assert done.status == 0, done.err
+    return str(json.loads(done.out)["file"])
+
+
+def _list(command: CommandLine) -> set[str]:
+    return {f"backups/{path.name}" for path in (command.directory / "backups").iterdir()}
+
+
+def _lose_vault(command: CommandLine) -> None:
+    for path in Path(command.env["FACTORYWAGER_HOME"]).glob("vault*"):
+        path.unlink()
+
+
+@pytest.mark.parametrize("anew", [("one",), _NAMES, ("a", "b", "c", "d")], ids=["one", "same names", "more"])
+def test_the_last_backup_of_a_lost_store_stays_until_it_is_restored(command: CommandLine, anew: tuple[str]) -> None:
+    _fill(command, *_NAMES)
+    _back_up(command)
+    good = _back_up(command)
+    _lose_vault(command)
+    _fill(command, *anew, value=b"other")
+    _back_up(command)
+    latest = _back_up(command)
+    assert _list(command) == {good, latest}
+    assert good in command("vault", "backup", "backups", "--to", str(KEY.public), "--keep", "1").err
+    status = command("status")
+    assert good in status.out.decode() + status.err
+    (command.directory / "key").write_text(f"{KEY}\n")
+    assert command("vault", "restore", good, "--key", "key").status == 0
+    if anew != _NAMES:
+        latest = _back_up(command)
+        assert _list(command) == {latest}
+        status = command("status")
+        assert "backups" not in status.out.decode() + status.err
+
+
+def test_a_backup_of_an_earlier_version_is_judged_by_its_size(command: CommandLine) -> None:
+    _fill(command, *_NAMES)
+    good = _back_up(command)
+    shutil.rmtree(Path(command.env["FACTORYWAGER_HOME"], "backups/indexes"), ignore_errors=True)
+    _lose_vault(command)
+    _fill(command, "one")
+    latest = _back_up(command)
+    assert _list(command) == {good, latest}
+
+
+def test_everyday_changes_keep_no_extra_backup(command: CommandLine) -> None:
+    _fill(command, *_NAMES)
+    _back_up(command)
+    _fill(command, *_NAMES, value=b"rotated")
+    assert command("delete", _NAMES[0]).status == 0
+    latest = _back_up(command)
+    assert _list(command) == {latest}
