@@ -191,3 +191,55 @@ def test_a_shared_disk_that_knows_no_owners_and_no_links(tmp_path: Path, monkeyp
     new = Computer(tmp_path / "new")
     new.restore(tmp_path / "file")
     assert run(new.operations.get(Ref(SERVICE, "token"))) == Secret("made-up")
+
+
+def _back_up_each_day(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, *values: str) -> list[Path]:
+    """A backup for each value of an entry, from consecutive days of last month."""
+    old, files = Computer(tmp_path / "old"), [tmp_path / f"day-{day}" for day in range(len(values))]
+    start = time.time_ns() - 10**9 * 86_400 * 30
+    for day, value in enumerate(values):
+        with monkeypatch.context() as patched:
+            patched.setattr(time, "time_ns", lambda day=day: start + 10**9 * 86_400 * day)
+            old.put("token", value)
+        old.back_up(files[day])
+    return files
+
+
+@pytest.mark.parametrize("own_keyring", [GnomeKeyring, pytest.param(KWallet, marks=pytest.mark.long)], indirect=True)
+def test_a_keyring_keeps_the_date_of_a_restored_value(
+    own_keyring: Daemon, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    ref = Ref(SERVICE, "token")
+    monday, tuesday, friday = _back_up_each_day(tmp_path, monkeypatch, "monday", "tuesday", "friday")
+    keyring, vault = Computer(tmp_path / "keyring", SecretServiceStore()), Computer(tmp_path / "vault")
+    try:
+        assert keyring.restore(monday).fates == {ref: Fate.RESTORED}
+        assert run(keyring.operations.list(SERVICE))[0].modified < datetime.now(UTC) - timedelta(days=29)
+        keyring.back_up(tmp_path / "copy")
+        assert keyring.restore(tuesday).fates == {ref: Fate.REPLACED}
+        assert keyring.restore(monday).fates == {ref: Fate.NEWER}
+        assert keyring.histories() == {ref: ["monday", "tuesday"]}
+        keyring.put("token", "today")
+        assert keyring.restore(friday).fates == {ref: Fate.NEWER}
+        assert keyring.histories() == {ref: ["monday", "tuesday", "friday", "today"]}
+    finally:
+        keyring.operations.close()
+    vault.restore(friday)
+    assert vault.restore(tmp_path / "copy").fates == {ref: Fate.NEWER}
+
+
+def test_a_store_that_dates_values_itself_does_not_call_a_superseded_one_newer(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monday, friday = _back_up_each_day(tmp_path, monkeypatch, "monday", "friday")
+    new = Computer(tmp_path / "new", MemoryStore())
+    new.restore(monday)
+    assert new.restore(friday).fates == {Ref(SERVICE, "token"): Fate.CONFLICT}
+
+
+def test_a_value_that_came_back_has_its_later_date(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    first, second, third = _back_up_each_day(tmp_path, monkeypatch, "good", "mistake", "good")
+    new = Computer(tmp_path / "new")
+    for file in (first, third, second):
+        new.restore(file)
+    assert run(new.operations.get(Ref(SERVICE, "token"))).reveal() == "good"

@@ -50,15 +50,24 @@ def merged(here: WholeEntry | None, there: WholeEntry) -> MergedEntry:
     if here.present is None:
         former = _together(here.former, there.former)
         return MergedEntry(Fate.RESTORED, there._replace(former=former, created=created))
-    if here.present.value == there.present.value:
-        return MergedEntry(Fate.SAME, None)
     age = _compared(here.present.written, there.present.written)
+    if here.present.value == there.present.value:
+        # the later date counts, or a backup from between the two would replace this value
+        return MergedEntry(Fate.SAME, here._replace(present=there.present) if age < 0 else None)
     if age < 0:
         former = _together([*here.former, here.present], there.former)
         return MergedEntry(Fate.REPLACED, there._replace(former=former, created=created))
     former = _together(here.former, [*there.former, there.present], but=here.present)
     changed = [*map(id, former)] != [*map(id, here.former)]
     return MergedEntry(Fate.NEWER if age else Fate.CONFLICT, here._replace(former=former) if changed else None)
+
+
+def is_superseded(here: WholeEntry, there: WholeEntry) -> bool:
+    """Whether the backup has the store's value as a previous version, and the store never had the backup's value."""
+    assert here.present is not None
+    assert there.present is not None
+    had = any(each.value == there.present.value for each in here.former)
+    return not had and any(each.value == here.present.value for each in there.former)
 
 
 def newer(here: WholeEntry | None, there: WholeEntry) -> WholeEntry | None:

@@ -28,7 +28,7 @@ from ..stores.vault.home import Home
 from ..stores.whole import Copies, WholeEntry
 from .gathering import former_values
 from .lines import BackupEntry, Folder, Piece, is_users
-from .merging import Fate, merged
+from .merging import Fate, is_superseded, merged
 from .records import RecordKind
 
 if TYPE_CHECKING:
@@ -61,6 +61,7 @@ class Restoring:
         self._rehearses = operations.caller.rehearsing
         self._rooms: dict[str, RecordKind] = {}
         self._now = datetime.now(UTC)
+        self._dates_itself = False  # whether the store gives every value the time at which it arrives
         self.fates: dict[Ref, Fate] = {}
         self.runs: Counter[str] = Counter()
         self.failed: list[StoreError] = []
@@ -82,6 +83,7 @@ class Restoring:
                     keys.append(piece.whole)
         store = run(self._operations.serving(self._operations.terms()))
         self.keeps_history = is_native(store.name) or isinstance(store, KeepsVersions)
+        self._dates_itself = not isinstance(store, Copies)
         needed = _needed()
         # first the keys that open the records on this computer
         self._merge(store, VAULT, [each for each in keys if each.ref.name in needed])
@@ -128,6 +130,8 @@ class Restoring:
             fate, made = Fate.CONFLICT, None  # the value here would be lost
         if fate is Fate.NEWER and here is not None and _credible(here, self._now) is not here:
             fate = Fate.CONFLICT  # a wrong clock has dated the value here
+        if fate is Fate.NEWER and self._dates_itself and here is not None and is_superseded(here, there):
+            fate = Fate.CONFLICT  # the date here may only be that of restoring an earlier backup
         if is_users(there.ref):
             self.fates[there.ref] = fate
         return made
@@ -171,6 +175,14 @@ class Restoring:
                 return cast("Archived", store).arrange(ref, made.former, terms)
 
             run(operations.administer(Verb.SET, arrange, *ref))
+        written = made.present.written
+        is_new = here is None or made.present is not here.present
+        if is_native(store.name) and not self._rehearses and is_new and written is not None and is_users(ref):
+
+            def backdate(store: Store, terms: Terms) -> Flow[None]:
+                return cast("Archived", store).backdate(ref, written, terms)
+
+            run(operations.administer(Verb.SET, backdate, *ref))
 
     # --- what belongs to them -----------------------------------------------------------------
 

@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from .archived import Archived
 
 ROOM: Final = "history"
+BACKDATED: Final = "backdated"  # an empty file: see `has_backdated`
 
 _ALWAYS: Final = frozenset(
     {Verb.SET, Verb.SET_MANY, Verb.DELETE, Verb.DELETE_MANY, Verb.VERSIONS, Verb.GET_VERSION, Verb.RESTORE}
@@ -64,8 +65,8 @@ class History:
         return store
 
     def _matters(self, verb: Verb, store: str) -> bool:
-        """For a list, whether any entry has an expiry date; for a read, whether one of the dates has passed."""
-        if verb in _ALWAYS:
+        """For a list, whether any entry has a date in the archive; for a read, whether an expiry date has passed."""
+        if verb in _ALWAYS or (verb is Verb.LIST and has_backdated(store)):
             return True
         first = first_date(self._dates.get(store) or self._dates.setdefault(store, dates_file(store)))
         return first is not None and (verb not in _READING or first <= time())
@@ -85,6 +86,12 @@ def dates_file(store: str) -> str:
         return f"{records_home(ROOM, store)}{os.sep}dates"
     except UnavailableError:
         return ""
+
+
+def has_backdated(store: str) -> bool:
+    """Whether the archive has the original date of any restored value.  Opens nothing."""
+    file = dates_file(store)
+    return bool(file) and os.path.exists(f"{os.path.dirname(file)}{os.sep}{BACKDATED}")
 
 
 def first_date(path: str) -> float | None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from datetime import datetime
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from ..errors import CorruptError
@@ -18,10 +19,10 @@ from ..stores.store import VERSIONS_KEPT
 from ..stores.vault.entries import Entries, moment
 from ..stores.vault.translate import FAILURES
 from ..transports.files.private import create_private, discard
+from . import BACKDATED
 
 if TYPE_CHECKING:
     from collections.abc import Callable
-    from datetime import datetime
 
     from ..model.info import Version
     from ..stores.abilities import Former, Formers
@@ -33,6 +34,7 @@ FORMAT: Final = StoredFormat("former values and expiry dates", 1)  # of how the 
 NUMBER: Final = Ref(HISTORY, "format")  # no expiry date has such a name: see `_key`
 
 DATES: Final = "dates"  # see `history.dates_file`
+_WRITTEN: Final = "written/"  # before the `_key` of an entry: the record of its `Backdate`
 _LATEST: Final = float(2**32)  # seconds since 1970: not every file system knows later times
 
 
@@ -54,6 +56,13 @@ class Date(NamedTuple):
     """An expiry date, and the time when it was set: it belongs to the value that the entry had then."""
 
     expires: datetime
+    since: datetime
+
+
+class Backdate(NamedTuple):
+    """When a restored value was first written, and when it was restored: a later change of the entry outdates this."""
+
+    written: datetime
     since: datetime
 
 
@@ -102,8 +111,7 @@ class Archive:
             for name, value in values.items():
                 ref = Ref(service, name)
                 if not _is_latest(entries, ref, value):
-                    # it came when the one before it went
-                    entries.set(ref, value, None, written=entries.modified(ref), kept=VERSIONS_KEPT - 1)
+                    entries.set(ref, value, None, written=_find_arrival(entries, ref), kept=VERSIONS_KEPT - 1)
 
         return self._write(add, terms)
 
@@ -146,6 +154,35 @@ class Archive:
 
         return self._write(write, terms)
 
+    def read_backdates(self, terms: Terms) -> Flow[dict[Ref, Backdate]]:
+        """The original dates of restored values."""
+
+        def look(entries: Entries) -> dict[Ref, Backdate]:
+            since = {info.name: info.modified for info in entries.list(HISTORY) if info.name.startswith(_WRITTEN)}
+            return {
+                _dated(name.removeprefix(_WRITTEN)): Backdate(datetime.fromisoformat(value.reveal()), restored)
+                for name, value in entries.get_many(HISTORY, list(since)).items()
+                if (restored := since[name]) is not None
+            }
+
+        return self._read(look, terms, {})
+
+    def backdate(self, service: str, names: Sequence[str], written: datetime | None, terms: Terms) -> Flow[None]:
+        """Record when the present values of these entries were first written; ``None``: when the store says."""
+
+        def write(entries: Entries) -> None:
+            for name in names:
+                ref = Ref(HISTORY, _WRITTEN + _key(service, name))
+                if written is None:
+                    entries.delete(ref)
+                else:
+                    entries.set(ref, Secret(written.isoformat()), None, kept=1)
+            if written is not None:
+                with suppress(FileExistsError):
+                    create_private(f"{self.directory}{os.sep}{BACKDATED}", b"", FAILURES)
+
+        return self._write(write, terms)
+
     def forget(self, service: str, names: Sequence[str], terms: Terms) -> Flow[None]:
         """Remove the former values and the expiry dates of these entries."""
 
@@ -153,6 +190,7 @@ class Archive:
             for name in names:
                 entries.delete(Ref(service, name))
                 entries.delete(Ref(HISTORY, _key(service, name)))
+                entries.delete(Ref(HISTORY, _WRITTEN + _key(service, name)))
             self._show_first(entries)
 
         return self._write(remove, terms)
@@ -193,6 +231,14 @@ def _add(entries: Entries, ref: Ref, former: Sequence[Former]) -> None:
     for value, written in former:
         date = int(written.timestamp() * 1_000_000) if written else 0
         entries.set(ref, value, None, written=date, kept=VERSIONS_KEPT - 1)
+
+
+def _find_arrival(entries: Entries, ref: Ref) -> int:
+    """When an entry's present value was written, in microseconds: by its backup, or when the one before it went."""
+    restored = entries.get(Ref(HISTORY, _WRITTEN + _key(*ref)))
+    if restored is None:
+        return entries.modified(ref)
+    return int(datetime.fromisoformat(restored.reveal()).timestamp() * 1_000_000)
 
 
 def _check_number(entries: Entries) -> bool:

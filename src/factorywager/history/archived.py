@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
@@ -20,16 +21,16 @@ from ..errors import (
 from ..flow import Flow
 from ..model import Ref, Secret
 from ..model.home import records_home
-from ..model.ref import is_reserved
+from ..model.ref import TEAM, is_reserved
 from ..stores.store import Options, Store, Terms
-from . import ROOM, dates_file, first_date
+from . import ROOM, dates_file, first_date, has_backdated
 
 if TYPE_CHECKING:
     from datetime import datetime
 
     from ..model.info import Info, Version
     from ..stores.abilities import Former, Formers
-    from .archive import Archive, Date
+    from .archive import Archive, Backdate, Date
 
 # The abilities that verbs look for before they write; a dry run looks for the last.
 _TRAITS: Final = ("options", "text_only", "rehearse")
@@ -92,13 +93,15 @@ class Archived:
     def _list(self, service: str | None, terms: Terms) -> Flow[list[Info]]:
         infos = yield from self._many.list(service, terms)
         dates = yield from self._dates(terms)
-        return [info._replace(expires=_expiry(info, dates.get(Ref(info.service, info.name)))) for info in infos]
+        infos = [info._replace(expires=_expiry(info, dates.get(Ref(info.service, info.name)))) for info in infos]
+        backdates = yield from self._read_backdates(terms)
+        return [_apply_backdate(info, backdates.get(Ref(info.service, info.name))) for info in infos]
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
         if self._keeping:
             yield from self._keep(ref.service, {ref.name: value}, terms)
         yield from self._store.set(ref, value, terms, options._replace(expires=None))
-        yield from self._expire(ref.service, (ref.name,), options.expires, terms)
+        yield from self._redate(ref.service, (ref.name,), options.expires, terms)
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
         deleted = yield from self._store.delete(ref, terms)
@@ -109,14 +112,14 @@ class Archived:
         if self._keeping:
             yield from self._keep(service, values, terms)
         yield from self._many.set_many(service, values, terms, options._replace(expires=None))
-        yield from self._expire(service, tuple(values), options.expires, terms)
+        yield from self._redate(service, tuple(values), options.expires, terms)
 
     def _set_each(self, service: str, values: Mapping[str, Secret], terms: Terms, options: Options) -> Flow[Any]:
         if self._keeping:
             yield from self._keep(service, values, terms)
         outcomes = yield from self._many.set_each(service, values, terms, options._replace(expires=None))
         stored = tuple(name for name, error in outcomes.items() if error is None)
-        yield from self._expire(service, stored, options.expires, terms)
+        yield from self._redate(service, stored, options.expires, terms)
         return outcomes
 
     def _delete_many(self, service: str, names: Sequence[str], terms: Terms) -> Flow[None]:
@@ -173,7 +176,7 @@ class Archived:
             info = yield from self._info(ref, terms)
             yield from self._keep(ref.service, {ref.name: value}, terms)
             yield from self._store.set(ref, value, terms, Options())
-            yield from self._expire(ref.service, (ref.name,), info and info.expires, terms)
+            yield from self._redate(ref.service, (ref.name,), info and info.expires, terms)
         finally:
             value.wipe()
 
@@ -185,6 +188,10 @@ class Archived:
     def arrange(self, ref: Ref, former: Sequence[Former], terms: Terms) -> Flow[None]:
         """Keep exactly these former values of an entry, the oldest first."""
         return self._archive.arrange(ref, former, terms)
+
+    def backdate(self, ref: Ref, written: datetime, terms: Terms) -> Flow[None]:
+        """Have lists and versions report this as the date of an entry's present value, until that is replaced."""
+        return self._archive.backdate(ref.service, (ref.name,), written, terms)
 
     def close(self) -> None:
         """Close the archive; the store belongs to the code that opened it."""
@@ -245,6 +252,22 @@ class Archived:
             what = Ref(service, names[0]) if len(names) == 1 else f"{len(names)} entries of {service}"
             warn(f"the former values of {what} were not removed: {understood(error)}", HistoryWarning)
 
+    def _redate(self, service: str, names: Sequence[str], expires: datetime | None, terms: Terms) -> Flow[None]:
+        """Update the dates of entries that were just written."""
+        if names and (service == TEAM or not is_reserved(service)) and has_backdated(self.name):
+            with suppress(StoreError, ImportError, OSError):  # the store's own date outdates the record a second later
+                yield from self._archive.backdate(service, names, None, terms)
+        yield from self._expire(service, names, expires, terms)
+
+    def _read_backdates(self, terms: Terms) -> Flow[Mapping[Ref, Backdate]]:
+        if not has_backdated(self.name):
+            return {}
+        try:
+            return (yield from self._archive.read_backdates(terms))
+        except (StoreError, ImportError, OSError) as error:
+            warn(f"the original dates of restored secrets cannot be read: {understood(error)}", HistoryWarning)
+            return {}
+
     def _expire(self, service: str, names: Sequence[str], expires: datetime | None, terms: Terms) -> Flow[None]:
         """Keep the expiry date of entries that were written, or remove it if they have none.
 
@@ -295,6 +318,13 @@ class Archived:
             return None
         infos = yield from self._list(ref.service, terms)
         return next((info for info in infos if info.name == ref.name), None)
+
+
+def _apply_backdate(info: Info, date: Backdate | None) -> Info:
+    """The entry with the original date of its value, unless another program has written it since it was restored."""
+    if date is None or info.modified is None or info.modified > date.since:
+        return info
+    return info._replace(modified=date.written, created=info.created and min(info.created, date.written))
 
 
 def _expiry(info: Info, date: Date | None) -> datetime | None:
