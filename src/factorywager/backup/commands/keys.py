@@ -71,7 +71,7 @@ def identities(session: Session, path: str, key: str | None, stanzas: Sequence[S
         ArgumentValueError: it is encrypted to a key, and none is given.
     """
     if key is not None:
-        return [_in_file(session, key)]
+        return _in_file(session, key)
     kinds = {stanza.arguments[0] for stanza in stanzas}
     if "scrypt" in kinds:
         phrase = _piped(session) or session.prompts.secret(f"Passphrase of {path}")
@@ -85,17 +85,18 @@ def identities(session: Session, path: str, key: str | None, stanzas: Sequence[S
     )
 
 
-def _in_file(session: Session, path: str) -> Identity:
+def _in_file(session: Session, path: str) -> Sequence[Identity]:
     text = _text(session, path)
     words = _PRINTED.findall(text)
     if "PRIVATE KEY-----" in text or "age-secret-key-" in text.lower():
         try:
-            return identity_of(text.encode())
+            lines = [line for line in text.splitlines() if line.lower().startswith("age-secret-key-")]
+            return [identity_of(each.encode()) for each in lines or [text]]  # sops keeps all its keys in one file
         except ArgumentValueError:
             if not words:  # of the same sheet
                 raise
     words = words or text.split()
-    return key_of([read(" ".join(words[at : at + LENGTH])) for at in range(0, max(len(words), 1), LENGTH)])
+    return [key_of([read(" ".join(words[at : at + LENGTH])) for at in range(0, max(len(words), 1), LENGTH)])]
 
 
 def _text(session: Session, path: str) -> str:
