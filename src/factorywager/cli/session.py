@@ -171,7 +171,7 @@ class Session:
         return self.operations_on(self.providers.choice(self.settings.under(store=name)), name)
 
     def operations_on(self, store: Store | Choice, name: str | None = None) -> Operations:
-        """Operations on a store, under the same terms; the caller closes them.  ``name``: if it is not the usual one."""
+        """Operations on a store, under the same terms; the caller closes them.  ``name``: of a different store."""
         from ..model.operation import Caller
         from ..operations import Operations
 

@@ -267,7 +267,7 @@ def lasting_records(operations: ChainedOperations, room: Room[Item]) -> Flow[Rec
     from ..stores.abilities import Lasting
 
     store = yield from operations.serving(operations.terms())
-    if not isinstance(store, Lasting):
+    if not (isinstance(store, Lasting) and store.lasting):
         raise ArgumentValueError(
             f"the {store.name} store loses its entries when this process ends, and would lose the {room.one} too",
             hint="choose another store (FACTORYWAGER_STORE)",

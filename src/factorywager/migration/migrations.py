@@ -258,7 +258,7 @@ class Migrations:
         """The records of the store that serves; ``None`` if none are kept."""
         if self._fresh is None:
             store = yield from self._operations.serving(self._operations.terms())
-            if self._recorded and isinstance(store, Lasting):
+            if self._recorded and isinstance(store, Lasting) and store.lasting:
                 self._records = Records.of(self._operations, notes.MIGRATIONS)
                 self._fresh = self._another(store.name)
             else:

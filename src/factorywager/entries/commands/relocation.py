@@ -52,6 +52,8 @@ def relocated(session: Session, options: RelocationOptions, source: Ref, *, remo
         session.run(new.operations.exists(new.ref))  # which also gives the store its name
         if new.ref == old.ref and new.operations.name == old.operations.name:
             raise ArgumentValueError("this is the entry itself: nothing was changed")
+        if removes:
+            _require_lasting(session, new)
         there = session.run(original(old))
         kept, lost = session.run(fitted(there, new.operations))
         runs = _runs(session, old) if removes else []
@@ -94,6 +96,15 @@ def _target(session: Session, options: RelocationOptions, old: EntryLocation, *,
         ref = Ref.of(options.to_service or service, entry_name(text or "") if is_usual else text or old.ref.name)
     store = options.to_store or provider
     return EntryLocation(old.operations if store is None else session.another(store), ref)
+
+
+def _require_lasting(session: Session, new: EntryLocation) -> None:
+    """Reject a provider that says it forgets its entries.  The session itself rejects the memory store."""
+    if not getattr(session.run(new.operations.serving(new.operations.terms())), "lasting", True):
+        raise ArgumentValueError(
+            f"the {new.operations.name} store loses its entries when this command ends: nothing was changed",
+            hint="choose another store with --to-store",
+        )
 
 
 def _runs(session: Session, old: EntryLocation) -> Sequence[str]:
