@@ -99,6 +99,14 @@ def require(*programs: str) -> list[str]:
     return [_find(program) for program in programs]
 
 
+def require_from_conda(program: str) -> str:
+    """The path of a program that `.ci/prepare` installs from conda-forge; skips the test if it is missing."""
+    path = Path(__file__).parent / "peers/conda/bin" / program
+    if not path.exists():
+        pytest.skip(f"needs {program} from conda-forge: run .ci/prepare")
+    return str(path)
+
+
 def _find(program: str) -> str:
     # Debian keeps Wine's 64-bit programs and PostgreSQL's server off the path, and daemons off that of most users
     off = os.pathsep.join(["/usr/lib/wine", "/usr/sbin", *glob.glob("/usr/lib/postgresql/*/bin")])

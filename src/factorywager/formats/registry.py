@@ -9,7 +9,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Final, cast
 
 from ..errors import ArgumentValueError, CorruptError
-from . import csv
+from . import csv, sops
 from .found import ends_with
 from .names import concealed, shown
 from .table import read_row, written_row
@@ -100,6 +100,8 @@ class Discreet:
         founds = self._form.read(raw, file, environment)
         if any(not found.key for found in founds):
             raise CorruptError(f"{file}: this is one value without a name", hint="store it by itself: fw set NAME")
+        if sops.is_encrypted(raw):
+            founds = sops.pin_values(founds)
         return [
             found._replace(remarks=(*found.remarks, _INVISIBLE)) if _ODD.search(found.value) else found
             for found in concealed(founds)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ..errors import NotFoundError
 from ..flow import Deadline, Flow, Work
-from ..formats import keepass, registry
+from ..formats import keepass, registry, sops
 from ..formats.found import Found
 from ..formats.recognition import recognized
 from ..model import Secret
@@ -90,7 +90,10 @@ def read(
         asked = password(title)
         # the time that a person took to type it does not count
         return ValueFile(title, path, kind, raw, (yield from unlocked(raw, title, asked, Deadline(deadline.seconds))))
-    return ValueFile(title, path, kind, raw, kind.read(raw, title, os.environ))
+    founds = kind.read(raw, title, os.environ)
+    if path is None and kind.name == "dotenv":
+        founds = sops.flag_ambiguous(raw, founds)
+    return ValueFile(title, path, kind, raw, founds)
 
 
 def raw(given: str, deadline: Deadline) -> Flow[bytes]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
+from ...formats import sops
 from ...formats.classification import PLACEHOLDER
 from ...model.reference import is_reference
 from ...project.dotenv.values import is_sample
@@ -71,10 +72,16 @@ def list_candidates(target: Target, files: Sequence[ImportFile], layout: Layout,
         for found in file.source.found:
             line = indexed.get(file.path, {}).get(found.key)
             if line is None or line.form != "reference":
-                candidate = _judge(file, found, read_line(file, found, loaders, variables))
+                judge = _pin if found.origin is not None and found.origin.what == sops.ENCRYPTED else _judge
+                candidate = judge(file, found, read_line(file, found, loaders, variables))
                 made.append(_heed_manifest(candidate, target, layout, line))
     made = _add_containers(made)
     return [each._replace(is_wanted=_is_wanted(each, wishes)) for each in made]
+
+
+def _pin(file: ImportFile, found: Found, reading: Reading) -> Candidate:
+    suspicion = judgement_of(file.source, found).suspicion
+    return Candidate(file, found, reading, suspicion.reason if suspicion else None, sops.ENCRYPTED, is_fixed=True)
 
 
 def _judge(file: ImportFile, found: Found, reading: Reading) -> Candidate:
