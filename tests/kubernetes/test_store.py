@@ -133,7 +133,7 @@ def test_another_writer_is_not_overwritten(secrets: Secrets, cluster: Cluster) -
 
 @pytest.mark.long
 def test_lists_come_in_pages(secrets: Secrets, cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("factorywager.stores.kubernetes.store._PAGE", 2)
+    monkeypatch.setattr("factorywager.stores.kubernetes.store.PAGE", 2)
     with Secrets("k8s:///pages", interactive=False, timeout=60) as pages:
         for number in range(5):
             pages.set(f"com.example.page{number}", "one", "x")

@@ -14,20 +14,60 @@ from ..transports.processes import Command, Finished, Run, find
 _LONGEST: Final = 16 << 20  # bytes that a program may print
 _WITHHELD: Final = (f"{PREFIX}VAULT_", "LANGUAGE")  # the keys of our own vault are not for other programs
 
+# These select an account or a database.  A relative path in one of them refers to the caller's directory.
+_PATH_VARIABLES: Final = (
+    "AWS_CONFIG_FILE",
+    "AWS_SHARED_CREDENTIALS_FILE",
+    "AZURE_CONFIG_DIR",
+    "BITWARDENCLI_APPDATA_DIR",
+    "CLOUDSDK_CONFIG",
+    "GNUPGHOME",
+    "GOOGLE_APPLICATION_CREDENTIALS",
+    "GOPASS_CONFIG",
+    "GOPASS_HOMEDIR",
+    "KUBECONFIG",
+    "OP_CONFIG_DIR",
+    "PASSAGE_DIR",
+    "PASSAGE_IDENTITIES_FILE",
+    "PASSWORD_STORE_DIR",
+    "REQUESTS_CA_BUNDLE",
+    "SOPS_AGE_KEY_FILE",
+    "SOPS_CONFIG",
+    "SSL_CERT_FILE",
+)
 
-def ran(argv: Sequence[str], deadline: Deadline, given: bytes | None = None) -> Flow[Finished]:
-    """Run a command, in the user's home directory and without a terminal; it complains in English.
+
+def resolve_path_variable(name: str) -> str | None:
+    """The value of an environment variable that holds a path, made absolute.  ``KUBECONFIG`` holds a list of them."""
+    value = os.environ.get(name)
+    if not value:
+        return value
+    paths = value.split(os.pathsep) if name == "KUBECONFIG" else [value]
+    return os.pathsep.join(
+        # some programs expand ~ themselves; abspath would resolve `link/..` differently from the kernel
+        path if not path or path.startswith("~") or os.path.isabs(path) else os.path.join(os.getcwd(), path)
+        for path in paths
+    )
+
+
+def ran(
+    argv: Sequence[str], deadline: Deadline, given: bytes | None = None, *, here: bool = False, longest: int = _LONGEST
+) -> Flow[Finished]:
+    """Run a command without a terminal, with its messages in English.
 
     Args:
         argv: the program's name, or its absolute path, and its arguments.
+        here: run it in the current directory instead of the user's home directory.
+        longest: the most bytes that it may print.
 
     Raises:
         PlatformError: there is no such program.
         DeadlineError: it did not end in time.
     """
     environment = {name: text for name, text in os.environ.items() if not name.startswith(_WITHHELD)}
+    environment |= {name: path for name in _PATH_VARIABLES if (path := resolve_path_variable(name))}
     environment["LC_ALL"] = "C.UTF-8"
     program = argv[0] if os.path.isabs(argv[0]) else find(argv[0], environment)
-    command = Command([program, *argv[1:]], environment, user_home())
-    done: Finished = yield Run(command, deadline, given=given, longest=_LONGEST)
+    command = Command([program, *argv[1:]], environment, None if here else user_home())
+    done: Finished = yield Run(command, deadline, given=given, longest=longest)
     return done

@@ -98,10 +98,15 @@ class Child:
         self.stop()
 
     @property
+    def errors(self) -> str:
+        """The beginning of its standard error; complete once the program has ended."""
+        self._join()
+        return bytes(self._complaint).decode("utf-8", "replace")
+
+    @property
     def complaint(self) -> str:
         """The first line of its standard error that is no warning, nor empty; complete once the program has ended."""
-        self._join()
-        lines = [line for line in bytes(self._complaint).decode("utf-8", "replace").splitlines() if line.strip()]
+        lines = [line for line in self.errors.splitlines() if line.strip()]
         return next((each for each in lines if not any(word in each.lower() for word in _WARNINGS)), "".join(lines[:1]))
 
     def read(self, into: memoryview, deadline: Deadline) -> int | None:

@@ -39,11 +39,13 @@ class Finished(NamedTuple):
         status: its exit status; minus the signal's number if a signal ended it.
         output: its standard output.
         complaint: the first line of its standard error that is neither empty nor a warning.
+        errors: the beginning of its standard error.  It may quote a secret, so it is only searched, never shown.
     """
 
     status: int
     output: bytes
     complaint: str
+    errors: str = ""
 
 
 def find(name: str, environment: Mapping[str, str]) -> str:
@@ -108,7 +110,7 @@ class Run(Request[Finished]):
                 if len(output) > self._longest:
                     raise PlatformError(f"{child.name} printed more than {self._longest:,} bytes")
             status = child.wait(self._deadline)
-            return Finished(status, bytes(output), child.complaint)
+            return Finished(status, bytes(output), child.complaint, child.errors)
 
     async def perform_async(self) -> Finished:
         from ..flow.workers import in_worker

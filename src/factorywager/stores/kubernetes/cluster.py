@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, Final
 
 from ...errors import ArgumentValueError, CorruptError
 from ...flow import Flow
@@ -16,6 +16,9 @@ from ...model.named_tuple import NamedTuple
 from ..programs import ran
 from ..store import Terms
 from .translate import STORE, reason_of
+
+PAGE: Final = 100  # objects in one answer
+_LONGEST: Final = PAGE * (2 << 20)  # bytes; an object has up to 1 MiB of values, in base 64, and its annotations
 
 
 class Place(NamedTuple):
@@ -50,11 +53,14 @@ class Kubectl:
             verb: ``get``, ``create``, ``replace`` or ``delete``.
             url: path and query.
         """
-        argv = [*self._program, verb, f"--raw={url}"]
+        # Flags override the defaults in the user's kuberc.  KUBERC=off would also disable its policy for login plugins.
+        argv = [*self._program, verb, f"--raw={url}", "--output=", *([] if document is None else ["-f", "-"])]
         given = None if document is None else json.dumps(document).encode()
-        done = yield from ran(argv if given is None else [*argv, "-f", "-"], terms.deadline, given)
+        done = yield from ran(argv, terms.deadline, given, here=True, longest=_LONGEST)
+        if done.status and verb == "delete" and "--interactive" in done.errors:  # older versions lack the flag
+            done = yield from ran([*argv, "--interactive=false"], terms.deadline, here=True)
         if done.status:
-            return None, reason_of(done.complaint)
+            return None, reason_of(done.errors)
         try:
             answer = json.loads(done.output)
         except ValueError:
@@ -68,7 +74,7 @@ class Kubectl:
         Raises:
             ArgumentValueError: there is no such context.
         """
-        done = yield from ran([*self._program, "config", "view", "--minify", "-o=json"], terms.deadline)
+        done = yield from ran([*self._program, "config", "view", "--minify", "-o=json"], terms.deadline, here=True)
         if done.status:
             raise ArgumentValueError(
                 "kubectl knows no cluster",

@@ -8,7 +8,6 @@ from __future__ import annotations
 import base64
 import builtins
 import hmac
-import os
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 from urllib.parse import quote
@@ -17,13 +16,13 @@ from ...errors import ArgumentValueError
 from ...flow import Flow, Lock
 from ...model import Info, Ref, Secret
 from ..abilities import revised
+from ..programs import resolve_path_variable
 from ..remote import pause
 from ..store import Options, Terms
-from .cluster import Kubectl
+from .cluster import PAGE, Kubectl
 from .names import key_of, object_of, read
 from .translate import STORE, translate
 
-_PAGE: Final = 100  # objects of one request; each may have a mebibyte
 _TURNS: Final = 20  # in which others change the object at the same time
 _REVIEWS: Final = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews"
 _KIND: Final = "Opaque"  # of objects that people make; the others belong to programs
@@ -47,13 +46,13 @@ class KubernetesStore:
     def __init__(self, place: str = "") -> None:
         context, _, namespace = place.rpartition("/") if "/" in place else (place, "", "")
         self._cluster = Kubectl(context)
-        self._where = f"{os.environ.get('KUBECONFIG')} {place}" if context and namespace else None
+        self._place = place if context and namespace else None
         self._lock = Lock("a Secret object")  # threads of one process would only refuse each other's changes
         self._given = namespace
         self._namespace = namespace
 
     def where(self) -> str | None:
-        return self._where
+        return self._place and f"{resolve_path_variable('KUBECONFIG')} {self._place}"
 
     def close(self) -> None:
         """Nothing stays open."""
@@ -212,7 +211,7 @@ class KubernetesStore:
         found: builtins.list[dict[str, Any]] = []
         more = ""
         while True:
-            query = f"?fieldSelector=type%3D{_KIND}&limit={_PAGE}&continue={quote(more, safe='')}"
+            query = f"?fieldSelector=type%3D{_KIND}&limit={PAGE}&continue={quote(more, safe='')}"
             page, reason = yield from self._ask("get", query, terms)
             if reason in ("Expired", "Gone"):  # the list is older than the cluster remembers
                 found, more = [], ""

@@ -10,6 +10,7 @@ from ...errors import (
     AuthenticationError,
     ConflictError,
     PlatformError,
+    StorageFullError,
     StoreError,
     TooLongError,
     UnavailableError,
@@ -17,22 +18,67 @@ from ...errors import (
 
 STORE: Final = "k8s"
 
-_REASON: Final = re.compile(r"^Error from server \((\w+)\)")
+# kubectl's forms for an answer of the server: `StandardErrorMessage` and `checkErr` in its pkg/cmd/util/helpers.go
+_ANSWER: Final = re.compile(
+    r"Error from server(?: \((?P<reason>\w+)\))?:"
+    r"|(?P<login>You must be logged in to the server)"
+    r"|(?P<invalid>The (?:request|\S+ \".*?\") is invalid)"
+)
+_ADMISSION: Final = re.compile(r"admission webhook .* denied the request|ValidatingAdmissionPolicy .* denied request")
+_PLUGIN_FAILED: Final = "getting credentials: "
+# a TLS alert about the client's certificate, or an identity provider's refusal that a login plugin passes on
+_LOGIN_REJECTED: Final = re.compile(
+    r"remote error: tls: [a-z ]*certificate|invalid_grant|invalid_client|AADSTS[0-9]+|AccessDenied|InvalidClientTokenId"
+)
+# network errors of Go, and of plugins that are written in Python
+_UNREACHABLE: Final = re.compile(
+    r"dial tcp|no such host|network is unreachable|connection (?:refused|reset|lost)|broken pipe|\bEOF\b|i/o timeout"
+    r"|handshake timeout|deadline exceeded|server sent GOAWAY|stream error|closed network connection"
+    r"|could not connect to the endpoint|max retries exceeded",
+    re.IGNORECASE,
+)
+_NOT_CONNECTED: Final = re.compile(r"Unable to connect to the server: |The connection to the server .*was refused")
+_LOGIN_FAILED: Final = "LoginFailed"
 
 
-def reason_of(complaint: str) -> str:
-    """The reason that kubectl names (``metav1.StatusReason``); empty if it is not the server that complains."""
-    if complaint.startswith("The ") and " is invalid: " in complaint:  # kubectl has a form of its own for this one
-        return "RequestEntityTooLarge" if "Too long" in complaint else "Invalid"
-    found = _REASON.match(complaint)
-    return "" if found is None else found[1]
+def reason_of(errors: str) -> str:
+    """Why kubectl failed: a ``metav1.StatusReason``, a more precise word, or empty if the server could not be reached.
+
+    Only a known network error counts as unreachable, because that allows the use of an offline copy.
+
+    Args:
+        errors: its standard error, where warnings and the output of login plugins come before its own message.
+    """
+    if _PLUGIN_FAILED not in errors:
+        for line in reversed(errors.splitlines()):
+            if not line.startswith("Warning:") and (answer := _ANSWER.search(line)):
+                return _read_answer(answer, errors[errors.rindex(line) :])
+    if _LOGIN_REJECTED.search(errors):
+        return "Unauthorized"
+    if _UNREACHABLE.search(errors):
+        return ""
+    if _PLUGIN_FAILED in errors:
+        return _LOGIN_FAILED
+    return "" if _NOT_CONNECTED.search(errors) else "Unknown"
+
+
+def _read_answer(answer: re.Match[str], message: str) -> str:
+    if answer["login"]:
+        return "Unauthorized"
+    if _ADMISSION.search(message):
+        return "AdmissionDenied"
+    if answer["invalid"]:
+        return "RequestEntityTooLarge" if "Too long" in message else "Invalid"
+    if answer["reason"] == "Forbidden" and "exceeded quota" in message:
+        return "QuotaExceeded"
+    return answer["reason"] or "Unknown"
 
 
 def translate(reason: str) -> StoreError:
     """The error for a reason, or for none: then kubectl could not ask the server."""
     error = _meant(reason)
     error.store = STORE
-    error.native = reason or None
+    error.native = None if reason in ("", _LOGIN_FAILED) else reason  # no server has answered in these two cases
     return error
 
 
@@ -48,6 +94,21 @@ def _meant(reason: str) -> StoreError:  # noqa: PLR0911 - a table
             )
         case "Unauthorized":
             return AuthenticationError("the cluster does not recognize your login", hint="log in as you do for kubectl")
+        case "LoginFailed":
+            return AuthenticationError(
+                "kubectl's login plugin failed", hint="run `kubectl get secrets` with the same context to see why"
+            )
+        case "QuotaExceeded":
+            return StorageFullError(
+                "the namespace has reached its quota of Secrets", hint="`kubectl describe quota` shows the limit"
+            )
+        case "AdmissionDenied":
+            return AccessDeniedError(
+                "an admission policy of the cluster rejected the request",
+                hint="`kubectl create secret generic test --dry-run=server` may show the policy's message",
+            )
+        case "Unknown":
+            return PlatformError("kubectl failed", hint="run `kubectl get secrets` with the same context to see why")
         case "Conflict" | "AlreadyExists":
             return ConflictError("another program is changing this Secret", hint="try again")
         case "Invalid":
