@@ -90,7 +90,7 @@ class Offline:
                     return _served(operation, context, said, error)
             elif isinstance(error, AccessDeniedError) and error.native is not None:
                 yield from self._done(context, copy.forget(service, operation.names, terms))
-            elif isinstance(error, AuthenticationError) and error.native is not None:
+            elif _is_shut_out(error):
                 yield from self._done(context, copy.forget(None, (), terms))
             raise
         finally:
@@ -119,6 +119,13 @@ def _is_silence(error: StoreError) -> bool:
     if isinstance(error, UnavailableError):
         return not error.absent and error.native is None
     return isinstance(error, DeadlineError) or (isinstance(error, PlatformError) and error.native is None)
+
+
+def _is_shut_out(error: StoreError) -> bool:
+    """Whether the server has rejected the login, or says that it has no such vault, project or mount for this user."""
+    if isinstance(error, UnavailableError):
+        return error.absent and error.native not in (None, "NotJson")  # a page that is not JSON comes from a proxy
+    return isinstance(error, AuthenticationError) and error.native is not None
 
 
 def _several(operation: Operation, found: Any) -> Any:

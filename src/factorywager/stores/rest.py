@@ -17,6 +17,7 @@ from .store import Terms
 
 _ERRORS: Final = 400
 _UNKNOWN: Final = 401
+_REJECTING: Final = (400, 401, 403)  # OAuth answers wrong credentials with 400 (RFC 6749 §5.2)
 
 
 class Answer(NamedTuple):
@@ -68,6 +69,11 @@ class Answer(NamedTuple):
     @property
     def done(self) -> bool:
         return not self.kind and self.failure is None
+
+    @property
+    def rejection(self) -> str | None:
+        """For a login's answer: the service's code if it rejected the credentials, which deletes offline copies."""
+        return self.kind if self.status in _REJECTING else None
 
     @property
     def passing(self) -> bool:

@@ -150,7 +150,7 @@ class AwsIdentity:
 
     def _of_botocore(self) -> AwsAccess:
         try:
-            from botocore.exceptions import BotoCoreError
+            from botocore.exceptions import BotoCoreError, ClientError
             from botocore.exceptions import ConnectionError as Unreachable
             from botocore.session import Session
         except ImportError:
@@ -175,6 +175,8 @@ class AwsIdentity:
                 )
         except Unreachable:
             raise UnavailableError.for_now("the source of the AWS credentials cannot be reached") from None
+        except ClientError as error:
+            raise _translate_login_error(error.response) from None
         except BotoCoreError as error:
             raise _explained(error, self._profile) from None
         if not region:
@@ -229,6 +231,17 @@ def _no_region() -> UnavailableError:
     return UnavailableError("no AWS region is set", hint="set AWS_REGION")
 
 
+def _translate_login_error(response: Mapping[str, Any]) -> FactoryWagerError:
+    """The error for a failed login request of botocore, such as ``AssumeRole``; its text is not passed on."""
+    code = str(response.get("Error", {}).get("Code") or "Unknown")
+    status = response.get("ResponseMetadata", {}).get("HTTPStatusCode", 0)
+    if status >= 500 or status == 429 or code.startswith("Throttling"):
+        return UnavailableError.for_now("the AWS login service is not available now", hint="try again later")
+    return AuthenticationError(
+        "AWS rejected the login", hint="run `aws sts get-caller-identity` for details", native=code
+    )
+
+
 def _explained(error: Exception, profile: str) -> FactoryWagerError:
     """The error for one of botocore's, whose text can quote a configuration file: only its name is passed on."""
     from shlex import quote
@@ -241,6 +254,7 @@ def _explained(error: Exception, profile: str) -> FactoryWagerError:
         return AuthenticationError(
             "the login to AWS has ended, or not begun",
             hint=f"run: {profile and f'AWS_PROFILE={quote(profile)} '}{command}",
+            native=name if name == "UnauthorizedSSOTokenError" else None,  # the only one that is the server's answer
         )
     return AuthenticationError(
         f"the credentials could not be obtained ({name})", hint="run `aws sts get-caller-identity` for details"

@@ -54,7 +54,8 @@ class Refusal(NamedTuple):
 
 
 def refused(refusal: Refusal) -> AuthenticationError:
-    return AuthenticationError(refusal.what, hint="run `az login`, or correct the service principal", store=STORE)
+    hint = "run `az login`, or correct the service principal"
+    return AuthenticationError(refusal.what, hint=hint, store=STORE, native=refusal.code or refusal.kind or None)
 
 
 class AzureLogin:
@@ -93,7 +94,7 @@ class AzureLogin:
             what = f"there are no credentials for Azure: set {', '.join(_PRINCIPAL)}, or install az"
             raise self._error(Refusal(what)) from None
         if done.status:
-            code = _CODE.search(done.complaint)
+            code = _CODE.search(done.errors)
             raise self._error(Refusal("`az` is not logged in", code=code[0] if code else ""))
         said = Answer.of(200, done.output).body
         return AzureToken(self._named(said, "accessToken"), _left(said))
@@ -122,7 +123,7 @@ class AzureLogin:
         if not answer.done:
             codes = answer.body.get("error_codes")
             code = f"AADSTS{codes[0]}" if isinstance(codes, list) and codes and isinstance(codes[0], int) else ""
-            raise self._error(Refusal("Azure refuses the login of AZURE_CLIENT_ID", answer.kind, code))
+            raise self._error(Refusal("Azure refuses the login of AZURE_CLIENT_ID", answer.rejection or "", code))
         lasts = answer.body.get("expires_in")
         return AzureToken(self._named(answer.body, "access_token"), lasts if isinstance(lasts, int) else LEAST)
 

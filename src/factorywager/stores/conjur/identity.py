@@ -89,7 +89,9 @@ class ConjurIdentity:
         answer = yield from settled(request, parsed, terms, self._quiet, translate)
         if not answer.done:
             hint = "correct CONJUR_ACCOUNT, CONJUR_AUTHN_LOGIN and CONJUR_AUTHN_API_KEY"
-            raise AuthenticationError("Conjur does not recognize the login", hint=hint, store=STORE)
+            raise AuthenticationError(
+                "Conjur does not recognize the login", hint=hint, store=STORE, native=answer.rejection
+            )
         return ConjurToken(base64.b64encode(answer.body[RAW]).decode(), url)
 
 

@@ -15,6 +15,8 @@ from ..store import Terms
 from .translate import STORE
 
 CLOUD_PLATFORM: Final = "https://www.googleapis.com/auth/cloud-platform"
+# Google's answers to revoked credentials: OAuth's codes (RFC 6749 §5.2), and IAM's for an impersonated account
+_REJECTIONS: Final = ("invalid_grant", "invalid_client", "unauthorized_client", "access_denied", "PERMISSION_DENIED")
 
 
 class GoogleToken(NamedTuple):
@@ -92,5 +94,6 @@ class GoogleLogin:
                 f"there are no credentials for Google Cloud, or they cannot be renewed ({type(error).__name__})",
                 hint="run `gcloud auth application-default login`",
                 store=STORE,
+                native=next((code for code in _REJECTIONS if code in str(error)), None),
             ) from None
         return GoogleToken(credentials.token, project or "", getattr(credentials, "quota_project_id", None))

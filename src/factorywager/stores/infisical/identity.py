@@ -93,10 +93,10 @@ class InfisicalIdentity:
         answer = yield from settled(request, parsed, terms, self._quiet, translate)
         found = answer.body.get("accessToken")
         if not isinstance(found, str):
-            raise _refused("Infisical refuses the login of INFISICAL_UNIVERSAL_AUTH_CLIENT_ID")
+            raise _refused("Infisical refuses the login of INFISICAL_UNIVERSAL_AUTH_CLIENT_ID", answer.rejection)
         return found
 
 
-def _refused(message: str) -> AuthenticationError:
+def _refused(message: str, code: str | None = None) -> AuthenticationError:
     hint = "set INFISICAL_TOKEN, or INFISICAL_UNIVERSAL_AUTH_CLIENT_ID and INFISICAL_UNIVERSAL_AUTH_CLIENT_SECRET"
-    return AuthenticationError(message, hint=hint, store=STORE)
+    return AuthenticationError(message, hint=hint, store=STORE, native=code)

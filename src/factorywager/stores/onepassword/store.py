@@ -174,7 +174,10 @@ class OnePasswordStore(RestStore, OneByOne):
         if len(found) != 1:
             what = "no vault of this name" if named and not found else f"{len(found)} vaults"
             raise UnavailableError(
-                f"the token may see {what}", hint="name one, or its identifier: onepassword://VAULT", store=STORE
+                f"the token may see {what}",
+                hint="name one, or its identifier: onepassword://VAULT",
+                store=STORE,
+                native=None if found else "NoVault",
             )
         return str(found[0])
 
