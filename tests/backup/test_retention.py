@@ -38,7 +38,7 @@ def _lose_vault(command: CommandLine) -> None:
 
 
 @pytest.mark.parametrize("anew", [("one",), _NAMES, ("a", "b", "c", "d")], ids=["one", "same names", "more"])
-def test_the_last_backup_of_a_lost_store_stays_until_it_is_restored(command: CommandLine, anew: tuple[str]) -> None:
+def test_the_last_backup_of_a_lost_store_stays(command: CommandLine, anew: tuple[str]) -> None:
     _fill(command, *_NAMES)
     _back_up(command)
     good = _back_up(command)

@@ -228,9 +228,7 @@ def test_a_keyring_keeps_the_date_of_a_restored_value(
     assert vault.restore(tmp_path / "copy").fates == {ref: Fate.NEWER}
 
 
-def test_a_store_that_dates_values_itself_does_not_call_a_superseded_one_newer(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_superseded_value_with_a_new_date_is_a_conflict(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monday, friday = _back_up_each_day(tmp_path, monkeypatch, "monday", "friday")
     new = Computer(tmp_path / "new", MemoryStore())
     new.restore(monday)

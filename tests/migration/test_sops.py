@@ -62,7 +62,7 @@ def test_import_takes_the_other_files_of_the_project(command: CommandLine) -> No
     assert (command.directory / ".env").read_bytes() == before
 
 
-def test_decrypted_values_arrive_exactly_as_json_and_with_a_warning_as_dotenv(command: CommandLine) -> None:
+def test_piping_decrypted_values(command: CommandLine) -> None:
     _encrypt(command, ".env")
     done = command("migrate", "-", "--format", "dotenv", "--all", "--dry-run", stdin=_sops(command, "decrypt", ".env"))
     assert "--output-type json" in done.out.decode() + done.err
