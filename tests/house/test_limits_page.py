@@ -26,7 +26,7 @@ CONSTANTS = {
     "`factorywager.toml`": "project.manifest.tree:LARGEST",
     "nesting in a manifest": "project.manifest.tree:_DEEPEST",
     "broker rule": "project.manifest.requests:_LONGEST",
-    "matching one value": "project.manifest.patterns:TIME_LIMIT",
+    "matching one value": "project.patterns:TIME_LIMIT",
     "`.env` file": "project.value_files:LONGEST",
     "nesting in a JSON": "formats.document:DEEPEST",
     "values in such a file": "formats.document:MOST_VALUES",

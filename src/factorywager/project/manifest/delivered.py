@@ -85,7 +85,7 @@ def python_value(declaration: Declaration, text: str) -> Any:
 
         value = read(declaration.type).convert(text)
     if declaration.pattern is not None:
-        from .patterns import match_pattern
+        from ..patterns import match_pattern
 
         if not match_pattern(declaration.pattern, text):
             raise InvalidError("does not match its pattern")

@@ -10,8 +10,8 @@ import os
 import re
 from typing import Final
 
-from ...errors import DeadlineError, PlatformError
-from ...model.fields import InvalidError
+from ..errors import DeadlineError, PlatformError
+from ..model.fields import InvalidError
 
 TIME_LIMIT: Final = 1  # seconds for one match; ordinary ones take microseconds
 
@@ -66,8 +66,8 @@ def _match_in_child(pattern: str, text: str) -> bytes:
     """The child's answer; empty if it was stopped.  The value travels through a pipe."""
     import marshal
 
-    from ...flow import Deadline
-    from ...transports.processes import Command, Run, python
+    from ..flow import Deadline
+    from ..transports.processes import Command, Run, python
 
     environment = {name: os.environ[name] for name in _NEEDED_BY_PYTHON if name in os.environ}
     command = Command(python("-S", "-c", _CHILD), environment)
