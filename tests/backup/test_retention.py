@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import shutil
 from pathlib import Path
 
@@ -76,3 +77,15 @@ def test_everyday_changes_keep_no_extra_backup(command: CommandLine) -> None:
     assert command("delete", _NAMES[0]).status == 0
     latest = _back_up(command)
     assert _list(command) == {latest}
+
+
+def test_what_a_killed_backup_left_is_removed(command: CommandLine) -> None:
+    _fill(command, "one")
+    first = _back_up(command)
+    killed, running, foreign = f"{first}.{'a' * 16}", f"{first}.{'b' * 16}", f"{first}.copy"
+    for name in (killed, running, foreign):
+        (command.directory / name).write_bytes(b"age")
+    for name in (killed, foreign):
+        os.utime(command.directory / name, (0, 0))
+    second = _back_up(command)
+    assert _list(command) == {second, running, foreign}

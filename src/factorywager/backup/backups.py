@@ -76,6 +76,16 @@ def new_name(store: str) -> str:
     return f"{_beginning(store)}{now:%Y-%m-%d-%H%M%S}-{now.microsecond // 1000:03}.age"
 
 
+def remove_unfinished(folder: str, store: str) -> None:
+    """Remove the temporary files of this computer's killed backups.  A recent one may belong to a running backup."""
+    ours = re.compile(re.escape(_beginning(store)) + r"\d{4}-\d\d-\d\d-\d{6}-\d{3}\.age\.[0-9a-f]{16}")
+    before = (datetime.now(UTC) - timedelta(hours=1)).timestamp()
+    for name in filter(ours.fullmatch, os.listdir(folder)):
+        with suppress(OSError):
+            if os.path.getmtime(path := os.path.join(folder, name)) < before:
+                discard(path)
+
+
 def list_newest_first(folder: str, store: str, made: str) -> list[str]:
     """The names of this computer's backups of a store.
 

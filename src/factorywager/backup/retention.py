@@ -62,6 +62,7 @@ def prune(folder: str, store: str, keep: int, made: str) -> Pruning:
     Raises:
         AccessDeniedError, PlatformError: one cannot be removed.
     """
+    backups.remove_unfinished(folder, store)
     covered: set[str] = set()
     largest = 0
     removed, spared = [], []
