@@ -34,8 +34,13 @@ WIDER: dict[str, set[str]] = {
         "vault history: json [].written may be null",  # never: the schema is that of `history`, for every store
         "vault restore: json .restored may be null",  # after --dry-run, which did not exist
     },
-    "a3c7766": {'status: json .found[].why may be "refused"'},  # by the broker, which did not exist
-    "5e5f8d5": set(),
+    "a3c7766": {
+        'status: json .found[].why may be "differs"',  # a finding that was missed: a copy has another value
+        'status: json .found[].why may be "refused"',  # by the broker, which did not exist
+    },
+    "5e5f8d5": {
+        'status: json .found[].why may be "differs"',  # a finding that was missed: a copy has another value
+    },
 }
 
 
