@@ -60,6 +60,11 @@ def test_a_host_name_with_a_port(text: str, hosts: str) -> None:
     assert (access.hosts, access.login.password) == (tuple(hosts.split()), OLD)
 
 
+def test_a_password_that_begins_with_a_digit_keeps_its_quotes() -> None:
+    text = "USER=app\nPASSWORD='{}'\n"
+    assert following(text.format(OLD), OLD, "7720madeup") == text.format("7720madeup")
+
+
 def test_a_user_who_takes_turns() -> None:
     text = '{"main": "postgres://a:x-4711@db/shop", "user": "a", "password": "x-4711", "admin_password": "x-4711"}'
     after = following(text, "postgres://a:x-4711@db/shop", "postgres://b:x-4712@db/shop")

@@ -114,7 +114,7 @@ def _alike(raw: bytes, place: Slot, value: str) -> bytes:
     before, written = raw[place.begin : place.end], place.write(value)
     plain = written[1:-1] if written[:1] in _QUOTES and written[:1] == written[-1:] else written
     mark = before[:1] if before[:1] in _QUOTES and before[:1] == before[-1:] else b""
-    return mark + plain + mark if _PLAIN.fullmatch(plain) else written
+    return mark + plain + mark if _PLAIN.fullmatch(plain) or (mark and plain.isalnum()) else written
 
 
 def _ways(document: Document) -> Iterator[tuple[Read, bool]]:
