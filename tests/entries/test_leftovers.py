@@ -77,7 +77,7 @@ def test_removing_a_profile_s_entry_warns_of_the_inherited_one(shop: CommandLine
 
 
 @pytest.mark.parametrize("fault", ["mistake", "writable by all"])
-def test_a_broken_manifest_hides_no_shared_entry_unless_it_may_have_its_own(fault: str, shop: CommandLine) -> None:
+def test_a_broken_manifest_hides_only_entries_that_may_be_its_own(fault: str, shop: CommandLine) -> None:
     shop("set", "key", *SHARED, stdin=b"shared")
     shop("set", "API_TOKEN", *SHARED, stdin=b"shared")
     shop("set", "API_TOKEN", stdin=b"own")

@@ -63,6 +63,7 @@ def test_a_program_that_ends() -> None:
         3,
         b"out\n",
         "first",
+        "first\nsecond\n",
     )
     assert run("import sys; print(len(sys.stdin.read()))", given=b"x" * 300_000)[1] == b"300000\n"
 
@@ -84,7 +85,9 @@ def test_a_program_that_floods_stdout() -> None:
 
 
 def test_a_program_that_floods_stderr_waits_for_no_reader() -> None:
-    status, output, complaint = run("import os; os.write(2, b'why\\n'); os.write(2, b'x' * 1_000_000); print('done')")
+    status, output, complaint, _ = run(
+        "import os; os.write(2, b'why\\n'); os.write(2, b'x' * 1_000_000); print('done')"
+    )
     assert (status, output, complaint) == (0, b"done\n", "why")
 
 
@@ -94,7 +97,7 @@ def test_a_program_that_closes_stdout_and_lives_on() -> None:
 
 
 def test_a_program_whose_child_holds_its_stdout() -> None:
-    status, output, _ = run(
+    status, output, *_ = run(
         "import os, signal\nif os.fork() == 0: signal.pause()\nos.write(1, b'said'); os._exit(0)", 10.0
     )
     assert (status, output) == (0, b"said")

@@ -55,7 +55,7 @@ def test_fifty_of_the_secret_service(secrets: Secrets) -> None:
 
 
 def test_a_set_of_the_secret_service(secrets: Secrets) -> None:
-    does(249, lambda: secrets.set(SERVICE, NAMES[0], "made-up"))
+    does(250, lambda: secrets.set(SERVICE, NAMES[0], "made-up"))
 
 
 def test_a_get_of_the_secret_service_in_asyncio(secrets: Secrets) -> None:

@@ -66,7 +66,7 @@ class History:
 
     def _matters(self, verb: Verb, store: str) -> bool:
         """For a list, whether any entry has a date in the archive; for a read, whether an expiry date has passed."""
-        if verb in _ALWAYS or (verb is Verb.LIST and has_backdated(store)):
+        if verb in _ALWAYS or (verb is Verb.LIST and has_backdated(dates_file(store))):
             return True
         first = first_date(self._dates.get(store) or self._dates.setdefault(store, dates_file(store)))
         return first is not None and (verb not in _READING or first <= time())
@@ -88,9 +88,8 @@ def dates_file(store: str) -> str:
         return ""
 
 
-def has_backdated(store: str) -> bool:
-    """Whether the archive has the original date of any restored value.  Opens nothing."""
-    file = dates_file(store)
+def has_backdated(file: str) -> bool:
+    """Whether the archive with this `dates_file` has the original date of any restored value.  Opens nothing."""
     return bool(file) and os.path.exists(f"{os.path.dirname(file)}{os.sep}{BACKDATED}")
 
 

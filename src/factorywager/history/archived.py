@@ -254,13 +254,15 @@ class Archived:
 
     def _redate(self, service: str, names: Sequence[str], expires: datetime | None, terms: Terms) -> Flow[None]:
         """Update the dates of entries that were just written."""
-        if names and (service == TEAM or not is_reserved(service)) and has_backdated(self.name):
+        file = dates_file(self.name)
+        if names and has_backdated(file) and (service == TEAM or not is_reserved(service)):
             with suppress(StoreError, ImportError, OSError):  # the store's own date outdates the record a second later
                 yield from self._archive.backdate(service, names, None, terms)
-        yield from self._expire(service, names, expires, terms)
+        if names and (expires is not None or first_date(file) is not None):
+            yield from self._expire(service, names, expires, terms)
 
     def _read_backdates(self, terms: Terms) -> Flow[Mapping[Ref, Backdate]]:
-        if not has_backdated(self.name):
+        if not has_backdated(dates_file(self.name)):
             return {}
         try:
             return (yield from self._archive.read_backdates(terms))
@@ -274,8 +276,6 @@ class Archived:
         Raises:
             StoreError: it cannot be kept.  A user who sets a date relies on the warning.
         """
-        if not names or (expires is None and first_date(dates_file(self.name)) is None):
-            return
         try:
             yield from self._archive.date(service, names, expires, terms)
         except (StoreError, ImportError, OSError) as error:
