@@ -21,6 +21,7 @@ from harness.sources import trees
 NOT_THE_LIBRARY = (
     *("backup", "bench", "cli", "demo", "overview", "testing", "ui"),
     *("team_admin/current", "vault_admin/current"),
+    "migration/importing/",  # only commands reach it
 )
 # made for a command line: `as_arguments`, and what git's and shells' hooks run; reports name the options they had
 FOR_COMMAND_LINES = (
@@ -29,8 +30,13 @@ FOR_COMMAND_LINES = (
     "scan/finding.py",
     "scan/files.py",
     "scan/exclusions.py",
-    "migration/starting/shell_lines.py",  # reads them
+    "migration/starting/edits.py",
 )
+# rules that only commands share
+FOR_COMMAND_LINES += ("migration/reference_warnings.py", "migration/write_back.py")
+FOR_COMMAND_LINES += ("project/leftovers.py", "project/naming.py")
+# parts of whole commands, and the names of other programs
+FOR_COMMAND_LINES += ("project/dotenv/delivery.py", "project/dotenv/loaders.py", "project/team_copies.py")
 FOR_COMMAND_LINES += ("scan/installed_files.py", "sync/merging.py")
 FOR_COMMAND_LINES += (
     "running/exports/hooks.py",
