@@ -96,7 +96,19 @@ CASES = [
     ("trust", "localhost", "sslmode=require&channel_binding=require", "", "channel binding"),
     ("password", "localhost", "sslmode=require", "PGCHANNELBINDING=require", "channel binding"),
     (SCRAM, "localhost", "", "PGCHANNELBINDING=require", ""),
-    (SCRAM, "localhost", "", "PGSSLMODE=verify-full", "not trusted"),
+    (SCRAM, "localhost", "", "PGSSLMODE=verify-full", "needs a CA file"),
+    ("password", "127.0.0.1", "sslmode=verify-full", "SSL_CERT_FILE={ca}", "sslrootcert=system"),
+    (SCRAM, "127.0.0.1", "sslmode=verify-full", "SSL_CERT_FILE={ca}", "sslrootcert=system"),
+    (SCRAM, "127.0.0.1", "sslmode=verify-ca", "SSL_CERT_FILE={ca}", "sslrootcert=system"),
+    (SCRAM, "127.0.0.1", "", "PGSSLMODE=verify-full SSL_CERT_FILE={ca}", "sslrootcert=system"),
+    (SCRAM, "localhost", "sslmode=Require", "", "unsupported value"),
+    (SCRAM, "127.0.0.1", "sslmode=VerifyFull&sslrootcert={ca}", "", "unsupported value"),
+    (SCRAM, "localhost", "", "PGSSLMODE=Require", "unsupported value"),
+    (SCRAM, "localhost", "sslMode=require", "", "write sslmode"),
+    (SCRAM, "localhost", "ssl_mode=disable", "", "write sslmode"),
+    (SCRAM, "localhost", "sslmode=require&channel_binding=DISABLE", "", "unsupported value"),
+    (SCRAM, "localhost", "sslmode=require&ssl_verify_cert=false", "", "not a supported TLS option"),
+    (SCRAM, "localhost", "tls=false", "", "not a supported TLS option"),
     (SCRAM, "localhost", "sslmode=require", "PGSSLMODE=verify-full", ""),
     (SCRAM, "127.0.0.1", "", "PGSSLMODE=verify-full PGSSLROOTCERT={ca}", ""),
     (SCRAM, "localhost", "sslmode=require", "PGSSLROOTCERT={other}", "not trusted"),
@@ -166,6 +178,39 @@ def test_options_that_the_installed_psql_lacks(
     monkeypatch.setenv("SSL_CERT_FILE", files[trusted])
     done = through_broker(started, f"{postgres.url(APP)}?{options}", ("127.0.0.1", postgres.port), {})
     assert (done.returncode != 0, error in done.stderr) == (bool(error), True), done.stderr
+
+
+@pytest.mark.parametrize(
+    ("value", "error"),
+    [
+        ("Host=127.0.0.1;Port={port};Username=app;Password={password};SSL Mode=VerifyFull", ""),
+        ("Host=localhost;Port={port};Username=app;Password={password};SslMode=verifyfull", "not trusted"),
+        ("host=127.0.0.1 port={port} user=app password={password} sslmode=verify-full", "needs a CA file"),
+        ("host=127.0.0.1 port={port} user=app password={password} sslmode=Require", "unsupported value"),
+        ("jdbc:postgresql://127.0.0.1:{port}/postgres?user=app&password={password}&ssl=true", "needs a CA file"),
+        ("jdbc:postgresql://127.0.0.1:{port}/postgres?user=app&password={password}&ssl=true&sslrootcert={ca}", ""),
+        ("postgresql://app:{password}@127.0.0.1:{port}/postgres?ssl=true", ""),
+        ("postgresql://app:{password}@127.0.0.1:{port}/postgres?sslmode=require&sslaccept=strict", ""),
+        ("DB_HOST=127.0.0.1:{port}\nDB_USER=app\nDB_PASSWORD={password}\nDB_SSL_MODE=require\n", ""),
+    ],
+)
+def test_only_clients_that_use_the_system_s_cas_get_them(
+    value: str,
+    error: str,
+    postgres: Postgres,
+    files: dict[str, str],
+    monkeypatch: pytest.MonkeyPatch,
+    capfd: pytest.CaptureFixture[str],
+) -> None:
+    """Npgsql, node-postgres and Prisma do; libpq and JDBC do not."""
+    postgres.query(f"alter role app password '{APP.password}'")
+    postgres.allow(SCRAM)
+    monkeypatch.setenv("SSL_CERT_FILE", files["ca"])
+    value = value.format(port=postgres.port, password=APP.password, **files)
+    ref = store("url", value)
+    status = main(["--store", "vault", "rotate", "url", "--service", SERVICE, "--driver", "postgresql"])
+    said = capfd.readouterr().err
+    assert (status != 0, stored(ref) == value, error in said) == (bool(error), bool(error), True), said
 
 
 @pytest.mark.parametrize("password", ["soft\u00adhyphen", "no\u00a0break", "\U0001f511\ufb01", "tab\there"])

@@ -194,7 +194,7 @@ def test_a_url_that_demands_the_right_certificate(server: Postgres) -> None:
     run(mine.rotate(Task(ref, "postgresql", {})))
     assert stored(ref).endswith(trusted)
     assert _psql(stored(ref))
-    other = store("other", stored(ref).replace(trusted, "?sslmode=verify-full"))
+    other = store("other", stored(ref).replace(trusted, "?sslmode=verify-full&sslrootcert=system"))
     with pytest.raises(PlatformError, match=r"the certificate of 127.0.0.1:\d+ is not trusted: "):
         run(mine.rotate(Task(other, "postgresql", {})))
 

@@ -104,7 +104,7 @@ def test_the_same_verdict_as_mariadbs_client(
         ('{{"host": "localhost", "port": {port}, "user": "app", "password": "{password}", "ssl": true}}', ""),
         ('{{"user": "app", "password": "{password}", "sslmode": "verify-full"}}', "mysql://app@localhost:{port}/"),
         ("app:{password}@tcp(localhost:{port})/shop?tls=true", "mysql://app@localhost:{port}/"),
-        ("mysql://app:{password}@localhost:{port}/shop", "mysql://app@localhost:{port}/?ssl-mode=VERIFY_IDENTITY"),
+        ("mysql://app:{password}@localhost:{port}/shop", "mysql://app@localhost:{port}/?sslmode=verify-full"),
     ],
 )
 def test_tls_options_count_in_every_form_of_entry(

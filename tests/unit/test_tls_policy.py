@@ -22,11 +22,13 @@ def read_policy(url: str, **environment: str) -> TlsPolicy:
     [
         ("postgresql://db/x?schema=public&pgbouncer=true", TlsMode.PREFER, None),
         ("postgresql://db/x?sslrootcert=a+b.pem", TlsMode.VERIFY_CA, "a+b.pem"),
-        ("postgresql://db/x?sslmode=verify-full&sslmode=disable", TlsMode.VERIFY_FULL, None),
-        ("postgresql://db/x?application_name=a#b&sslmode=verify-full", TlsMode.VERIFY_FULL, None),
+        ("postgresql://db/x?sslmode=verify-full&sslmode=disable&sslrootcert=ca.pem", TlsMode.VERIFY_FULL, "ca.pem"),
+        ("postgresql://db/x?application_name=a#b&sslmode=require", TlsMode.REQUIRE, None),
         ("postgresql://db/x?ssl=true&sslmode=disable", TlsMode.REQUIRE, None),
         ("postgresql://db/x?sslmode=no-verify", TlsMode.REQUIRE, None),
         ("mysql://db/x?useSSL=false&verifyServerCertificate=false", TlsMode.PREFER, None),
+        ("postgresql://db/x?sslmode=verify-full&sslrootcert=system", TlsMode.VERIFY_FULL, None),
+        ("mysql://db/x?ssl-mode=VERIFY_IDENTITY&ssl-ca=system", TlsMode.VERIFY_FULL, None),
         ("mysql://db/x?ssl-mode=DISABLED", TlsMode.DISABLE, None),
         ("mysql://db/x?ssl-mode=REQUIRED&ssl-ca=ca.pem", TlsMode.REQUIRE, "ca.pem"),
         ('mysql://db/x?ssl={"rejectUnauthorized":false}', TlsMode.REQUIRE, None),
@@ -58,6 +60,7 @@ def test_a_default_cannot_weaken_a_url() -> None:
         "mysql://db/x?ssl-ca=made-up-secret&ssl_ca=other",
         "mysql://db/x?trustCertificateKeyStorePassword=made-up-secret",
         "mysql://db/x?channel_binding=require",
+        "mysql://db/x?ssl-mode=VERIFY_IDENTITY",
         "redis://cache/0?sslmode=prefer",
     ],
 )

@@ -18,8 +18,9 @@ from ...errors import ArgumentValueError, AuthenticationError, ConflictError, Pl
 from ...flow import Deadline, Flow, Work
 from ...matching.accesses import FoundLogin, accesses, with_login
 from ...matching.parts import parts
+from ...matching.tls_names import detect_syntax
 from ...model import Ref, Secret
-from ...transports.database_tls.options import TLS_SCHEMES, Engine, read_tls_policy
+from ...transports.database_tls.options import TLS_SCHEMES, Engine, mark_syntax, read_tls_policy
 from ...transports.database_tls.policy import TlsPolicy
 from ..driver import Facts, Means
 from ..within import MEMBER, several
@@ -306,7 +307,8 @@ class ServerDriver(Generated):
             found = [_merge_tls(url._replace(path=access.path), named.get(url.hostname)) for url in own]
         if access is not None:
             options = urlencode(access.tls_options, quote_via=quote)
-            found = [url._replace(query=f"{options}&{url.query}".strip("&")) for url in found]
+            syntax = detect_syntax(value, access.engine) if options else "url"
+            found = [mark_syntax(url, syntax)._replace(query=f"{options}&{url.query}".strip("&")) for url in found]
         is_named = not self.names_user or (access is not None and access.login.user)
         if not found or not (is_named or found[0].username):
             raise ArgumentValueError(

@@ -10,12 +10,13 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterable, Iterator, Mapping
-from typing import Any, Final, Literal
+from typing import Any, Final, Literal, get_args
 from urllib.parse import SplitResult, unquote
 
 from ...errors import ArgumentValueError
-from ...matching.tls_names import is_tls_option, normalize_name
+from ...matching.tls_names import Syntax, is_tls_option, normalize_name
 from .client_defaults import read_libpq_defaults, read_mysql_defaults
+from .dialects import Dialect
 from .policy import TlsMode, TlsPolicy
 
 Engine = Literal["postgresql", "mysql", "redis", "amqp"]
@@ -30,13 +31,11 @@ _LIBPQ_MODES: Final = {
     "verify-ca": TlsMode.VERIFY_CA,
     "verify-full": TlsMode.VERIFY_FULL,
 }
-_POSTGRESQL_MODES: Final = {
-    **_LIBPQ_MODES,
-    **{name.title().replace("-Ca", "CA").replace("-", ""): mode for name, mode in _LIBPQ_MODES.items()},  # Npgsql
-    "no-verify": TlsMode.REQUIRE,  # node-postgres
-}
+_POSTGRESQL_MODES: Final = {**_LIBPQ_MODES, "no-verify": TlsMode.REQUIRE}  # node-postgres
+_ADO_MODES: Final = {name.replace("-", ""): mode for name, mode in _LIBPQ_MODES.items()}  # Npgsql, in any case
 _MYSQL_MODES: Final = {  # in lower case
-    **{name.lower(): mode for name, mode in _POSTGRESQL_MODES.items()},
+    **_POSTGRESQL_MODES,
+    **_ADO_MODES,
     "disabled": TlsMode.DISABLE,
     "none": TlsMode.DISABLE,
     "preferred": TlsMode.PREFER,
@@ -88,6 +87,7 @@ _CHOICES: Final[Mapping[str, tuple[str, Mapping[str, Any]]]] = {
     "sslsni": ("", _FLAGS),
     "sslcompression": ("", _FLAGS),
 }
+_CASE_SENSITIVE: Final = ("channelbinding", "sslcertmode", "gssencmode", "sslnegotiation")  # their values, in libpq
 _SWITCHES: Final = ("ssl", "tls", "usessl", "usetls", "sslenabled", "tlsenabled", "enablessl", "enabletls")
 # For these settings, the larger value is the stricter one.
 _ORDERED: Final = ("mode", "enable", "encrypt", "verify", "verify_host", "channel_binding", "min_version")
@@ -107,14 +107,22 @@ def read_tls_policy(engine: Engine, url: SplitResult, environment: Mapping[str, 
         sources = read_mysql_defaults(environment)
     defaults: Settings = {}
     for source, pairs in sources:
-        defaults |= _parse_options(engine, pairs, source)
-    own = _parse_options(engine, options, "the connection string")
+        defaults |= _parse_options(Dialect(engine, "url"), pairs, source)
+    dialect = Dialect(engine, next((each for each in get_args(Syntax) if url.scheme.endswith(f"+{each}")), "url"))
+    own = _parse_options(dialect, options, "the connection string")
     if url.scheme.partition("+")[0] in TLS_SCHEMES:
         own["enable"] = True
     if "mode" not in own and (own.get("enable") or own.get("verify") or "ca" in own):
         # The URL asks for TLS, so a default mode may only make it stricter.
         own["mode"] = max(_choose_mode(engine, own), defaults.get("mode", TlsMode.DISABLE))
-    return _build_policy(engine, defaults | own)
+    elif "mode" in own:
+        defaults.pop("needs_ca", None)
+    return _build_policy(dialect, defaults | own)
+
+
+def mark_syntax(url: SplitResult, syntax: Syntax) -> SplitResult:
+    """A URL that tells `read_tls_policy` the syntax from which its options were taken."""
+    return url._replace(scheme=f"{url.scheme}+{syntax}")
 
 
 def split_options(url: SplitResult) -> list[tuple[str, str]]:
@@ -124,14 +132,17 @@ def split_options(url: SplitResult) -> list[tuple[str, str]]:
     return [(unquote(name), unquote(value)) for name, _, value in pairs]
 
 
-def _parse_options(engine: Engine, options: Iterable[tuple[str, str]], source: str) -> Settings:
+def _parse_options(dialect: Dialect, options: Iterable[tuple[str, str]], source: str) -> Settings:
     settings: Settings = {}
     for name, text in options:
         if not is_tls_option(name):
             continue
         shown = name if re.fullmatch(r"[A-Za-z_. -]{1,40}", name) else "a TLS option"
         try:
-            translated = list(_translate_option(engine, normalize_name(name), text))
+            dialect.check_name(name, source)
+            translated = list(_translate_option(dialect, normalize_name(name), text))
+        except ArgumentValueError:
+            raise
         except LookupError:
             raise ArgumentValueError(
                 f"{shown} in {source} is not a supported TLS option",
@@ -139,6 +150,8 @@ def _parse_options(engine: Engine, options: Iterable[tuple[str, str]], source: s
             ) from None
         except ValueError as error:
             raise ArgumentValueError(f"{shown} in {source} has an unsupported value; use {error}") from None
+        if dialect.needs_ca_file(normalize_name(name), text):
+            settings["needs_ca"] = True
         for setting, value in translated:
             if setting in _ORDERED:
                 settings[setting] = max(value, settings.get(setting, value))
@@ -147,7 +160,7 @@ def _parse_options(engine: Engine, options: Iterable[tuple[str, str]], source: s
     return settings
 
 
-def _translate_option(engine: Engine, name: str, text: str) -> Iterator[tuple[str, Any]]:
+def _translate_option(dialect: Dialect, name: str, text: str) -> Iterator[tuple[str, Any]]:
     """The settings that one option stands for.
 
     Raises:
@@ -161,12 +174,12 @@ def _translate_option(engine: Engine, name: str, text: str) -> Iterator[tuple[st
             raise ValueError("a JSON object") from None
         yield "enable", True
         for member, value in members.items():
-            yield from _translate_option(engine, f"ssl{normalize_name(member)}", str(value))
+            yield from _translate_option(dialect, f"ssl{normalize_name(member)}", str(value))
     elif name in _SWITCHES and text.lower() in _FLAGS:
         # JDBC's useSSL=true does not verify the server.
-        yield "encrypt" if (engine, name) == ("mysql", "usessl") else "enable", _FLAGS[text.lower()]
+        yield "encrypt" if (dialect.engine, name) == ("mysql", "usessl") else "enable", _FLAGS[text.lower()]
     elif name in _SWITCHES or name == "sslmode":
-        yield "mode", _parse_mode(engine, text)
+        yield "mode", _parse_mode(dialect, text)
     elif name in _TEXTS:
         if text:
             yield _TEXTS[name], text
@@ -178,22 +191,26 @@ def _translate_option(engine: Engine, name: str, text: str) -> Iterator[tuple[st
         yield from (("min_version", min(versions)), ("max_version", max(versions)))
     else:
         setting, choices = _CHOICES[name]
-        yield setting, _choose(choices, text)
+        yield setting, _choose(choices, text, exactly=dialect.is_libpq and name in _CASE_SENSITIVE)
         if name.endswith("rejectunauthorized"):  # a member of Node's `ssl` object, whose presence turns TLS on
             yield "enable", True
 
 
-def _choose(choices: Mapping[str, Any], text: str) -> Any:
-    if text.lower() not in choices:
+def _choose(choices: Mapping[str, Any], text: str, *, exactly: bool = False) -> Any:
+    if (text if exactly else text.lower()) not in choices:
         raise ValueError(f"one of: {', '.join(choices)}")
     return choices[text.lower()]
 
 
-def _parse_mode(engine: Engine, text: str) -> TlsMode:
-    if engine == "mysql":
+def _parse_mode(dialect: Dialect, text: str) -> TlsMode:
+    if dialect.engine == "mysql":
         if text.lower() not in _MYSQL_MODES:
             raise ValueError("one of: DISABLED, PREFERRED, REQUIRED, VERIFY_CA, VERIFY_IDENTITY")
         return _MYSQL_MODES[text.lower()]
+    if dialect.syntax == "ado":
+        if text.lower() not in _ADO_MODES:
+            raise ValueError("one of: Disable, Allow, Prefer, Require, VerifyCA, VerifyFull")
+        return _ADO_MODES[text.lower()]
     if text not in _POSTGRESQL_MODES:
         raise ValueError(f"one of: {', '.join(_LIBPQ_MODES)}")
     return _POSTGRESQL_MODES[text]
@@ -209,7 +226,7 @@ def _parse_auth_methods(text: str) -> frozenset[str]:
     raise ValueError(f"a list of: {', '.join(sorted(_AUTH_METHODS))}")
 
 
-def _choose_mode(engine: Engine, settings: Settings, *, ca_implies_tls: bool = True) -> TlsMode:
+def _choose_mode(engine: str, settings: Settings, *, ca_implies_tls: bool = True) -> TlsMode:
     verified = TlsMode.VERIFY_CA if settings.get("verify_host") is False else TlsMode.VERIFY_FULL
     if "mode" in settings:
         mode: TlsMode = settings["mode"]
@@ -230,7 +247,8 @@ def _choose_mode(engine: Engine, settings: Settings, *, ca_implies_tls: bool = T
     return mode
 
 
-def _build_policy(engine: Engine, settings: Settings) -> TlsPolicy:
+def _build_policy(dialect: Dialect, settings: Settings) -> TlsPolicy:
+    engine = dialect.engine
     # libpq's default CA file is used if there is TLS, and does not require it.
     mode = _choose_mode(engine, settings, ca_implies_tls=engine != "postgresql")
     if mode == TlsMode.PREFER and engine in ("redis", "amqp"):
@@ -243,9 +261,9 @@ def _build_policy(engine: Engine, settings: Settings) -> TlsPolicy:
             raise ArgumentValueError("sslrootcert=system requires sslmode=verify-full")
         ca = None
     elif ca is None and mode == TlsMode.VERIFY_CA and engine in ("postgresql", "mysql"):
-        raise ArgumentValueError(
-            "verifying the CA without the host name needs a CA file: add sslrootcert=FILE, or use sslmode=verify-full"
-        )
+        raise dialect.explain_missing_ca(verifies_host=False)
+    elif ca is None and mode == TlsMode.VERIFY_FULL and settings.get("needs_ca"):
+        raise dialect.explain_missing_ca(verifies_host=True)
     if engine != "postgresql" and (settings.get("channel_binding") == "require" or "auth_methods" in settings):
         raise ArgumentValueError("channel_binding and require_auth are PostgreSQL options; remove them")
     return TlsPolicy(

@@ -1,0 +1,70 @@
+"""Which client a connection string is for, where clients disagree about the same option."""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+from ...errors import ArgumentValueError
+from ...matching.tls_names import Syntax, normalize_name
+
+# libpq rejects every other spelling of a name, and other clients ignore it.
+_LIBPQ_NAMES: Final = (
+    *("sslmode", "requiressl", "sslrootcert", "sslcert", "sslkey", "sslpassword", "sslcertmode", "sslcrl", "sslcrldir"),
+    *("ssl_min_protocol_version", "ssl_max_protocol_version", "sslnegotiation", "sslsni", "sslcompression"),
+    *("channel_binding", "require_auth", "gssencmode"),
+)
+_POSTGRESQL_URL_NAMES: Final = (
+    *_LIBPQ_NAMES,
+    "ssl",  # node-postgres, asyncpg, JDBC
+    "sslaccept",  # Prisma
+    *("ssl-mode", "ssl-root-cert", "ssl-ca", "ssl-cert", "ssl-key"),  # SQLx
+    *("channelBinding", "gssEncMode", "sslNegotiation"),  # JDBC
+)
+
+
+class Dialect(NamedTuple):
+    """The kind of server, and the form in which its options were written."""
+
+    engine: str
+    syntax: Syntax
+
+    @property
+    def is_libpq(self) -> bool:
+        """Whether values mean what they mean to libpq.  Of PostgreSQL's clients, only Npgsql has words of its own."""
+        return self.engine == "postgresql" and self.syntax != "ado"
+
+    def check_name(self, name: str, source: str) -> None:
+        """
+        Raises:
+            ArgumentValueError: it is a misspelling of an option of a PostgreSQL URL.
+            LookupError: no PostgreSQL client has this option in URLs.
+        """
+        if not self.is_libpq or self.syntax == "members" or name in _POSTGRESQL_URL_NAMES:
+            return
+        for known in _LIBPQ_NAMES:
+            if normalize_name(known) == normalize_name(name):
+                raise ArgumentValueError(f"a TLS option in {source} is misspelled; write {known}")
+        raise LookupError(name)
+
+    def needs_ca_file(self, name: str, text: str) -> bool:
+        """Whether the client that has this option fails without a CA file, instead of using the system's CAs.
+
+        Args:
+            name: normalized.
+        """
+        if self.is_libpq:
+            return text == "verify-full" or (self.syntax, name) == ("jdbc", "ssl")
+        return self.engine == "mysql" and self.syntax != "jdbc" and text.lower() == "verify_identity"
+
+    def explain_missing_ca(self, *, verifies_host: bool) -> ArgumentValueError:
+        """The error for a mode that verifies the server, without a CA file.  The broker shows only its message."""
+        if self.engine == "mysql":
+            option, full, hint = "ssl-ca", "ssl-mode=VERIFY_IDENTITY", "the mysql client also requires ssl-ca here"
+        else:
+            option, full = "sslrootcert", "sslmode=verify-full"
+            hint = "if your client does not accept that in its URL, set PGSSLROOTCERT instead"
+        system = f"{option}=system" if verifies_host else f"{full}&{option}=system"
+        return ArgumentValueError(
+            f"verifying the server needs a CA file: add {option}=FILE, or use {system} to trust the system's CAs",
+            hint=hint,
+        )
