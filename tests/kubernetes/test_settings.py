@@ -1,6 +1,6 @@
 """kubectl works as in the user's shell, and only an outage allows the offline copy.
 
-The server is a mock, because kube-apiserver takes too long to start.  Its refusals are those of version 1.34.
+The server is a mock with the errors of version 1.34.  test_api_server.py has the slower tests with the real one.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from harness.parts import require, require_from_conda
 pytestmark = pytest.mark.long
 
 _STORE = ("--store", "k8s://here/team", "--service", "app")
-_LEASE = """
+LEASE = """
 [project]
 name = "shop"
 [sources.cluster]
@@ -31,6 +31,14 @@ kubernetes = { account = "deployer" }
 [secrets.CLUSTER_TOKEN]
 chain = ["cluster"]
 """
+_DEFAULTS = [("delete", "interactive", "true"), ("get", "output", "wide"), ("create", "output", "yaml")]
+KUBERC = json.dumps(
+    {
+        "apiVersion": "kubectl.config.k8s.io/v1beta1",
+        "kind": "Preference",
+        "defaults": [{"command": verb, "options": [{"name": flag, "default": text}]} for verb, flag, text in _DEFAULTS],
+    }
+)
 
 
 @pytest.fixture
@@ -134,17 +142,11 @@ def test_output_before_kubectls_message(command: CommandLine, own: Cluster, tmp_
 
 
 def test_the_defaults_of_kuberc(command: CommandLine, own: Cluster) -> None:
-    defaults = [("delete", "interactive", "true"), ("get", "output", "wide"), ("create", "output", "yaml")]
-    kuberc = {
-        "apiVersion": "kubectl.config.k8s.io/v1beta1",
-        "kind": "Preference",
-        "defaults": [{"command": verb, "options": [{"name": flag, "default": text}]} for verb, flag, text in defaults],
-    }
     Path(command.env["HOME"], ".kube").mkdir(exist_ok=True)
-    Path(command.env["HOME"], ".kube/kuberc").write_text(json.dumps(kuberc))
+    Path(command.env["HOME"], ".kube/kuberc").write_text(KUBERC)
     command.env["PATH"] = f"{os.path.dirname(require_from_conda('kubectl'))}:{command.env['PATH']}"
     _fill(command)
-    (command.directory / "factorywager.toml").write_text(_LEASE)
+    (command.directory / "factorywager.toml").write_text(LEASE)
     assert command("allow").status == 0
     done = command("run", "printenv", "CLUSTER_TOKEN")
     assert done.status == 0, done.err
@@ -158,7 +160,7 @@ _POLICY = (
 
 
 def test_a_full_quota_gives_no_token_that_cannot_be_revoked(command: CommandLine, own: Cluster) -> None:
-    (command.directory / "factorywager.toml").write_text(_LEASE)
+    (command.directory / "factorywager.toml").write_text(LEASE)
     assert command("allow").status == 0
     own.faults.append(_QUOTA)
     done = command("run", "printenv", "CLUSTER_TOKEN")
