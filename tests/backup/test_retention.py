@@ -5,10 +5,12 @@ from __future__ import annotations
 import json
 import os
 import shutil
+import time
 from pathlib import Path
 
 import pytest
 
+from factorywager.blocking import Secrets
 from harness.backups import KEY
 from harness.command_line import CommandLine
 
@@ -75,6 +77,45 @@ def test_everyday_changes_keep_no_extra_backup(command: CommandLine) -> None:
     _back_up(command)
     _fill(command, *_NAMES, value=b"rotated")
     assert command("delete", _NAMES[0]).status == 0
+    latest = _back_up(command)
+    assert _list(command) == {latest}
+
+
+def _lose(*names: str) -> None:
+    """Remove entries as another program would."""
+    with Secrets("vault") as secrets:
+        for name in names:
+            assert secrets.delete("com.factorywager.cli", name)
+
+
+def test_the_last_backup_of_a_single_lost_entry_stays_for_ninety_days(command: CommandLine) -> None:
+    _fill(command, *_NAMES)
+    _back_up(command)
+    good = _back_up(command)
+    _lose(_NAMES[0])
+    for days, kept in ((0, {good}), (89, {good}), (91, set())):
+        for mark in Path(command.env["FACTORYWAGER_HOME"], "backups/indexes").glob("*.kept"):
+            os.utime(mark, (time.time() - days * 86400,) * 2)
+        latest = _back_up(command)
+        assert _list(command) == {latest, *kept}
+
+
+def test_an_earlier_deletion_does_not_excuse_a_loss(command: CommandLine) -> None:
+    _fill(command, *_NAMES)
+    _back_up(command)
+    assert command("delete", _NAMES[0]).status == 0
+    _fill(command, _NAMES[0])
+    good = _back_up(command)
+    _lose(_NAMES[0])
+    latest = _back_up(command)
+    assert _list(command) == {good, latest}
+
+
+@pytest.mark.parametrize("words", ["purge db-password --yes", "rename db-password database"])
+def test_what_a_command_removed_keeps_no_extra_backup(command: CommandLine, words: str) -> None:
+    _fill(command, *_NAMES)
+    _back_up(command)
+    assert command(*words.split()).status == 0
     latest = _back_up(command)
     assert _list(command) == {latest}
 

@@ -5,10 +5,13 @@ from __future__ import annotations
 import json
 import re
 import shlex
+import shutil
 import sys
+from pathlib import Path
 
 import pytest
 
+from harness.backups import KEY
 from harness.command_line import CommandLine, Done
 from harness.issuers import ISSUERS, Issuer
 
@@ -59,18 +62,59 @@ def test_set_names_the_command_for_the_other_copy(
     command = request.getfixturevalue(project)
     said = _succeed(command, "set", "API_TOKEN", *store, stdin=NEW).err
     assert "still has another value of API_TOKEN" in said
-    assert _read_values(command) == ((OLD, NEW) if store else (NEW, OLD))
+    assert _read_values(command) == (NEW, NEW if store else OLD)
     _follow_advice(command, said)
     assert _read_values(command) == (NEW, NEW)
+    assert _succeed(command, "run", "--", "true").err == ""
     assert "warning" not in _succeed(command, "set", "API_TOKEN", stdin=NEW).err
 
 
-def test_a_member_hears_that_the_team_has_a_newer_value(synced: CommandLine) -> None:
+def _pull(command: CommandLine, value: str) -> None:
+    """Change the team's value without any trace in the member's home, as `git pull` does."""
+    home = Path(command.env["FACTORYWAGER_HOME"])
+    other = shutil.copytree(home, home.with_name("colleague"))
+    assert command("set", "API_TOKEN", *TEAM, stdin=value.encode(), env={"FACTORYWAGER_HOME": str(other)}).status == 0
+    shutil.rmtree(other)
+
+
+@pytest.mark.parametrize("origin", ["sync", "import", "copy", "rotate", "earlier release"])
+def test_an_outdated_copy_is_replaced_by_the_team_s_value(origin: str, request: pytest.FixtureRequest) -> None:
+    command = request.getfixturevalue("shared" if origin in ("import", "copy") else "synced")
+    if origin == "import":
+        (command.directory / ".env").write_text(f"API_TOKEN={OLD}\n")
+        _succeed(command, "import")
+    elif origin == "copy":
+        _succeed(command, "copy", "API_TOKEN", *TEAM, "--to-store", "vault")
+    elif origin == "rotate":
+        _succeed(command, "rotate", "API_TOKEN", "--driver", "generated")
+    elif origin == "earlier release":
+        shutil.rmtree(Path(command.env["FACTORYWAGER_HOME"], "team-copies"), ignore_errors=True)
+        _succeed(command, "run", "--", "true")
+    _pull(command, NEW)
+    for words in (("run", "--", "printenv", "API_TOKEN"), ("get", "API_TOKEN"), ("export", "--secrets")):
+        done = _succeed(command, *words)
+        assert (NEW in done.out.decode(), "is outdated" in done.err) == (True, True)
+    assert NEW not in _succeed(command, "get", "API_TOKEN", "--store", "vault").out.decode()
+    _follow_advice(command, done.err.partition("to update")[2])
+    assert _succeed(command, "run", "--", "true").err == ""
+
+
+def test_an_older_branch_does_not_replace_a_copy(synced: CommandLine) -> None:
+    file = synced.directory / "factorywager.team"
+    older = file.read_bytes()
+    _succeed(synced, "rotate", "API_TOKEN", "--leaked", stdin=NEW)
+    file.write_bytes(older)
+    assert _read_values(synced) == (NEW, OLD)
+
+
+def test_a_member_s_own_value_stays_when_the_team_has_a_newer_one(synced: CommandLine) -> None:
     assert _succeed(synced, "run", "--", "true").err == ""
-    _succeed(synced, "set", "API_TOKEN", *TEAM, stdin=NEW)  # as after `git pull`
+    _succeed(synced, "set", "API_TOKEN", stdin="my-own-value")
+    _pull(synced, NEW)
     differs = "differs from factorywager.team (the team's is newer)"
-    for words in (("run", "--", "true"), ("get", "API_TOKEN"), ("export",)):
-        assert differs in _succeed(synced, *words).err
+    for words in (("run", "--", "printenv", "API_TOKEN"), ("get", "API_TOKEN"), ("export", "--secrets")):
+        done = _succeed(synced, *words)
+        assert (b"my-own-value" in done.out, differs in done.err) == (True, True)
     checked = _succeed(synced, "check").err
     assert differs in checked
     assert "1 warning" in checked
@@ -181,11 +225,67 @@ def test_a_named_service_and_a_profile_are_compared_too(synced: CommandLine) -> 
     assert (done.out.decode().strip(), done.err) == (NEW, "")
 
 
+@pytest.mark.parametrize("own", [True, False], ids=["in both stores", "only in the team file"])
+@pytest.mark.parametrize(
+    ("variable", "words", "given"),
+    [
+        ("DB_PASSWORD", "store-db -", f"postgresql://app:{NEW}@db.example.com:5432/shop"),
+        ("TIER_API_TOKEN", "store-token", NEW),
+        ("JWT_SIGNING_KEY", "generate-jwt --force", ""),
+    ],
+)
+def test_the_shortcuts_name_the_team_s_copy(
+    command: CommandLine, variable: str, words: str, given: str, own: bool
+) -> None:
+    (command.directory / ".env").write_text(f"{variable}={OLD}\n")
+    _succeed(command, "team", "init", "alice")
+    _succeed(command, "import", *TEAM)
+    if own:
+        _succeed(command, "copy", variable, *TEAM, "--to-store", "vault")
+    said = _succeed(command, *words.split(), stdin=given).err
+    assert f"factorywager.team still has another value of {variable}" in said
+    _follow_advice(command, said)
+    assert OLD.encode() not in _succeed(command, "get", variable, *TEAM).out
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        "copy fresh API_TOKEN --yes",
+        "rename fresh API_TOKEN --yes",
+        "rename API_TOKEN retired",
+        "purge API_TOKEN --yes",
+        "delete {reference}",
+        "migrate new.env --all --force",
+        "import --undo",
+    ],
+)
+def test_every_command_that_changes_an_entry_names_the_team_s_copy(synced: CommandLine, words: str) -> None:
+    service = json.loads(_succeed(synced, "get", "API_TOKEN", "--json").out)["service"]
+    (synced.directory / "new.env").write_text(f"API_TOKEN={NEW}\n")
+    _succeed(synced, "set", "fresh", stdin=NEW)
+    said = _succeed(synced, *words.format(reference=f"fw://{service}/api-token").split()).err
+    assert len(re.findall(r"factorywager.team still has|\(store: team\)", said)) == 1, said
+
+
+def test_restoring_a_backup_names_the_team_s_copy(synced: CommandLine) -> None:
+    (synced.directory / "key").write_text(f"{KEY}\n")
+    _succeed(synced, "vault", "backup", "old.age", "--to", str(KEY.public))
+    _succeed(synced, "rotate", "API_TOKEN", "--leaked", stdin=NEW)
+    _succeed(synced, "purge", "API_TOKEN", "--yes")
+    assert "still has another value" in _succeed(synced, "vault", "restore", "old.age", "--key", "key").err
+
+
+def test_moving_a_secret_into_the_team_file_gives_no_warning(synced: CommandLine) -> None:
+    assert "still has" not in _succeed(synced, "rename", "API_TOKEN", "--to-store", "team").err
+
+
 def test_a_change_names_the_sync_remotes(command: CommandLine) -> None:
     manifest = '[project]\nname = "shop"\n[secrets.API_TOKEN]\n[sync.backup]\nstore = "vault"\nservice = "copy"\n'
     (command.directory / "factorywager.toml").write_text(manifest)
-    for words in (("set", "API_TOKEN"), ("rotate", "API_TOKEN", "--driver", "generated"), ("restore", "API_TOKEN")):
-        assert "`fw sync apply backup` updates it" in _succeed(command, *words, stdin=OLD).err
+    for words in ("set API_TOKEN", "rotate API_TOKEN --driver generated", "restore API_TOKEN", "copy API_TOKEN other"):
+        assert _succeed(command, *words.split(), stdin=OLD).err.count("`fw sync apply backup` updates it") == 1
+    assert "`fw sync plan backup` shows" in _succeed(command, "delete", "API_TOKEN").err
 
 
 def test_a_rotation_names_a_url_of_the_team_that_contains_the_value(synced: CommandLine) -> None:

@@ -15,8 +15,8 @@ from zlib import crc32
 from ..errors import StoreError, UnavailableError
 from ..model.home import default_home, records_home
 from ..transports.files.private import create_private, discard, make_directory, read_private
+from .deletions import ROOM
 
-ROOM: Final = "backups"
 _IDENTITY: Final = "this-home"  # no store has such a name
 _IDENTITY_BYTES: Final = 16
 _DAY: Final = timedelta(days=1)

@@ -74,7 +74,7 @@ class Gathering:
             if is_users(whole.ref):
                 self.entries += 1
                 # other stores may give an entry a new creation date with each value
-                self.hashes.append(hash_entry(whole.ref, whole.created if store.name == "vault" else None))
+                self.hashes.append(hash_entry(store.name, whole.ref, whole.created if store.name == "vault" else None))
             yield BackupEntry(whole)
         if not self.entries and not self.lost:
             raise self._operations.error(

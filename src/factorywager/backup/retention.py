@@ -1,4 +1,4 @@
-"""Decides which old backups can be removed, so that a lost store does not push out every backup that has its entries.
+"""Decides which old backups can be removed, so that later ones do not push out the last copy of a lost entry.
 
 Backups are encrypted to keys that may not be on this computer, so the home keeps an index of each: a short hash for
 every entry.  The hash covers no value.
@@ -7,9 +7,9 @@ every entry.  The hash covers no value.
 from __future__ import annotations
 
 import os
+import time
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
-from hashlib import blake2b
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ..errors import StoreError
@@ -17,6 +17,7 @@ from ..model.home import records_home
 from ..model.stored_format import StoredFormat
 from ..transports.files.private import create_whole, discard, make_directory, remove
 from . import backups
+from .deletions import ROOM, hash_name, was_deleted
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -26,22 +27,23 @@ if TYPE_CHECKING:
 FORMAT: Final = StoredFormat("the index of a backup", 1)
 
 _LARGER: Final = 1.25  # a store only shrinks by deletions, but a backup also varies with its recipients and records
+_GRACE: Final = 90 * 24 * 3600  # seconds; other programs delete entries unrecorded, so backups must not stay forever
 
 
 class Pruning(NamedTuple):
     """The names of the backups beyond the number to keep.
 
     Attributes:
-        spared: those that stay because most of their entries are in no later backup, the newest first.
+        spared: those that stay because they have entries that are in no later backup, the newest first.
     """
 
     removed: Sequence[str] = ()
     spared: Sequence[str] = ()
 
 
-def hash_entry(ref: Ref, created: datetime | None) -> str:
+def hash_entry(store: str, ref: Ref, created: datetime | None) -> str:
     """Identify an entry in an index.  With ``created``, a new entry under the name of a lost one is a different one."""
-    return blake2b(repr((*ref, created and created.timestamp())).encode(), digest_size=8).hexdigest()
+    return f"{hash_name(store, ref)}-{created.timestamp() if created else 0:.6f}"
 
 
 def write_index(name: str, hashes: Iterable[str]) -> None:
@@ -53,7 +55,7 @@ def write_index(name: str, hashes: Iterable[str]) -> None:
 
 
 def prune(folder: str, store: str, keep: int, made: str) -> Pruning:
-    """Remove this computer's older backups of a store, except those whose entries have mostly vanished since.
+    """Remove this computer's older backups of a store, except the last ones that have a lost entry.
 
     Args:
         keep: how many recent ones stay.
@@ -74,11 +76,12 @@ def prune(folder: str, store: str, keep: int, made: str) -> Pruning:
             continue
         index = _read_index(name)
         if number >= keep:
-            is_needed = size > largest * _LARGER if index is None else 2 * len(index - covered) > len(index)
+            is_needed = size > largest * _LARGER if index is None else _has_lost_entries(name, index, covered)
             if not is_needed:
                 remove(path)
                 with suppress(StoreError, OSError):
                     discard(_locate_index(name))
+                    discard(_locate_mark(name))
                 removed.append(name)
                 continue
             spared.append(name)
@@ -87,6 +90,21 @@ def prune(folder: str, store: str, keep: int, made: str) -> Pruning:
     with suppress(StoreError, OSError):
         backups.note_spared(store, os.path.realpath(folder), spared[0] if spared else None)
     return Pruning(removed[::-1], spared)
+
+
+def _has_lost_entries(name: str, index: set[str], covered: set[str]) -> bool:
+    """Whether later backups lack most of a backup's entries; or, for a while, any that no command has deleted."""
+    missing = index - covered
+    if 2 * len(missing) > len(index):
+        return True
+    try:
+        made = os.path.getmtime(_locate_index(name))
+        if all(was_deleted(entry.partition("-")[0], made) for entry in missing):
+            return False
+        create_whole(mark := _locate_mark(name), b"")
+        return time.time() - os.path.getmtime(mark) < _GRACE
+    except (StoreError, OSError):
+        return True
 
 
 def _read_index(name: str) -> set[str] | None:
@@ -99,5 +117,10 @@ def _read_index(name: str) -> set[str] | None:
     return None
 
 
+def _locate_mark(name: str) -> str:
+    """An empty file, dated when the backup was first kept for a lost entry."""
+    return f"{_locate_index(name)}.kept"
+
+
 def _locate_index(name: str) -> str:
-    return os.path.join(records_home(backups.ROOM, "indexes"), f"{name}.index")
+    return os.path.join(records_home(ROOM, "indexes"), f"{name}.index")

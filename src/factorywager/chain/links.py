@@ -26,7 +26,7 @@ from typing import Any, Protocol, TypeAlias, TypeVar
 from ..errors import ArgumentValueError, FactoryWagerError, ObserverWarning, warn
 from ..flow import Deadline, Flow
 from ..model.operation import Operation, Verb
-from ..model.ref import is_reserved
+from ..model.ref import Ref, is_reserved
 from ..stores.choice import Choice
 from ..stores.store import Store, Terms
 
@@ -168,6 +168,28 @@ class Reserved:
 
 def _shown(onward: Onward) -> Flow[Any]:
     return [info for info in (yield from onward()) if not is_reserved(info.service)]
+
+
+class ChangeLog:
+    """Records which entries were written or deleted, except this program's own.
+
+    Attributes:
+        entries: whether each was deleted last, by its store's name and itself.
+    """
+
+    _DELETIONS = frozenset({Verb.DELETE, Verb.DELETE_MANY})
+    verbs = _DELETIONS | {Verb.SET, Verb.SET_MANY, Verb.CREATE_MANY, Verb.RESTORE}
+    every_read = False
+
+    def __init__(self) -> None:
+        self.entries: dict[tuple[str, Ref], bool] = {}
+
+    def __call__(self, operation: Operation, context: Context, onward: Onward) -> Flow[Any]:
+        result = yield from onward()
+        verb, service, names, _ = operation
+        if service is not None and not is_reserved(service):
+            self.entries |= {(context.store, Ref(service, name)): verb in self._DELETIONS for name in names}
+        return result
 
 
 class Guarded:

@@ -8,7 +8,15 @@ from functools import cached_property
 from shlex import quote
 from typing import TYPE_CHECKING, Any, Final, NoReturn, TypeVar, cast
 
-from ..errors import AccessDeniedError, AmbiguousError, ArgumentValueError, CanceledError, ConflictError, CorruptError
+from ..errors import (
+    AccessDeniedError,
+    AmbiguousError,
+    ArgumentValueError,
+    CanceledError,
+    ConflictError,
+    CorruptError,
+    FactoryWagerError,
+)
 from ..flow import Deadline, blocking
 from ..model import Ref, Secret
 from ..model.ref import VAULT, checked_name, is_reserved
@@ -19,7 +27,7 @@ from .output import shown
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from ..chain.links import Link
+    from ..chain.links import ChangeLog, Link
     from ..offline import Offline
     from ..operations import Operations
     from ..project.project import Project
@@ -175,7 +183,7 @@ class Session:
         from ..model.operation import Caller
         from ..operations import Operations
 
-        links = self.links
+        links = (*self.links, self.changes)
         if self.alone and (name or self.settings.store) == "memory" and self.command not in ("bench", "doctor"):
             from .memory_refusal import MemoryRefusal
 
@@ -193,6 +201,13 @@ class Session:
             offline=self._offline,
             caller=Caller("factorywager", self.command, self.settings.reason, self.purpose, internal=internal),
         )
+
+    @cached_property
+    def changes(self) -> ChangeLog:
+        """The entries that this run has changed, in any store."""
+        from ..chain.links import ChangeLog
+
+        return ChangeLog()
 
     @cached_property
     def _offline(self) -> Offline | None:
@@ -340,9 +355,28 @@ class Session:
     run = staticmethod(blocking.run)
 
     def close(self) -> None:
-        """Close everything that was opened."""
-        for made in reversed(self._made.values()):
-            if hasattr(made, "close"):
-                made.close()
-        if "operations" in self.__dict__:
-            self.operations.close()
+        """Name the copies that this run's changes have missed, and close everything that was opened."""
+        try:
+            if "changes" in self.__dict__ and self.changes.entries:
+                self._follow_changes()
+        finally:
+            for made in reversed(self._made.values()):
+                if hasattr(made, "close"):
+                    made.close()
+            if "operations" in self.__dict__:
+                self.operations.close()
+
+    def _follow_changes(self) -> None:
+        changed, self.changes.entries = self.changes.entries, {}
+        if not self.dry_run and any(changed.values()):
+            from ..backup.deletions import record_deletions
+
+            record_deletions(entry for entry, is_deleted in changed.items() if is_deleted)
+        try:
+            may_have_copies = self.may_have_copies
+        except FactoryWagerError:  # a broken manifest, which this command did not need
+            return
+        if may_have_copies:
+            from ..project.other_copies import name_other_copies
+
+            name_other_copies(self, changed)

@@ -30,7 +30,7 @@ class OverviewParts(NamedTuple):
         elsewhere: the number of entries of other services, as far as that is cheap to know.
         listed: the number of all entries that the store has named.
         saved: when the store was last backed up on this computer.
-        spared: the path of a backup whose entries have mostly vanished since.
+        spared: the path of a backup with entries that have vanished since.
         unsaved: the number of entries that changed since, or of all without a backup.
         variables: the project's variable of each entry that has one.
         absent: variables that the project requires and that have no entry in this store.

@@ -73,7 +73,7 @@ def _elsewhere(overview: Overview) -> list[str]:
 def _unsaved(overview: Overview) -> list[str]:
     """A note on lost entries; else a reminder, if there are many entries and some changed after an old backup."""
     if overview.spared is not None:
-        return [f"later backups lack most entries of {overview.spared}: `fw vault restore` it, or delete it"]
+        return [f"later backups lack entries of {overview.spared}: `fw vault restore` it, or delete it"]
     saved = overview.saved
     if saved is not None and saved > overview.now - _OLD:
         return []

@@ -45,6 +45,11 @@ def warn_of_leftover(session: Session, name: str, removed: Ref) -> None:
             session.output.warning(f"{name} still has a value in {where}; {command}")
 
 
+def create_named_set(_: Session) -> set[tuple[str, Ref]]:
+    """For `Session.once`: the entries that need no warning as missed copies, each with its store's name."""
+    return set()
+
+
 def _find_leftover(session: Session, name: str, removed: Ref) -> tuple[str, str] | None:
     """The place of the name's next value, and advice on removing it."""
     for operations, candidate in _list_candidates(session, name):
@@ -54,6 +59,7 @@ def _find_leftover(session: Session, name: str, removed: Ref) -> tuple[str, str]
             store = session.store_option if is_here else f" --store {quote(operations.name)}"
             shared = ", which all projects share" if ref.service == session.shared else ""
             command = f"fw {session.command}{store} {typed(ref)}"
+            session.once(create_named_set).add((operations.name, ref))
             return f"{ref} (store: {operations.name}){shared}", f"to remove it, run `{command}`"
     return None
 

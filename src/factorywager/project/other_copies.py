@@ -1,4 +1,4 @@
-"""`name_other_copies`: after a change to an entry, tell the user where its old value remains."""
+"""`name_other_copies`: after a command has changed entries, tell the user where their old values remain."""
 
 from __future__ import annotations
 
@@ -10,28 +10,36 @@ from ..errors import FactoryWagerError
 from . import current
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
     from ..cli.session import Session
     from ..model import Ref
 
 
-def name_other_copies(session: Session, ref: Ref, *, deleted: bool = False) -> None:
-    """Name the copy in the team file (or in the user's store, if the entry is the team's), and the sync remotes."""
-    if current.team_manifest(session) is not None:
-        from .team_changes import find_other_copies
+def name_other_copies(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> None:
+    """Name the copies in the team file (or in the user's store, if an entry is the team's), and the sync remotes.
 
-        if (other := find_other_copies(session)) is not None:
-            other.warn(ref, deleted=deleted)
-    if not deleted:
-        name_remotes(session, ref)
+    Args:
+        changes: see `ChangeLog.entries`.
+    """
+    with suppress(FactoryWagerError):  # the changes themselves have succeeded
+        if current.team_manifest(session) is not None and not (session.dry_run and session.command.startswith("sync")):
+            from .team_changes import find_other_copies
 
-
-def name_remotes(session: Session, ref: Ref) -> None:
-    """Name the remotes that get an entry's new value only with the next sync; none of them is contacted."""
-    manifest = None
+            if (other := find_other_copies(session)) is not None:
+                other.warn_of_changes(changes)
     with suppress(FactoryWagerError):  # a command with --service works in spite of a broken manifest
-        manifest = current.manifest(session)
-    if manifest is None or ref.service != manifest.services[0] or session.dry_run or session.other_store is not None:
+        _name_remotes(session, changes)
+
+
+def _name_remotes(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> None:
+    """Name the remotes that get the changes only with the next sync; none of them is contacted."""
+    manifest = current.manifest(session)
+    if manifest is None or session.dry_run or session.other_store is not None or session.command.startswith("sync"):
         return
-    for name, said in manifest.sync.items():
+    synced = (session.store, manifest.services[0])
+    deletions = {is_deleted for (store, ref), is_deleted in changes.items() if (store, ref.service) == synced}
+    for name, said in manifest.sync.items() if deletions else ():
         if said.get("direction") != "pull" and not (said["store"] == "team" and manifest.reads_team):
-            session.output.note(f"the remote {name} is unchanged: `fw sync apply {quote(name)}` updates it")
+            verb, effect = ("plan", "shows what it still has") if True in deletions else ("apply", "updates it")
+            session.output.note(f"the remote {name} is unchanged: `fw sync {verb} {quote(name)}` {effect}")

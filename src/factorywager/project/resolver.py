@@ -257,7 +257,7 @@ class Resolver:
         search = Search(self._sources.opened(ask=ask, keeps=mint), deadline)
         found = yield from search.run([each for each in asked if each.compose is None])
         if self.manifest.reads_team:
-            self.differing += yield from self._sources.warn_of_team(found.values(), deadline)
+            self.differing += yield from self._sources.compare_with_team(found, deadline)
         if any(walk.value is not None and _may_refer(walk.value) for walk in found.values()):
             from .sources.references import replace_all
 

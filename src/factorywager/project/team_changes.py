@@ -1,16 +1,16 @@
 """Changes to a secret that the team file also has: update the other copy, or name it.
 
-A rotation invalidates the old value, so it updates every copy of it.  `set`, `edit`, `restore` and `delete` may be
-meant for one machine, so they leave the other copy as it is, and print the command that changes it.
+A rotation invalidates the old value, so it updates every copy of it.  Any other change may be meant for one
+machine, so it leaves the other copy as it is, and prints the command that changes it.
 """
 
 from __future__ import annotations
 
 import copy
 import os
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ..errors import FactoryWagerError, UnavailableError
 from ..model import Ref, Secret
@@ -19,13 +19,19 @@ from ..stores.store import Options as StoreOptions
 from ..stores.team import place
 from ..stores.team.file import FILE, STORE
 from . import current
+from .known_copies import forget_copies
+from .leftovers import create_named_set
 from .naming import declared
 from .team_copies import Pair, TeamCopies, read_entries, wipe_entries
 from .team_file import in_team_file, list_team_entries
 
 if TYPE_CHECKING:
     from ..cli.session import Session
+    from ..operations import Operations
     from .manifest.compiled import Manifest
+
+# These write to the shared service unless the user's own store has their entries in the project's.
+_SHORTCUTS: Final = ("store-db", "store-token", "generate-jwt")
 
 
 class OtherCopies:
@@ -51,44 +57,96 @@ class OtherCopies:
     @property
     def place(self) -> str:
         """The other store, for messages."""
-        return f"your {self.operations.name} store" if self.in_team else FILE
+        return self._describe(self.operations)
 
     def warn(self, ref: Ref, *, deleted: bool = False) -> None:
         """Warn if the other store keeps a value that this entry no longer has."""
-        pair = self._copies.find_pair(ref, in_team=self.in_team)
-        if pair is None:
-            return
-        session, other = self._session, self._split(pair)[1]
-        try:
-            there = session.run(read_entries(self.operations, [other]))
-        except FactoryWagerError as error:
-            if not (self.in_team and isinstance(error, UnavailableError)):  # a CI job has no store of its own
-                session.output.warning(f"{self.place} may keep the old value of {pair.name}: {error.message}")
-            return
-        here = session.run(read_entries(self._here, [ref])) if there and not (deleted or session.dry_run) else {}
-        is_stale = bool(there) and (not here or here[ref] != there[other])
-        wipe_entries(here)
-        wipe_entries(there)
-        if not is_stale:
-            return
-        has = f"{self.place} {'would keep' if session.dry_run else 'still has'}"
-        commit = "" if self.in_team else " and commit the file"
-        if deleted:
-            command = self._copies.spell_delete(pair, in_team=not self.in_team)
-            session.output.warning(f"{has} {pair.name}, so `fw run` gets it; to delete it there, run {command}{commit}")
-        else:
-            command = self._copies.spell_copy(pair, to_team=not self.in_team)
-            who = "`fw run` uses here" if self.in_team else "your team uses"
-            session.output.warning(
-                f"{has} another value of {pair.name}, which {who}; to replace it, run {command}{commit}"
-            )
+        if (pair := self._copies.find_pair(ref, in_team=self.in_team)) is not None:
+            self._compare({pair: deleted}, in_team=self.in_team)
 
-    def warn_of_difference(self, name: str) -> None:
-        """Warn if the two values of a variable differ; a user who cannot read the team's gets no warning."""
+    def warn_of_changes(self, changes: Mapping[tuple[str, Ref], bool]) -> None:
+        """Warn of each copy that keeps a value that its changed entry no longer has.
+
+        Args:
+            changes: see `ChangeLog.entries`.
+        """
+        changed: dict[bool, dict[Pair, bool]] = {False: {}, True: {}}  # by whether the team's entry changed
+        for (store, ref), is_deleted in changes.items():
+            if (pair := self._find_pair(store, ref)) is not None:
+                changed[store == STORE][pair] = is_deleted
+        own, team = changed[False], changed[True]
+        if not self._session.dry_run:
+            forget_copies(self._copies.own.name, (pair.own for pair in own))
+        self._compare(own, in_team=False)
+        self._compare({pair: gone for pair, gone in team.items() if pair not in own}, in_team=True)
+
+    def _find_pair(self, store: str, ref: Ref) -> Pair | None:
+        session, copies = self._session, self._copies
+        if store == STORE:
+            return copies.find_pair(ref, in_team=True)
+        if store != copies.own.name:
+            return None
+        if session.command in _SHORTCUTS and session.in_project and ref.service == session.shared:
+            pair = copies.find_pair(Ref(session.service, ref.name), in_team=False)
+            return pair and pair._replace(own=ref)
+        return copies.find_pair(ref, in_team=False)
+
+    def _compare(self, pairs: Mapping[Pair, bool], *, in_team: bool) -> None:
+        """Compare the entries that changed in one store, each with whether it was deleted, with their copies."""
+        session, copies = self._session, self._copies
+        here, there = (copies.team, copies.own) if in_team else (copies.own, copies.team)
+        refs = {pair: (pair.team, pair.own) if in_team else (pair.own, pair.team) for pair in pairs}
+        old: dict[Ref, Secret | None] = {}
+        new: dict[Ref, Secret | None] = {}
+        try:
+            old = session.run(read_entries(there, (other for _, other in refs.values())))
+            if not session.dry_run:
+                new = session.run(read_entries(here, (ref for ref, other in refs.values() if other in old)))
+            same = {pair for pair, (ref, other) in refs.items() if ref in new and new[ref] == old[other]}
+            stale = [pair for pair, (_, other) in refs.items() if other in old and pair not in same]
+        except FactoryWagerError as error:
+            if not (in_team and isinstance(error, UnavailableError)):  # a CI job has no store of its own
+                names = ", ".join(pair.name for pair in pairs)
+                session.output.warning(f"{self._describe(there)} may keep the old value of {names}: {error.message}")
+            return
+        finally:
+            wipe_entries(old)
+            wipe_entries(new)
+        session.run(copies.record_copies(same))
+        for pair in stale:
+            if (there.name, refs[pair][1]) not in session.once(create_named_set):
+                session.output.warning(self._advise(pair, in_team=in_team, deleted=pairs[pair]))
+
+    def _advise(self, pair: Pair, *, in_team: bool, deleted: bool) -> str:
+        copies = self._copies
+        place = self._describe(copies.own if in_team else copies.team)
+        has = f"{place} {'would keep' if self._session.dry_run else 'still has'}"
+        commit = "" if in_team else " and commit the file"
+        if deleted:
+            command = copies.spell_delete(pair, in_team=not in_team)
+            return f"{has} {pair.name}, so `fw run` gets it; to delete it there, run {command}{commit}"
+        use = ", which `fw run` uses here" if in_team else ", which your team uses"
+        if in_team and self._session.run(copies.is_outdated(pair)):
+            use = ""
+        command = copies.spell_copy(pair, to_team=not in_team)
+        which = "its" if self._session.dry_run else "another"
+        return f"{has} {which} value of {pair.name}{use}; to replace it, run {command}{commit}"
+
+    @staticmethod
+    def _describe(operations: Operations) -> str:
+        return FILE if operations.name == STORE else f"your {operations.name} store"
+
+    def find_replacement(self, name: str) -> Ref | None:
+        """Warn if the two values of a variable differ; returns the team's entry if it replaces the user's copy.
+
+        A user who cannot read the team's value gets no warning.
+        """
         declaration = declared(self._session, name)
         with suppress(FactoryWagerError):
             for each in self._session.run(self._copies.find_differences([declaration] if declaration else [])):
                 self._session.output.warning(each.detail)
+                return each.pair.team if each.is_outdated else None
+        return None
 
     @contextmanager
     def following(self) -> Iterator[None]:
@@ -112,16 +170,14 @@ class OtherCopies:
             wipe_entries(after)
 
     def _update(self, pair: Pair, old: Secret | None, new: Secret) -> None:
-        session, (ref, other) = self._session, self._split(pair)
-        with suppress(FactoryWagerError):  # the warning below names the copy
+        session, other = self._session, self._split(pair)[1]
+        with suppress(FactoryWagerError):  # `warn_of_changes` then names the copy
             there = session.run(read_entries(self.operations, [other]))
             is_copy = old is not None and there.get(other) == old
             wipe_entries(there)
             if is_copy:
                 session.run(self.operations.set(other, Secret(new.bytes), StoreOptions(expires=new.expires)))
                 session.output.note(f"updated {pair.name} in {self.place} too{'' if self.in_team else ': commit it'}")
-                return
-        self.warn(ref)
 
     def _split(self, pair: Pair) -> tuple[Ref, Ref]:
         """The entry in the command's store, and the other one."""

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from datetime import datetime
+from functools import cached_property
 from shlex import quote
 from typing import Final, NamedTuple
 
@@ -16,6 +18,7 @@ from ..model.settings import Settings
 from ..model.several import Several
 from ..operations import Operations
 from ..stores.team.file import FILE, STORE
+from . import known_copies
 from .manifest.compiled import Declaration, Manifest
 from .sources.store_source import StoreSource
 
@@ -39,10 +42,12 @@ class Difference(NamedTuple):
 
     Attributes:
         detail: a clause that says so, with the commands that resolve it.
+        is_outdated: whether the user's entry is an unchanged copy of an earlier value of the team's, which replaces it.
     """
 
     pair: Pair
     detail: str
+    is_outdated: bool = False
 
 
 class TeamCopies:
@@ -69,12 +74,8 @@ class TeamCopies:
 
     def find_pair(self, ref: Ref, *, in_team: bool) -> Pair | None:
         """The pair of an entry; ``None`` if the entry is not the project's, or its variable is not shared."""
-        for declaration in self._manifest.declarations.values():
-            for pair in self.list_pairs(declaration):
-                if ref == (pair.team if in_team else pair.own):
-                    return pair
-            if declaration.entry == ref.name and not self._list_refs(declaration, STORE):
-                return None
+        if (pair := self._pairs.get((in_team, ref))) is not None or ref.name in self._unshared:
+            return pair
         return Pair(ref.name, ref, ref) if ref.service in self._manifest.services else None  # `sync` copies these too
 
     def find_differences(self, declarations: Iterable[Declaration]) -> Flow[list[Difference]]:
@@ -90,14 +91,26 @@ class TeamCopies:
         try:
             own = yield from read_entries(self.own, (pair.own for pair in pairs if pair.name in shared))
             used = {pair.name: pair for pair in reversed(pairs) if own.get(pair.own) is not None}
-            differing = [pair for pair in used.values() if pair.team in theirs and theirs[pair.team] != own[pair.own]]
+            same = {pair: theirs[pair.team] == own[pair.own] for pair in reversed(used.values()) if pair.team in theirs}
         finally:
             wipe_entries(own)
             wipe_entries(theirs)
-        found = []
-        for pair in reversed(differing):
-            found.append(Difference(pair, (yield from self._describe(pair))))
-        return found
+        yield from self.record_copies(
+            [pair for pair in same if same[pair] and not known_copies.is_recorded(self.own.name, pair.own)]
+        )
+        differing = [pair for pair in same if not same[pair]]
+        dates = yield from self._read_dates(differing)
+        return [self._describe(pair, dates.get(pair)) for pair in differing]
+
+    def record_copies(self, pairs: Collection[Pair]) -> Flow[None]:
+        """Remember that both entries of these pairs have the same value."""
+        if not self.own.caller.rehearsing:
+            for pair, dates in (yield from self._read_dates(pairs)).items():
+                known_copies.record_copy(self.own.name, pair.own, *dates)
+
+    def is_outdated(self, pair: Pair) -> Flow[bool]:
+        """See `Difference.is_outdated`."""
+        return self._describe(pair, (yield from self._read_dates([pair])).get(pair)).is_outdated
 
     def spell_copy(self, pair: Pair, *, to_team: bool) -> str:
         """The command that gives one entry the value of the other."""
@@ -113,6 +126,16 @@ class TeamCopies:
         store = f"--store {STORE} " if in_team else self._spell_own()
         return f"`fw delete {store}{typed(pair.team if in_team else pair.own)}`"
 
+    @cached_property
+    def _pairs(self) -> dict[tuple[bool, Ref], Pair]:
+        """The pairs of all variables, by each of their entries and whether that is the team's."""
+        pairs = [pair for each in self._manifest.declarations.values() for pair in self.list_pairs(each)]
+        return {key: pair for pair in reversed(pairs) for key in ((False, pair.own), (True, pair.team))}
+
+    @cached_property
+    def _unshared(self) -> set[str]:
+        return {each.entry for each in self._manifest.declarations.values() if not self._list_refs(each, STORE)}
+
     def _spell_own(self) -> str:
         return "" if self._own_store == Settings.current().store else f"--store {quote(self._own_store)} "
 
@@ -124,21 +147,34 @@ class TeamCopies:
                 return source.refs(declaration)
         return ()
 
-    def _describe(self, pair: Pair) -> Flow[str]:
-        """The clause of a difference; the command that spreads the newer value comes first."""
-        dates = []
-        for operations, ref in ((self.own, pair.own), (self.team, pair.team)):
-            with suppress(FactoryWagerError):  # not every store lists its entries
-                infos = yield from operations.list(ref.service)
-                dates += [info.modified for info in infos if info.name == ref.name and info.modified is not None]
+    def _read_dates(self, pairs: Collection[Pair]) -> Flow[dict[Pair, tuple[datetime, datetime]]]:
+        """When the user's entry and the team's were last changed, for the pairs of which both are known."""
+        own: dict[Ref, datetime] = {}
+        team: dict[Ref, datetime] = {}
+        for dates, operations, services in (
+            (own, self.own, {pair.own.service for pair in pairs}),
+            (team, self.team, {pair.team.service for pair in pairs}),
+        ):
+            for service in services:
+                with suppress(FactoryWagerError):  # not every store lists its entries
+                    infos = yield from operations.list(service)
+                    dates |= {Ref(service, info.name): info.modified for info in infos if info.modified is not None}
+        return {pair: (own[pair.own], team[pair.team]) for pair in pairs if pair.own in own and pair.team in team}
+
+    def _describe(self, pair: Pair, dates: tuple[datetime, datetime] | None) -> Difference:
+        """The command that spreads the newer value comes first."""
+        subject = f"{pair.name} in your {self.own.name} store"
+        if dates is not None and known_copies.is_outdated(self.own.name, pair.own, *dates):
+            update = f"to update your copy, run {self.spell_copy(pair, to_team=False)}"
+            return Difference(pair, f"{subject} is outdated, so `fw run` uses the value in {FILE}; {update}", True)
         ways = [
             f"to use the team's, run {self.spell_copy(pair, to_team=False)}",
             f"to share yours, run {self.spell_copy(pair, to_team=True)}",
         ]
         newer = ""
-        if len(dates) == 2:
+        if dates is not None:
             newer, ways = (" (yours is newer)", ways[::-1]) if dates[0] > dates[1] else (" (the team's is newer)", ways)
-        return f"{pair.name} in your {self.own.name} store differs from {FILE}{newer}; {'; '.join(ways)}"
+        return Difference(pair, f"{subject} differs from {FILE}{newer}; {'; '.join(ways)}")
 
 
 def read_entries(operations: Operations, refs: Iterable[Ref]) -> Flow[dict[Ref, Secret | None]]:

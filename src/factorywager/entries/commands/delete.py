@@ -40,10 +40,6 @@ def run(session: Session, options: Options) -> Result[Deleted]:
     if session.may_confirm(ref) and session.run(session.operations.exists(ref)):
         session.confirm(ref, f"Delete {shown(str(ref))} from the {session.store} store?")
     deleted = session.run(session.operations.delete(ref))
-    if session.may_have_copies and (session.store == "team" or not session.in_project):  # else it is a leftover
-        from ...project.other_copies import name_other_copies
-
-        name_other_copies(session, ref, deleted=True)
     if not deleted and not options.missing_ok:
         raise session.operations.missing(ref, ": nothing was deleted")
     if not (deleted and session.has_named_service):

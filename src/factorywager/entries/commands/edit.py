@@ -21,7 +21,6 @@ from ...model.storable import require_storable
 from ...project.current import team_manifest
 from ...project.demands import warn_of_rules
 from ...project.naming import to_store
-from ...project.other_copies import name_other_copies
 from ...stores.store import Options as StoreOptions
 from ..editor import Editor
 from ..moving import EntryLocation, info_of
@@ -60,8 +59,6 @@ def run(session: Session, options: Options) -> Result[Edited]:
                 session.output.error(error)
                 if not session.prompts.confirm("Edit the text again?"):
                     raise CanceledError("nothing was changed") from None
-    if outcome != "unchanged" and session.may_have_copies:
-        name_other_copies(session, ref, deleted=outcome == "deleted")
     past = {"stored": options.done("stored", "store"), "deleted": options.done("deleted", "delete")}
     return Result(
         lambda: {

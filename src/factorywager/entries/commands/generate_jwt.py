@@ -37,10 +37,6 @@ def run(session: Session, options: Options) -> Result[SigningKey]:
     name = standard_names.JWT_KEY
     ref = session.run(standing(session.operations, Ref(service_of(session, (name,)), name)))
     replaced = session.run(_generate(session.operations, ref, force=options.force))
-    if replaced and session.may_have_copies:
-        from ...project.other_copies import name_other_copies
-
-        name_other_copies(session, ref)
     key = session.run(session.operations.require(ref)) if options.show else None
 
     def document() -> SigningKey:

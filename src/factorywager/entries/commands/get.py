@@ -80,8 +80,7 @@ def find(session: Session, name: str, version: int | None = None) -> ReadValue:
     from ...project.naming import declared, existing, shared
 
     if (own := existing(session, name)) is not None:
-        _warn_of_team(session, name)
-        return entry(session, Reference(own), version)
+        return read_own(session, name, own) if version is None else entry(session, Reference(own), version)
     declaration = declared(session, name)
     missing: NotFoundError | None = None
     if declaration is not None and declaration.delivery != "never" and version is None:
@@ -94,15 +93,19 @@ def find(session: Session, name: str, version: int | None = None) -> ReadValue:
     raise missing or session.operations.missing(session.ref(name))
 
 
-def _warn_of_team(session: Session, name: str) -> None:
-    """Warn if the team file has another value than the user's own store."""
-    from ...project.current import team_manifest
+def read_own(session: Session, name: str, own: Ref) -> ReadValue:
+    """The value of a project's entry; the team's if the entry is an outdated copy, and the user has named no store."""
+    if session.in_project and session.options.store != "team":
+        from ...project.current import team_manifest
 
-    if session.in_project and session.options.store != "team" and team_manifest(session) is not None:
-        from ...project.team_changes import find_other_copies
+        if team_manifest(session) is not None:
+            from ...project.team_changes import find_other_copies
 
-        if (other := find_other_copies(session)) is not None:
-            other.warn_of_difference(name)
+            other = find_other_copies(session)
+            ref = None if other is None or other.in_team else other.find_replacement(name)
+            if ref is not None and session.options.store is None:
+                return entry(session, Reference(ref, "team"))
+    return entry(session, Reference(own))
 
 
 def entry(session: Session, reference: Reference, version: int | None = None) -> ReadValue:

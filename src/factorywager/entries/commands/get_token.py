@@ -8,8 +8,7 @@ from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import NotFoundError
 from ...model import Ref, standard_names
-from ...model.reference import Reference
-from .get import ValueOptions, entry, printed
+from .get import ValueOptions, printed, read_own
 from .shortcuts import service_of
 
 if TYPE_CHECKING:
@@ -24,7 +23,7 @@ def run(session: Session, options: Options) -> Result[Value | Copied]:
     name = standard_names.API_TOKEN
     session.tolerate_broken_manifest((name,))
     try:
-        found = entry(session, Reference(Ref(service_of(session, (name,)), name)))
+        found = read_own(session, name, Ref(service_of(session, (name,)), name))
     except NotFoundError as error:
         if error.name == name:
             error.hint = "`factorywager store-token` stores one"

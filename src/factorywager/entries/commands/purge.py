@@ -17,7 +17,6 @@ from ...migration.reference_warnings import warn_of_files
 from ...project.demands import warn_of_need
 from ...project.leftovers import warn_of_leftover
 from ...project.naming import to_change
-from ...project.other_copies import name_other_copies
 from ..purging import UNREACHED, purge
 
 if TYPE_CHECKING:
@@ -38,8 +37,6 @@ def run(session: Session, options: Options) -> Result[Purged]:
         )
     purged = session.run(purge(session.operations, ref, rehearsing=options.dry_run))
     warn_of_leftover(session, options.name, ref)
-    if session.may_have_copies and (session.store == "team" or not session.in_project):  # else it is a leftover
-        name_other_copies(session, ref, deleted=True)
     runs = "".join(f", {number} of its {name}" for name, number in purged.runs.items())
     versions = f"{purged.versions} version{'' if purged.versions == 1 else 's'}"
     return Result(

@@ -13,6 +13,7 @@ from ...model import Ref
 from ...model.ref import entry_name, is_reserved
 from ...model.reference import Reference, is_reference, parse, written
 from ...project.demands import declarations_of
+from ...project.leftovers import create_named_set
 from ...project.naming import is_variable
 from ..moving import EntryLocation, Original, bring, bring_leak, fitted, original, remove
 
@@ -70,6 +71,7 @@ def relocated(session: Session, options: RelocationOptions, source: Ref, *, remo
             there.wipe()
         if new.operations is not old.operations:
             new.operations.close()
+    session.once(create_named_set).update((each.operations.name, each.ref) for each in (old, new))
     if removes:
         _warn_of_references(session, old, new)
     verb = ("renamed", "rename") if removes else ("copied", "copy")

@@ -106,10 +106,6 @@ def store(
     session.confirm_replacing({ref: value})
     operations = session.operations.declared() if session.in_project else session.operations
     session.run(operations.set(ref, value, StoreOptions(expires=expires)))
-    if session.may_have_copies:
-        from ...project.other_copies import name_other_copies
-
-        name_other_copies(session, ref)
     return Result(
         lambda: {
             "service": ref.service,

@@ -11,7 +11,6 @@ from ...cli.options import RehearsedOptions, argument, optional, version_number
 from ...cli.results import Result
 from ...cli.session import Session
 from ...project.naming import to_change
-from ...project.other_copies import name_other_copies
 from .diff import latest_two
 
 if TYPE_CHECKING:
@@ -29,8 +28,6 @@ def run(session: Session, options: Options) -> Result[Restored]:
     ref = to_change(session, options.name)
     number = latest_two(session, ref)[0] if options.version is None else options.version
     session.run(session.operations.restore(ref, number))
-    if session.may_have_copies:
-        name_other_copies(session, ref)
     return Result(
         lambda: {
             "service": ref.service,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
@@ -113,10 +113,13 @@ class Sources:
             self._stores[name] = StoreSource(name, operations.declared(), self._manifest, service, self._reaches)
         return self._stores[name]
 
-    def warn_of_team(self, walks: Iterable[ChainWalk], deadline: Deadline) -> Flow[list[str]]:
-        """Warn of values from the store in use that hide another one in the team file; returns their variables."""
+    def compare_with_team(self, walks: Mapping[str, ChainWalk], deadline: Deadline) -> Flow[list[str]]:
+        """Warn of values from the store in use that differ from the team file's; returns their variables.
+
+        An outdated copy is replaced by the team's value.
+        """
         kinds = {name: said["kind"] for name, said in self._manifest.sources.items()}
-        own = [each.declaration for each in walks if each.source is not None and kinds[each.source.name] == "store"]
+        own = [each.declaration for each in walks.values() if each.source and kinds[each.source.name] == "store"]
         if not own or self._operations.name == "team":
             return []
         from ...model.settings import Settings
@@ -124,13 +127,19 @@ class Sources:
 
         store = (self._settings or Settings.current()).store
         try:
-            team = self.store(next(name for name, kind in kinds.items() if kind == "team")).operations
-            copies = TeamCopies(self._manifest, self._operations.until(deadline), team.until(deadline), store)
+            team = self.store(next(name for name, kind in kinds.items() if kind == "team"))
+            shared = team.operations.until(deadline)
+            copies = TeamCopies(self._manifest, self._operations.until(deadline), shared, store)
             found = yield from copies.find_differences(own)
         except FactoryWagerError:  # a user who is no member works with values of their own
             return []
         for each in found:
             warn(each.detail, BestPracticeWarning)
+            walk = walks[each.pair.name]
+            if each.is_outdated and walk.value is not None:
+                walk.value.wipe()
+                walk.value = yield from shared.require(each.pair.team)
+                walk.source, walk.place = team, team.place(walk.declaration)
         return [each.pair.name for each in found]
 
     def may_reach(self, ref: Ref) -> bool:

@@ -15,7 +15,6 @@ from ...ledger.leaks import known
 from ...model import Ref
 from ...project import current
 from ...project.manifest.policy import has_policy
-from ...project.other_copies import name_remotes
 from ...project.team_file import in_team_file
 from ...project.trust import Trust
 from ..planned import Planned
@@ -93,7 +92,6 @@ def due(session: Session, rotations: Rotations, *, dry_run: bool) -> Result[Rota
             failure = _either(session, failure, error)
         else:
             notes.append(note_of(session, done[-1]))
-            name_remotes(session, each.ref)
     status = _status(session, wanted)
     return shown(session, done, notes or "nothing is due", status=status, failure=failure)
 

@@ -31,7 +31,6 @@ from ...model import standard_names
 from ...project import current
 from ...project.demands import warn_of_rules
 from ...project.naming import to_change
-from ...project.other_copies import name_remotes
 from ...project.team_changes import choose_session, find_other_copies
 from ...project.trust import Trust
 from ...transports.timers import KINDS
@@ -164,8 +163,6 @@ def _rotate(session: Session, options: Options, rotations: Rotations) -> Result[
         return shown(session, [], note if accepted else f"{note}, whose old value its target refuses already")
     with _update_copies(session), name_kept_secrets(session, task):
         journal = session.run(rotations.rotate(task))
-    if session.may_have_copies:
-        name_remotes(session, task.ref)
     if task.driver in _UNCHECKED and session.in_project:
         new = session.run(session.operations.require(task.ref))
         warn_of_rules(session, task.ref, new)
