@@ -59,7 +59,7 @@ class Ready:
         """Run the client.
 
         Args:
-            inside: a program that starts it in other surroundings.
+            inside: a program that starts it in another execution context.
         """
         done = subprocess.run(
             [*inside, program, *words],
@@ -127,8 +127,11 @@ class Ready:
 def programs(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The client under all its names."""
     require("cc")  # and Linux
-    if os.readlink("/proc/self/ns/pid") != "pid:[4026531836]" and Path("/proc/1/comm").read_text() != "systemd\n":
-        pytest.skip("no daemon starts in a container without systemd")
+    source = Path(factorywager.__file__).with_name("ready").joinpath("client.c").read_text()
+    known_inits = source.partition("KNOWN_INITS[]")[2].partition("};")[0]
+    init = Path("/proc/1/comm").read_text().strip()
+    if os.readlink("/proc/self/ns/pid") != "pid:[4026531836]" and f'"{init}"' not in known_inits:
+        pytest.skip(f"no daemon starts in a container whose PID 1 is {init}: start it with --init")
     directory = tmp_path_factory.mktemp("programs")
     install(directory)
     return directory

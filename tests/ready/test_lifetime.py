@@ -31,6 +31,35 @@ def test_a_sandbox_ends_with_its_command(fresh: Ready, proc: tuple[str, ...]) ->
     assert list(fresh.runtime.iterdir()) == []
 
 
+# Asks until the daemon answers; the plain program adds a line to $PLAIN_CALLS.
+_UNTIL_SERVED = """
+until before=$(wc -l < "$PLAIN_CALLS"); value=$(fw get token); [ $before = $(wc -l < "$PLAIN_CALLS") ]; do :; done
+echo $value
+"""
+
+
+@pytest.mark.parametrize("init", ["sh", "bash", "tini", "dumb-init", "catatonit"])
+def test_a_container_gets_a_daemon_and_ends_with_its_command(fresh: Ready, init: str) -> None:
+    container = [*require("unshare"), "--pid", "--fork", "--kill-child", "--mount-proc"]
+    container += [] if os.geteuid() == 0 else ["--map-current-user"]
+    if subprocess.run([*container, "true"], capture_output=True).returncode != 0:
+        pytest.skip("this user may not make a PID namespace")
+    is_shell = init.endswith("sh")
+    container += [] if is_shell else [*require(init), "--"]
+    done = fresh("-c", _UNTIL_SERVED, program=init if is_shell else "sh", inside=container)
+    assert (done, fresh.servers) == ((0, b"made-up-value\n", ""), [])
+
+
+def test_an_unknown_first_process_gets_no_daemon(fresh: Ready) -> None:
+    """This one waits for orphans."""
+    script = "import os\nos.system('fw get token')\ntry:\n while True: os.wait()\nexcept ChildProcessError: pass"
+    sandbox = [*require("bwrap"), "--dev-bind", "/", "/", "--unshare-pid", "--as-pid-1", "--proc", "/proc"]
+    if subprocess.run([*sandbox, "true"], capture_output=True).returncode != 0:
+        pytest.skip("this user may not make a sandbox")
+    assert fresh("-c", script, program=sys.executable, inside=sandbox) == (0, b"made-up-value\n", "")
+    assert list(fresh.runtime.iterdir()) == []
+
+
 def test_a_tracer_ends_with_its_command(fresh: Ready) -> None:
     tracer = [*require("strace"), "-f", "-o", os.devnull, "-e", "trace=none"]
     assert fresh("get", "token", inside=tracer).out == b"made-up-value\n"
@@ -43,7 +72,7 @@ def _is_served(ready: Ready, inside: list[str]) -> bool:
     return ready.plain_calls == calls
 
 
-def test_a_daemon_that_node_started_gives_way_to_the_shell(fresh: Ready) -> None:
+def test_a_daemon_that_node_started_exits_for_the_shell(fresh: Ready) -> None:
     """Node raises its limit of open files, and its children inherit that."""
     (node,) = require("node")
     fresh("-e", 'require("child_process").execSync("fw get token")', program=node, inside=_FEW_FILES)
@@ -53,7 +82,7 @@ def test_a_daemon_that_node_started_gives_way_to_the_shell(fresh: Ready) -> None
     eventually(lambda: _is_served(fresh, _FEW_FILES), "an answer of the second server")
 
 
-def test_a_daemon_in_use_gives_way_only_after_three_refusals(fresh: Ready) -> None:
+def test_a_daemon_in_use_exits_only_after_three_refusals(fresh: Ready) -> None:
     server, other = fresh.start(), {"LC_ALL": "C"}
     for _ in range(2):
         fresh.served("get", "token")

@@ -57,7 +57,7 @@ def test_a_caller_from_elsewhere_gets_the_plain_program(ready: Ready, place: str
     inside: Sequence[str] = ELSEWHERE[place]
     require(inside[0])
     if subprocess.run([*inside, "true"], capture_output=True, env=ready.env).returncode != 0:
-        pytest.skip("this user may not make such surroundings")
+        pytest.skip("this user may not make such an execution context")
     assert ready.refused("get", "token", inside=inside).out == b"made-up-value\n"
 
 
@@ -65,9 +65,9 @@ def test_a_caller_from_elsewhere_gets_the_plain_program(ready: Ready, place: str
 def test_a_caller_proves_that_it_may_look_at_the_server(known: bool) -> None:
     """As the client does it: Landlock would prevent that."""
     code = (
-        "import socket; from factorywager.ready.caller import stand_in, surroundings\n"
+        "import socket; from factorywager.ready.caller import read_context, stand_in\n"
         "ours, theirs = socket.socketpair(); ours.sendall(b'proof fw'); ours.shutdown(1)\n"
-        f"stand_in(theirs, surroundings('/proc/self'), {b'proof ' if known else b'guess '})"
+        f"stand_in(theirs, read_context('/proc/self'), {b'proof ' if known else b'guess '})"
     )
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True)
     assert (done.returncode == 0) == known

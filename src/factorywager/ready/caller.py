@@ -50,7 +50,7 @@ def variables(process: str) -> list[bytes]:
     return [each for each in read(f"{process}/environ").split(b"\0") if b"=" in each]
 
 
-def surroundings(process: str) -> tuple[Any, ...]:
+def read_context(process: str) -> tuple[Any, ...]:
     """What a process may reach, and how an interpreter would start in it: equal for two that may act for each other.
 
     Landlock shows nowhere.  But it lets a process follow links in /proc only of those that it confines at least as much
@@ -81,11 +81,11 @@ def stand_in(connection: socket.socket, own: tuple[Any, ...], proof: bytes) -> C
     """Take the caller's place: its directory, its variables, its terminals, and whether it leads a process group.
 
     Args:
-        own: the server's surroundings, which must be the caller's too.
+        own: the server's execution context, which must be the caller's too.
         proof: what only a process can read that may do as much as the server.
 
     Raises:
-        PermissionError: the caller has other surroundings than this process.
+        PermissionError: the caller has another execution context than this process.
         EOFError: it has asked nothing.
         OSError: it has ended.
     """
@@ -96,7 +96,7 @@ def stand_in(connection: socket.socket, own: tuple[Any, ...], proof: bytes) -> C
     if not said:
         raise EOFError
     place = f"/proc/{pid}"
-    if not compare_digest(said[: len(proof)], proof) or surroundings(place) != own:
+    if not compare_digest(said[: len(proof)], proof) or read_context(place) != own:
         raise PermissionError
     os.chdir(f"{place}/cwd")
     for number in (0, 1, 2):  # what does not pass through `Output` fails

@@ -111,15 +111,33 @@ static int contains(const char *path, const char *wanted) {
     return size > 0 && strstr(text, wanted);
 }
 
-/* Whether a process that we leave behind holds nothing up.  A tracer (`strace -f`) waits for all of them, and so does
- * the first process of a sandbox's PID namespace.  A namespace with systemd is a whole system, such as WSL or LXC. */
+/* First processes of PID namespaces that do not wait for orphans before they exit, unlike bubblewrap and Firejail. */
+static const char *const KNOWN_INITS[] = {
+    "systemd", "s6-svscan", "runsvdir", "supervisord",                        /* whole systems, such as WSL or LXC */
+    "docker-init", "podman-init", "tini", "dumb-init", "catatonit", "pause",  /* `docker run --init`, pods */
+    "sleep", "tail", "sh", "ash", "dash", "bash", "zsh",                      /* dev containers */
+};
+
+static int has_known_init(void) {
+    char found[32] = "";
+    int file = open("/proc/1/comm", O_RDONLY | O_CLOEXEC);
+    ssize_t size = read(file, found, sizeof found - 1);
+    close(file);
+    if (size > 0) found[size - 1] = 0; /* the newline */
+    for (size_t i = 0; i < sizeof KNOWN_INITS / sizeof *KNOWN_INITS; i++)
+        if (is(found, KNOWN_INITS[i])) return 1;
+    return 0;
+}
+
+/* Whether a process that we leave behind holds nothing up.  A tracer (`strace -f`) waits for all of them, and so may
+ * the first process of a PID namespace. */
 static int may_leave_process(void) {
     struct stat namespace;
     char number[16] = "";
     if (!contains("/proc/self/status", "\nTracerPid:\t0\n") || stat("/proc/self/ns/pid", &namespace)) return 0;
     if (namespace.st_ino == 0xEFFFFFFC) return 1; /* PROC_PID_INIT_INO of linux/proc_ns.h */
     int is_own_proc = readlink("/proc/self", number, sizeof number - 1) > 0 && atoi(number) == getpid();
-    return is_own_proc && contains("/proc/1/comm", "systemd\n");
+    return is_own_proc && has_known_init();
 }
 
 /* Start the server: nobody's child here, with nothing of ours open. */

@@ -21,12 +21,12 @@ from ..transports.files.lock import FileLock
 from ..transports.files.private import make_directory
 from ..transports.keyctl import leave_session
 from ..transports.libc import end_with_parent
-from .caller import READ_AT_START, surroundings, variables
+from .caller import READ_AT_START, read_context, variables
 from .worker import ANSWERED, REFUSED, answer
 
 IDLE: Final = 600.0  # seconds without an answer
 
-_REFUSALS: Final = 3  # in a row, after which a server that has answered gives way; one that has not does so at once
+_REFUSALS: Final = 3  # in a row, after which a server that has answered exits; one that has not does so at once
 _CHECK_EVERY: Final = 10.0  # seconds between two checks that the socket is still there
 
 # Packages whose import does not depend on the caller's variables.  Each worker imports any other for itself.
@@ -83,7 +83,7 @@ def _listen(listening: socket.socket, idle: float, is_reachable: Callable[[], bo
     signal.pthread_sigmask(signal.SIG_SETMASK, ())
     signal.signal(signal.SIGALRM, signal.SIG_DFL)  # ends a worker, whatever the first caller ignored
     signal.signal(signal.SIGCHLD, signal.SIG_IGN)  # the kernel collects the workers
-    own, proof, installed = surroundings("/proc/self"), _proof(), _installed()
+    own, proof, installed = read_context("/proc/self"), _proof(), _installed()
     reports, reporting = os.pipe()
     os.set_blocking(reports, False)
     os.set_blocking(reporting, False)
