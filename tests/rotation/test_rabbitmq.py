@@ -43,9 +43,10 @@ class Server:
 
     Args:
         remembers: milliseconds for which it does not ask for a login again.
+        settings: further lines of its configuration.
     """
 
-    def __init__(self, *, remembers: int = 0) -> None:
+    def __init__(self, *, remembers: int = 0, settings: str = "") -> None:
         # the command of this name in /usr/sbin insists on a user of its own
         (program,) = require("/usr/lib/rabbitmq/bin/rabbitmq-server")
         self.folder = Path(tempfile.mkdtemp(prefix="rabbitmq-"))
@@ -54,7 +55,7 @@ class Server:
         plugins = "rabbitmq_management,rabbitmq_auth_backend_cache" if remembers else "rabbitmq_management"
         (self.folder / "plugins").write_text(f"[{plugins}].\n")
         (self.folder / "rabbitmq.conf").write_text(
-            f"management.tcp.port = {self.management}\nmanagement.tcp.ip = 127.0.0.1\n"
+            f"{settings}management.tcp.port = {self.management}\nmanagement.tcp.ip = 127.0.0.1\n"
             "collect_statistics_interval = 500\n" + cache * bool(remembers)  # milliseconds until it lists a connection
         )
         self._environment = {

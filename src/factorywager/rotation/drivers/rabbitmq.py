@@ -79,6 +79,7 @@ class RabbitUser(ServerDriver):
 
     def examine(self, old: str) -> None:
         user = self.login(old).user
+        self.accepts(old)  # a server that fails the URL's TLS options must not get a password over HTTP either
         if not self.users and not self._ask("GET", _path(user), old)["password_hash"]:
             raise ConflictError(
                 f"{user} has no password, and a new one would be another way to log in",
