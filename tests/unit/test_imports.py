@@ -204,7 +204,7 @@ KINDS = {
     ),
     "delete": (
         ["delete", "--service", SERVICE, "token"],
-        ENTRIES | HISTORY | {"migration", "migration.reference_warnings"},
+        ENTRIES | HISTORY | {"migration", "migration.reference_warnings", "backup", "backup.deletions"},
     ),
     "list": (
         ["list", "--service", SERVICE],
