@@ -190,6 +190,7 @@ def test_options_that_the_installed_psql_lacks(
         ("jdbc:postgresql://127.0.0.1:{port}/postgres?user=app&password={password}&ssl=true", "needs a CA file"),
         ("jdbc:postgresql://127.0.0.1:{port}/postgres?user=app&password={password}&ssl=true&sslrootcert={ca}", ""),
         ("postgresql://app:{password}@127.0.0.1:{port}/postgres?ssl=true", ""),
+        ("postgresql://app:{password}@127.0.0.1:{port}/postgres?sslmode=require&sslrootcert={other}", "not trusted"),
         ("postgresql://app:{password}@127.0.0.1:{port}/postgres?sslmode=require&sslaccept=strict", ""),
         ("DB_HOST=127.0.0.1:{port}\nDB_USER=app\nDB_PASSWORD={password}\nDB_SSL_MODE=require\n", ""),
     ],

@@ -172,13 +172,18 @@ def test_psql_uses_a_database_whose_password_it_does_not_have(shop: Shop) -> Non
         assert place not in url
 
 
-def test_the_broker_takes_tls_settings_from_the_commands_environment(shop: Shop) -> None:
+@pytest.mark.parametrize(
+    ("options", "settings"),
+    [("", "PGSSLMODE=verify-full\nPGSSLROOTCERT=ca.pem\n"), ("?sslmode=require&sslrootcert=ca.pem", "")],
+    ids=["environment", "url"],
+)
+def test_the_broker_verifies_a_database_as_the_command_would(shop: Shop, options: str, settings: str) -> None:
     require("psql")
     postgres = Postgres()
     try:
         place = f"127.0.0.1:{postgres.port}"
         shop.places[place] = postgres.port
-        assert shop("set", "DATABASE_URL", "--yes", stdin=postgres.url(ADMIN).encode()).status == 0
+        assert shop("set", "DATABASE_URL", "--yes", stdin=f"{postgres.url(ADMIN)}{options}".encode()).status == 0
         terminal = at_terminal(shop, "rule", "add", "DATABASE_URL")
         terminal.expect("add this? [y/N]")
         terminal.type("y\n")
@@ -186,13 +191,13 @@ def test_the_broker_takes_tls_settings_from_the_commands_environment(shop: Shop)
         runs = []
         for ca in (postgres.authority.file, Authority(shop.directory, "other").file):
             (shop.directory / "ca.pem").write_bytes(ca.read_bytes())
-            (shop.directory / ".env").write_text("PGSSLMODE=verify-full\nPGSSLROOTCERT=ca.pem\n")
+            (shop.directory / ".env").write_text(settings)
             words = ("sh", "-c", 'psql "$DATABASE_URL" -XAtc "select 1"')
             runs.append(shop.behind(*words, options=("--env-file", ".env")))
     finally:
         postgres.stop()
     assert runs[0].out == b"1\n", runs[0].err
-    assert "is not trusted" in runs[1].err
+    assert (runs[1].out, "is not trusted" in runs[1].err) == (b"", True)
 
 
 def test_boto3_is_told_that_the_broker_does_not_know_its_key(shop: Shop) -> None:
