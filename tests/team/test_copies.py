@@ -94,6 +94,7 @@ def test_an_outdated_copy_is_replaced_by_the_team_s_value(origin: str, request: 
     for words in (("run", "--", "printenv", "API_TOKEN"), ("get", "API_TOKEN"), ("export", "--secrets")):
         done = _succeed(command, *words)
         assert (NEW in done.out.decode(), "is outdated" in done.err) == (True, True)
+    assert b"has an outdated copy" in _succeed(command, "explain", "API_TOKEN").out
     assert NEW not in _succeed(command, "get", "API_TOKEN", "--store", "vault").out.decode()
     _follow_advice(command, done.err.partition("to update")[2])
     assert _succeed(command, "run", "--", "true").err == ""

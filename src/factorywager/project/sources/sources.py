@@ -15,7 +15,7 @@ from ...model.reference import is_reference
 from ...operations import Operations
 from ..manifest.compiled import KEEP_NOTHING, Declaration
 from ..outcome import ValueStatus
-from .source import AbsentSource, EnvironmentSource, FailedSource, PromptSource, Source
+from .source import AbsentSource, EnvironmentSource, FailedSource, PromptSource, Source, SourceAttempt
 from .store_source import StoreSource
 
 if TYPE_CHECKING:
@@ -138,6 +138,7 @@ class Sources:
             walk = walks[each.pair.name]
             if each.is_outdated and walk.value is not None:
                 walk.value.wipe()
+                walk.tried.append(SourceAttempt(walk.place or "", "has an outdated copy of the team's value"))
                 walk.value = yield from shared.require(each.pair.team)
                 walk.source, walk.place = team, team.place(walk.declaration)
         return [each.pair.name for each in found]
