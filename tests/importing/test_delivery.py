@@ -73,8 +73,29 @@ def test_export_gives_a_shell_what_run_gives(both: str, command: CommandLine) ->
     assert json.loads(command("export", "--secrets", "--format", "json").out) == {
         "API_KEY": SECRET,
         "DATABASE_URL": _URL,
+        "PORT": "3000",
     }
     assert both in command("export", "--unset", env={both: _URL}).out.decode()
+
+
+@pytest.mark.usefixtures("both")
+def test_an_exported_file_can_replace_the_dotenv_file(command: CommandLine) -> None:
+    def export(*words: str) -> list[str]:
+        lines = command("export", "--format", "dotenv", *words, env={"PORT": "1"}).out.decode().splitlines()
+        return sorted(line for line in lines if line.startswith(("API_KEY", "PORT")))
+
+    assert export("--secrets") == export("--secrets", "--except", "DATABASE_URL") == [f"API_KEY={SECRET}", "PORT=3000"]
+    assert export("--secrets", "--only", "API_KEY") == [f"API_KEY={SECRET}"]
+    assert export() == []  # what stayed in the file may be a secret too
+
+
+def test_get_prints_a_setting_that_stayed_in_the_file(command: CommandLine) -> None:
+    command("set", "database-host", stdin=b"of-another-project")
+    text = f"API_KEY={SECRET}\nDATABASE_HOST=db.example.com\nBUILT=${{PORT:-80}}\nPORT=3000\n"
+    import_files(command, {**NEXT, ".env": text, ".env.test": "PORT=3001\n"})
+    assert [command("get", name).out for name in ("DATABASE_HOST", "database-host")] == [b"db.example.com\n"] * 2
+    assert [command("get", name).status for name in ("BUILT", "PORT")] == [3, 3]  # the loader decides on these
+    assert command("get", "DATABASE_HOST", "--service", "com.example.other").status == 3
 
 
 def test_the_hook_loads_both_forms(both: str, command: CommandLine) -> None:

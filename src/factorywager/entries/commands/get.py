@@ -88,9 +88,32 @@ def find(session: Session, name: str, version: int | None = None) -> ReadValue:
             return _delivered(session, declaration)
         except NotFoundError as error:
             missing = error
+    if declaration is None and version is None and (setting := _find_setting(session, name)) is not None:
+        return setting
     if (other := shared(session, name)) is not None:
         return entry(session, Reference(other), version)
     raise missing or session.operations.missing(session.ref(name))
+
+
+def _find_setting(session: Session, name: str) -> ReadValue | None:
+    """A setting that `import` left in the project's dotenv file, if every loader reads the same value."""
+    from ...project import current
+
+    manifest = current.manifest(session) if session.in_project else None
+    if manifest is None or not manifest.dotenvs:
+        return None
+    from ...model.standard_names import variable_of
+    from ...project.dotenv.values import Expander
+
+    layout = current.resolver(session).dotenv.layouts[-1]
+    variable = name if layout.find_home(name) else variable_of(manifest.service, name)
+    home = layout.find_home(variable)
+    if home is None or "$" in home.lines[variable].text or layout.find_rivals(variable, home):
+        return None
+    value = Expander(layout, {}, lambda _: None).read(variable)
+    if not value or is_reference(value):
+        return None
+    return ReadValue(Ref(manifest.service, name), Secret(value), home.path)
 
 
 def read_own(session: Session, name: str, own: Ref) -> ReadValue:

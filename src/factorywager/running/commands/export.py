@@ -82,7 +82,11 @@ def run(session: Session, options: Options) -> Result[dict[str, str] | ExportedA
         if secret:
             verb = "is" if len(secret) == 1 else "are"
             note = f"{len(secret)} of the declared variables {verb} secret and left out; --secrets prints them"
-    elif (secret or delivery) and sys.stdout.isatty() and not (options.force or options.format == _SYSTEMD):
+    elif (
+        (secret or delivery or manifest.dotenvs)
+        and sys.stdout.isatty()
+        and not (options.force or options.format == _SYSTEMD)
+    ):
         raise ArgumentValueError(
             "this would print secrets on the terminal", hint="redirect it, or print them all the same with --force"
         )
@@ -96,6 +100,7 @@ def run(session: Session, options: Options) -> Result[dict[str, str] | ExportedA
         if withheld := [name for name in values if name not in delivery.variables]:
             note = f"your dotenv loader sets {', '.join(withheld)}; `--only NAME` exports the stored value itself"
         values = delivery.variables
+    values |= _read_settings(session, options, values) if delivery is None else {}
     note = note or ("" if values else nothing(manifest))
     if options.format == _GITHUB:
         if refused := kept(_GITHUB, values):
@@ -131,6 +136,19 @@ def _begin_delivery(session: Session, options: Options) -> Delivery | None:
     admits = limit_names(manifest, names, options.only, options.besides, is_scoped=options.scope is not None)
     request = Request(os.environ, session.output.warning, named=options.only, admits=admits, callers_first=False)
     return Delivery(current.resolver(session), request)
+
+
+def _read_settings(session: Session, options: Options, secrets: Mapping[str, str]) -> dict[str, str]:
+    """The settings that `import` left in the dotenv files.  Without them, the exported file could not replace these."""
+    is_whole = options.secrets and not options.only and options.scope is None
+    if not is_whole or options.format == _GITHUB or not current.project(session).manifest.dotenvs:
+        return {}
+    from ...project.dotenv.settings import read_settings
+
+    resolver, found = current.resolver(session), dict[str, str]()
+    for layout in resolver.dotenv.layouts:
+        found |= read_settings(layout, {}, secrets, resolver.manifest.declarations)
+    return found
 
 
 def outcomes(session: Session, options: Options, delivery: Delivery | None = None) -> dict[str, ValueOutcome]:
