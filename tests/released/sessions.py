@@ -29,7 +29,7 @@ PLACES: Final = ("outside a project", "inside a project")
 Run = Callable[[Sequence[str], bytes, Path], tuple[int, bytes]]
 
 _PRINT_DATA: Final = ("get", "get-token", "get-db", "run", "inject", "export", "python")
-_MANIFEST: Final = '[project]\nname = "shop"\nservice = "local.shop"\n'
+MANIFEST: Final = '[project]\nname = "shop"\nservice = "local.shop"\n'
 _DOTENV: Final = """> .env TIER_API_TOKEN=example_7Qb2aZ93kLm4 DATABASE_HOST=db.example.com DATABASE_PORT=5432 \
 DATABASE_USER=app 'DATABASE_PASSWORD=p@ss/8Rc3bY04' DATABASE_NAME=shop COLOUR=blue"""
 _SHARED: Final = "--service com.factorywager.cli"
@@ -208,7 +208,7 @@ def play_example(name: str, place: str, home: Path, run: Run) -> list[str]:
     directory = home / "shop"
     directory.mkdir()
     if place == "inside a project":
-        (directory / "factorywager.toml").write_text(_MANIFEST)
+        (directory / "factorywager.toml").write_text(MANIFEST)
     results = []
     for line in map(str.strip, EXAMPLES[name][1].splitlines()):
         match shlex.split(line):

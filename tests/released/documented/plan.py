@@ -1,0 +1,187 @@
+"""What the examples assume, and which of them cannot run.  Keys are regular expressions; all values are made up."""
+
+from __future__ import annotations
+
+from typing import Final
+
+_SERVER: Final = "needs an outside server"
+_INSTALLS: Final = "installs or removes packages"
+
+# Blocks that do not run, by their page or text, and why.
+EXCLUDED_BLOCKS: Final = {
+    r"docs/stores/(aws|azure|conjur|doppler|google|infisical|kubernetes|onepassword|openbao)\.md": _SERVER,
+    r"docs/guides/(leases|offline)\.md": _SERVER,
+    r"^\$ bao ": _SERVER,
+    r"docs/performance\.md": "measures speed",
+}
+
+# Command lines that do not run, and why.
+EXCLUDED_COMMANDS: Final = {
+    r"\b(pip|pipx|tool|bun|apt-get) (un)?install\b": _INSTALLS,
+    r"--store (aws|azure|gcp|onepassword|openbao)|--driver (aws|openbao|postgresql|ssh)": _SERVER,
+    r"\bcurl |(rotate|revoke) github-token|doctor --all": _SERVER,
+    r"\b(COMMAND|FILE|MEMBER|OTHER|DIRECTORY)\b|…|\[--": "a synopsis, not a command",
+    r"^\w+ (get|set|add|team( init)?|sync( plan --save)?|rotate|run( --\w*)?|rule add|hook|completion|integrate"
+    r"|vault (backup|restore))$": "names a command without the arguments that it needs",
+    r"^\w+ bench\b": "measures speed",
+    r"^\w+ (ui|sync watch|run --watch)\b": "runs until it is stopped",
+    r"--copy": "needs a desktop's clipboard",
+    r"dbus-run-session": "does not call this program",
+    r"hook (powershell|nushell)": "needs PowerShell or Nushell",
+    r"--mode sealed": "needs Windows or a TPM",
+    r"--contain": "starts a sandbox, which cannot be nested in that of the test",
+}
+
+# Replacements in command lines: for placeholders, and for what is outside the sandbox.
+REPLACED: Final = {
+    r"^python3 -m venv .* && \.venv/bin/(?=factorywager)": "",
+    r'^(eval .* zsh\)")$': r"zsh -fc 'autoload compinit; compinit -uD; \1'",
+    r"^(.* fish \| source)$": r"fish --no-config -c '\1'",
+    r"^(\w+ env-file .*)": r"rm -f .env; coproc \1 2>&1; read -u $COPROC; sort .env; kill $!; wait $!",
+    r"^(.* \| head -1)$": r"set +o pipefail; \1",
+    r"^(.* (by-hand|--leaked))$": r"printf example_1Lp5 | \1",
+    r"NAME(?= --driver jwks)": "signing-key",
+    r"(?<= add )NAME$": "NEW_TOKEN",
+    r"(?<= explain )NAME$": "API_TOKEN",
+    r"SERVICE USER": "com.example.tool alice",
+    r"^(?=(eval|\(umask) .* export --secrets)": "fw import >&2; ",
+    r"\bNAME\b(?!\.)": "api-token",
+    r"\bVERSION\b": "1",
+    r"-- COMMAND\b": "-- printenv API_TOKEN",
+    r"help COMMAND": "help get",
+    r"\bTOOL\b": "git",
+    r"\bSHELL\b": "bash",
+    r" /etc\b": " ~/project",
+    r"/run/user/1000/": "",
+    r"^git clone \S+ && cd shop": (
+        "export FACTORYWAGER_HOME=~/nina && cd $(mktemp -d) && git clone -q ~/remote shop && cd shop"
+    ),
+    r"^fw team key > nina": "FACTORYWAGER_HOME=~/nina fw team key > nina",
+}
+
+# Commands that need a terminal, and what is typed at each prompt.
+INTERACTIVE: Final = r"^\w+ (setup\b|rule add|vault (backup|restore) moving|(--store \w+ )?set [\w-]+$)|shipit.py login"
+ANSWERS: Final = {
+    r"\[y/n\S*\]": "y",
+    r"DATABASE_URL": "postgres://app:typed@localhost/shop",
+    r"PORT": "8000",
+    r"": "typed-4Tq8-Zr51-Wm27-kd93",
+}
+
+DOTENV: Final = """\
+API_TOKEN=example_7Qb2aZ93kLm4
+TIER_API_TOKEN=example_5Hd1cV82nPq6
+DATABASE_HOST=db.example.com
+DATABASE_PORT=5432
+DATABASE_USER=app
+DATABASE_PASSWORD=p@ss/8Rc3bY04
+DATABASE_NAME=shop
+COLOUR=blue  # not a secret
+"""
+
+# Stands in for the user's own programs, which the examples start: prints its arguments and what it was given.
+PROGRAMS: Final = ("npm", "make", "docker", "claude", "psql", "pass")
+PROGRAM: Final = """#!/bin/sh
+echo "${0##*/} $*"
+env | grep -E '^(API_TOKEN|DATABASE_PASSWORD|COLOUR|STRIPE_KEY|GITHUB_TOKEN)=' | sort
+"""
+
+_STORE: Final = "printf example_7Qb2aZ93kLm4 | fw set api-token"
+_DECLARE: Final = "printf '[secrets.%s]\\n' {} >> factorywager.toml"
+_PROJECT: Final = "test -e factorywager.toml || printf '[project]\\nname = \"shop\"\\n' > factorywager.toml"
+
+# What a page assumes: commands that run before its examples.
+BEFORE_PAGE: Final = {
+    r"(?<!vault\.md) \(text\)$": [_STORE],
+    r"guides/migrate\.md \(": [
+        "echo SESSION_SECRET=example_9Sd4cX15 > .env.local",
+        "echo machine example.com login alice password example_3Fe7 > ~/.netrc",
+    ],
+    r"guides/(sync|teams)\.md \(": [
+        "rm -f factorywager.toml; fw team init alice",
+        "FACTORYWAGER_HOME=~/nina fw team key > ~/bob.pub",
+        """printf '[project]\\nname = "shop"\\n[sync.team]\\nstore = "team"\\n' > factorywager.toml; fw allow""",
+        "printf example_2Gh6 | fw --store team set api-token",
+    ],
+    r"reference/cli\.md \(": ["echo postgresql://app:made-up@db.example.com:5432/shop > url"],
+    r"guides/daily\.md \(": ["printf example_6Jk1 | fw set mail-password"],
+    r"guides/agents\.md \(": [_PROJECT, _DECLARE.format("GITHUB_TOKEN DATABASE_URL")],
+    r"start/leave\.md \(": ["fw integrate git"],
+    r"README\.md$": ["ln -s shop ~/project"],
+    r"guides/scan\.md": [_STORE, "mkdir ~/project && cp .env ~/project && git add .env"],
+    r"guides/audit\.md$": ["fw audit on", _STORE],
+    r"guides/rotate\.md \(": ["openssl genpkey -algorithm ed25519 | fw set signing-key --service com.factorywager.cli"],
+    r"guides/frameworks\.md \(": ["printf example_4Rs9 | factorywager-keyring set com.example.tool alice"],
+    r"guides/projects\.md \(": ["echo API_TOKEN= > .env.example"],
+    r"reference/helpers\.md \(": [
+        "printf example_8Mn2 | fw set --service com.factorywager.helpers npm:registry.npmjs.org"
+    ],
+    r"/ci\.md \(": ["export GITHUB_ENV=~/github.env"],
+    r"guides/daily\.md$": ["printf MADEUPMADEUP2345 | fw set github"],
+    r"guides/run\.md$": [
+        "echo LOG_LEVEL=info >> .env",
+        f"test ! -e factorywager.toml || {_DECLARE.format('TIER_API_TOKEN')}",
+        "fw migrate --replace",
+    ],
+    r"guides/frameworks\.md$": [
+        "mkdir -p ~/.local/bin && printf example_7Qb2aZ93kLm4 > token.txt",
+        "fw migrate --replace",
+        _PROJECT,
+        _DECLARE.format("DJANGO_SECRET_KEY DATABASE_URL STRIPE_KEY API_KEY"),
+        """printf '[secrets.REGION]\\nrequired = false\\n' >> factorywager.toml""",
+        "for name in DJANGO_SECRET_KEY STRIPE_KEY API_KEY; do printf made-up-$name | fw set $name; done",
+        "printf postgres://app:made-up@db.example.com:5432/shop | fw set DATABASE_URL",
+        "printf made-up-mail | fw set password --service com.example.mail",
+    ],
+    r"guides/projects\.md$": ["echo 'import os; os.environ[\"STRIPE_KEY\"]' > app.py"],
+    r"tutorials\.md": ["rm .env"],
+    r"reference/cli\.md$": ["mkdir -p ~/.config/{direnv/lib,fish/completions}"],
+    r"start/(ci|laptop|leave)\.md$": ["fw import"],
+    r"start/project\.md$": ["echo 'import os; print(os.environ[\"API_TOKEN\"])' > manage.py"],
+    r"start/team\.md$": ["git init -q --bare ~/remote && git remote add origin ~/remote && echo .env > .gitignore"],
+}
+
+# Where a page's file goes, by its content.  Other blocks that are neither shell nor Python are not run.
+FILES: Final = {
+    r"^class DirectoryProvider": "~/package/factorywager_directory.py",
+    r"^class Door\(": "~/package/factorywager_door.py",
+    r'^name = "factorywager-directory"': "~/package/pyproject.toml",
+    r'^door = Path\("door"\)': "rotate-door",
+    r'^account = Account\("com.example.shipit"': "shipit.py",
+    r"^%load_ext": "~/lib/magic.ipy",
+}
+
+_INSTALL: Final = (
+    "(cd ~/package && touch factorywager_door.py && python -m hatchling build -t wheel && "
+    "python -m zipfile -e dist/*.whl ~/lib && ln -sf ~/package/*.py ~/lib)"
+)
+_REQUEST: Final = "from fastapi.testclient import TestClient\nwith TestClient(app) as client: "
+
+# Commands that run after a block or command line with this text, to show what it did.
+AFTER: Final = {
+    r'^name = "factorywager-directory"': [
+        _INSTALL,
+        "printf made-up | fw --store directory set token",
+        "FACTORYWAGER_STORE=directory fw get token",
+    ],
+    r'^door = Path\("door"\)': [
+        "chmod +x rotate-door && printf made-up | tee door | fw set door-code",
+        "fw rotate door-code --driver command --with command=./rotate-door",
+        'test "$(fw get door-code)" = "$(cat door)" && ! grep -q made-up door',
+    ],
+    r"^%load_ext": ["echo 'print(len(API_KEY))' >> ~/lib/magic.ipy", "python -m IPython ~/lib/magic.ipy"],
+    r"scan --install-hook$": ["git add -f .env && git commit -qm 'Add a secret'"],
+}
+
+# Python code that is appended to an example that only defines things, to use them.
+APPENDED: Final = {
+    r"^load_dotenv\(\)": 'import os; print(os.getenv("API_TOKEN"), os.getenv("COLOUR"))',
+    r"contrib\.django": "print(SECRET_KEY, sorted(DATABASES['default'].items()), EMAIL_HOST_PASSWORD)",
+    r'"/region"': f"{_REQUEST}print(client.get('/region').json())",
+    r"lifespan=lifespan": f"{_REQUEST}print(client.app_state['config'].stripe_key.get_secret_value())",
+    r"click\.Group": "import os; os.environ['TOOL_TOKEN'] = 'made-up'; cli(['deploy'])",
+    r"ProjectSource\(": "class Used(Config, extra='ignore'):\n    stripe_key: str = 'none'\nprint(Used().stripe_key)",
+    r"unittest\.TestCase": "unittest.main()",
+    r"^class IsolatedRunner": "import django.conf; django.conf.settings.configure(); django.setup()\n"
+    "print(IsolatedRunner(verbosity=0).run_tests([]))",
+}

@@ -1,0 +1,59 @@
+"""Why today's results differ from a release's."""
+
+from __future__ import annotations
+
+from typing import Final
+
+_OLD: Final = "^(6cf2ae4|a3c7766) .*"
+_SHARED: Final = r"com\.factorywager\.cli/"
+_DATABASE: Final = "database-(host|port|user|name)"
+
+# Each key is the text in docs/reference/compatibility.md that explains a difference.  The patterns match
+# ``COMMIT SCRIPT PLACE LINE``, where LINE is from ``differences.json``.
+REASONS: Final = {
+    "`set key` in a project": [rf"{_OLD} inside a project (-  {_SHARED}|\+  local\.shop/)"],
+    "`set NEW_VARIABLE` in an allowed project": [
+        rf"{_OLD}README\.md inside a project (\+.*STRIPE_KEY|-factorywager run)",
+    ],
+    "`rotate key` in a project": [
+        r"^a3c7766 docs/guides/rotate\.md.* inside a project .*(rotate (jwt|--undo|sign)|jwks)"
+    ],
+    "`migrate` in a project": [r"^6cf2ae4 .* inside a project .  ~/shop/\.env:"],
+    "`migrate` of files from several folders": [
+        r"^(6cf2ae4|a3c7766) docs/guides/migrate\.md \(text\) inside a project .  (com|local)"
+    ],
+    "`migrate --replace --declare`": [r"^a3c7766 docs/guides/projects\.md \(text\)"],
+    "`migrate --replace` of declared variables": [r"^a3c7766 docs/guides/run\.md inside a project .  ~/shop/\.env:"],
+    "`migrate` outside a project": [
+        r"^5e5f8d5 docs/guides/(frameworks|run)\.md outside a project .  (com|local|~/shop/\.env)"
+    ],
+    "`init`, for a variable that the code reads": [
+        r"^a3c7766 docs/guides/projects\.md outside .*((?i:stripe.key)|example\.py)"
+    ],
+    "`init` after `migrate`": [r"^a3c7766 README\.md outside a project .  ~/shop/factorywager\.toml"],
+    "`team init` in a project": [r"^a3c7766 docs/guides/teams\.md inside a project \+  ~/shop/factorywager\.toml"],
+    "`integrate git`, `pip` and `npm`": [
+        r"^a3c7766 .* .  ~/\.(gitconfig|local/bin/keyring|npmrc|config/factorywager/npmrc)"
+    ],
+    "`6cf2ae4` named some entries differently": [
+        r"^6cf2ae4 .* .  (com\.example\.project/|\S+example\.com\"?\.password)"
+    ],
+    "changes the project's entry": [
+        # a3c7766 migrated to the project's service, but `get` and `set` used the shared one
+        r"^a3c7766 README\.md inside a project .(T=|  \$T|psql)",
+        r"^a3c7766 .* inside a project -  local\.shop/api-token",
+        r"^a3c7766 docs/guides/sync\.md \(text\) .*(  shop/api-token|sync (undo|plan --check))",
+    ],
+    "A command that an earlier release rejected may work now": [r"^a3c7766 .*rotate --store team api-token --leaked"],
+    "`scan --install-hook` installs four hooks": [r"^6cf2ae4 .* \+  ~/shop/\.git/hooks/"],
+    "`import` moves only secrets": [
+        rf"^5e5f8d5 .* -  local\.shop/{_DATABASE}",
+        r"^5e5f8d5 (README|docs/(start|reference/cli|guides/migrate)).* "
+        r".  ~/shop/(\.env(\.local)?|factorywager\.toml|app\.env):",
+        r"^5e5f8d5 docs/guides/migrate\.md \(text\) .* "
+        r".(  \S+/[a-z-]+: |factorywager migrate --replace --declare => 0)",
+        r"^5e5f8d5 (README|docs/start/(ci|project))\.md inside a project .fw run .* => 0",
+        r"^5e5f8d5 docs/reference/cli\.md .* -  \$COLOUR",
+        r"^5e5f8d5 docs/start/team\.md .* .fw run -- npm start",
+    ],
+}
