@@ -109,7 +109,7 @@ def run(session: Session, options: Options) -> Result[BackupMade]:
         removed, spared = retention.prune(options.file, session.store, options.keep, os.path.basename(place))
         for name in spared:
             session.output.warning(
-                f"kept {os.path.join(options.file, name)}: later backups lack most of its entries. "
+                f"kept {os.path.join(options.file, name)}: later backups lack some of its entries. "
                 "Restore it with `fw vault restore`, or delete it"
             )
     entries = f"{gathering.entries} {'entry' if gathering.entries == 1 else 'entries'}"
