@@ -13,9 +13,9 @@ from .terminal import Terminal
 SIZE: Final = (80, 24)  # columns and lines
 
 # Shells tell terminals with this sequence where a prompt begins (OSC 133); here it has the last exit status too.
-_PROMPT = "\x1b]133;A;"
+PROMPT: Final = "\x1b]133;A;"
 _ERASED = re.compile(r"[^\n]*(?:\r|\x1b\[1?G)\x1b\[0?K")  # a line of progress
-_CONTROLS = re.compile(r"\x1b\[[0-9;?]*[a-zA-Z]|\x1b\][^\x07]*\x07")
+_CONTROLS = re.compile(r"\x1b\[[0-9;?]*[a-zA-Z]|\x1b[=>]|\x1b\][^\x07]*\x07")
 
 
 class Question(NamedTuple):
@@ -40,10 +40,7 @@ class Shell:
     """
 
     def __init__(self, env: Mapping[str, str], directory: Path) -> None:
-        (bash,) = require("bash")
-        environment = {"TERM": "xterm-256color", **env, "PS1": rf"{_PROMPT}$?\a$ ", "PS2": ""}
-        argv = [bash, "--noprofile", "--norc", "--noediting"]
-        self._terminal = Terminal(argv, env=environment, directory=directory, size=SIZE)
+        self._terminal = self._start_shell({"TERM": "xterm-256color", **env}, directory)
         self._begin, _ = self._prompt()
 
     def type(self, line: str, questions: Sequence[Question] = (), *, until: str | None = None) -> Shown:
@@ -55,14 +52,14 @@ class Shell:
         terminal = self._terminal
         terminal.type(f"{line}\n")
         for question in questions:
-            assert terminal.expect(question.text, _PROMPT) != _PROMPT, f"not asked: {question.text}\n{terminal.screen}"
+            assert terminal.expect(question.text, PROMPT) != PROMPT, f"not asked: {question.text}\n{terminal.screen}"
             terminal.type(f"{question.answer}\n")
         if until is not None:
             terminal.expect(until)
             terminal.type("\x03")
         begin = self._begin
         self._begin, status = self._prompt()
-        text = terminal.screen[begin : self._begin].replace("\r\n", "\n").rpartition(_PROMPT)[0]
+        text = terminal.screen[begin : self._begin].replace("\r\n", "\n").rpartition(PROMPT)[0]
         text = text.split("\n", 1 + line.count("\n"))[-1]  # what was typed
         return Shown(_CONTROLS.sub("", _ERASED.sub("", text)), status)
 
@@ -70,8 +67,14 @@ class Shell:
         self._terminal.type("exit\n")
         self._terminal.end()
 
+    def _start_shell(self, env: Mapping[str, str], directory: Path) -> Terminal:
+        """Start a shell that prints `PROMPT`, the last exit status, BEL and ``$ `` before it reads a line."""
+        (bash,) = require("bash")
+        argv = [bash, "--noprofile", "--norc", "--noediting"]
+        return Terminal(argv, env={**env, "PS1": rf"{PROMPT}$?\a$ ", "PS2": ""}, directory=directory, size=SIZE)
+
     def _prompt(self) -> tuple[int, int]:
         """Wait for the prompt; returns where the next line begins, and the status of the last one."""
-        self._terminal.expect(_PROMPT)
+        self._terminal.expect(PROMPT)
         self._terminal.expect("\x07$ ")
-        return len(self._terminal.screen), int(self._terminal.screen.rpartition(_PROMPT)[2].partition("\x07")[0])
+        return len(self._terminal.screen), int(self._terminal.screen.rpartition(PROMPT)[2].partition("\x07")[0])
