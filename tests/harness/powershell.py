@@ -29,7 +29,8 @@ _OFFLINE: Final = {
 _LINE_READER: Final = f"""
 Remove-Module PSReadLine -ErrorAction Ignore
 function global:PSConsoleHostReadLine {{
-  $status = if ($?) {{ 0 }} elseif ((Test-Path Variable:LASTEXITCODE) -and $LASTEXITCODE) {{ $LASTEXITCODE }} else {{ 1 }}
+  $status = if ($?) {{ 0 }}
+    elseif ((Test-Path Variable:LASTEXITCODE) -and $LASTEXITCODE) {{ $LASTEXITCODE }} else {{ 1 }}
   [Console]::Write("{PROMPT}$status`a`$ ")
   $lines = @()
   do {{
