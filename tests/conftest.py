@@ -334,6 +334,14 @@ def keychain_libraries(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return compile_double(tmp_path_factory.mktemp("libraries"))
 
 
+@pytest.fixture(scope="session")
+def darwin_like(tmp_path_factory: pytest.TempPathFactory) -> Any:
+    """A `harness.darwin_like.DarwinLike`: a Python and a file system like those of a Mac."""
+    from harness.darwin_like import DarwinLike  # it imports modules that Windows lacks
+
+    return DarwinLike(tmp_path_factory.mktemp("darwin"))
+
+
 @pytest.fixture
 def keychain(keychain_libraries: Path, tmp_path: Path) -> Iterator[KeychainDouble]:
     """A double of the macOS Keychain; at the test's end every object is released, and every secret wiped."""
