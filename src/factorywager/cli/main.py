@@ -42,6 +42,9 @@ def program(*words: str, run: Run | None = None) -> NoReturn:
         from ..transports.libc import leave_no_dump
 
         leave_no_dump()
+    elif sys.platform == "win32" and sys.stderr is not None and not sys.stderr.isatty():
+        # UTF-8 like stdout, instead of the ANSI code page
+        sys.stderr.reconfigure(encoding="utf-8", errors="backslashreplace")  # type: ignore[union-attr]
     _fill_standard_descriptors()
     os._exit(
         _exit_status([*words, *sys.argv[1:]], alone=True, run=run or run_line)

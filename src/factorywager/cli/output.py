@@ -6,7 +6,7 @@ import os
 import sys
 import warnings
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from typing import Any, Final
 
 from ..errors import (
@@ -68,7 +68,7 @@ class OutputClosed(Exception):  # noqa: N818 - not an error: `factorywager list 
 
 
 def write(data: bytes | memoryview) -> None:
-    """Write bytes to stdout unchanged.  Nothing is buffered, so nothing can fail at exit.
+    """Write bytes to stdout unchanged, or as text to a Windows console.  Nothing is buffered, so nothing fails at exit.
 
     Raises:
         OutputClosed: the reader of the pipe is gone.
@@ -83,6 +83,13 @@ def write(data: bytes | memoryview) -> None:
 
 def _write_some(left: memoryview) -> int:
     try:
+        if sys.platform == "win32" and os.isatty(STDOUT):
+            from .terminal import windows_console
+
+            if windows_console.is_console(STDOUT):
+                with windows_console.enable_escapes(STDOUT):
+                    windows_console.write_utf8(STDOUT, left)
+                return len(left)
         return os.write(STDOUT, left)
     except BrokenPipeError:
         raise OutputClosed from None
@@ -121,6 +128,7 @@ class Output:
         self.quiet = False
         self.as_json = False
         self._warned: set[str] = set()
+        self._progress_width = 0
 
     # --- data ---------------------------------------------------------------------------------
 
@@ -207,8 +215,16 @@ class Output:
 
     def progress(self, text: str | None) -> None:
         """Show a line on a terminal that the next one overwrites; ``None`` clears it."""
-        if not self.quiet and os.environ.get("TERM") != "dumb" and os.isatty(STDERR):
-            say("\r\x1b[K" if text is None else f"\r\x1b[K{shown(text)}", end="")
+        if self.quiet or os.environ.get("TERM") == "dumb" or not os.isatty(STDERR):
+            return
+        line = "" if text is None else shown(text)
+        if not _is_legacy_console(STDERR):
+            say(f"\r\x1b[K{line}", end="")
+            return
+        from .terminal.width import width
+
+        say(f"\r{' ' * self._progress_width}\r{line}", end="")
+        self._progress_width = width(line)
 
     def error(self, error: FactoryWagerError) -> None:
         self.failure(str(error), error.hint)
@@ -242,15 +258,34 @@ def say(text: str, end: str = "\n") -> None:
     if stream is None:
         return
     try:
-        stream.write(text + end)  # its error handler is backslashreplace, whatever the locale
-        stream.flush()
+        with _enable_escapes(STDERR):
+            stream.write(text + end)  # its error handler is backslashreplace, whatever the locale
+            stream.flush()
     except Exception:  # noqa: BLE001, S110 - a program's own object in the stream's place may raise anything
         pass
 
 
+def _enable_escapes(descriptor: int) -> AbstractContextManager[object]:
+    """A Windows console interprets escape sequences only on request."""
+    if sys.platform == "win32" and os.isatty(descriptor):
+        from .terminal.windows_console import enable_escapes
+
+        return enable_escapes(descriptor)
+    return nullcontext()
+
+
+def _is_legacy_console(descriptor: int) -> bool:
+    """Whether the descriptor is a Windows console that would print escape sequences as text."""
+    if sys.platform == "win32" and os.isatty(descriptor):
+        from .terminal.windows_console import supports_escapes
+
+        return not supports_escapes(descriptor)
+    return False
+
+
 def painted(text: str, colour: str, descriptor: int = STDOUT) -> str:
     """``text`` in a colour, if its reader wants one: `use_colours`."""
-    return f"{colour}{text}{_RESET}" if _coloured(descriptor) else text
+    return f"{colour}{text}{_RESET}" if _coloured(descriptor) and not _is_legacy_console(descriptor) else text
 
 
 def use_colours(when: str) -> None:

@@ -9,6 +9,7 @@ from ...flow import Abandonable, Deadline
 from ...model.locked import LockedBuffer
 from ...transports.files.descriptor import open_terminal
 from .typed import Typed
+from .windows_console import enable_raw_input, read_unit, write_utf8
 
 _BACKSPACE, _STOP, _END = "\b", "\x03", "\x1a"  # Ctrl-C and Ctrl-Z come as keys
 _TAKEN_BACK: Final = "\b \b"  # what removes a character from the screen
@@ -25,11 +26,15 @@ class Console:
         import msvcrt
 
         self._keys: Any = msvcrt
-        os.close(open_terminal("CONIN$"))
+        self._input = open_terminal("CONIN$")
+        try:
+            self._screen = open_terminal("CONOUT$")
+        except OSError:
+            os.close(self._input)
+            raise
 
     def say(self, text: str) -> None:
-        for unit in text.replace("\n", "\r\n"):
-            self._keys.putwch(unit)
+        write_utf8(self._screen, memoryview(text.replace("\n", "\r\n").encode("utf-8", "replace")))
 
     def ask(self, question: str, deadline: Deadline, *, hidden: bool) -> LockedBuffer | None:
         """The typed text, without the Enter; ``None`` at Ctrl-Z.
@@ -41,9 +46,9 @@ class Console:
             KeyboardInterrupt: Ctrl-C.
         """
         self._drain()  # what was typed before the question appeared is not an answer to it
-        self.say(question)
         try:
-            with Typed() as typed:
+            with enable_raw_input(self._input), Typed() as typed:
+                self.say(question)
                 # Only by looking again and again can a key be waited for with a limit, which Wine does not notice.
                 ended = Abandonable(lambda: self._read(typed, hidden), deadline, "there was no answer").perform()
                 return typed.finished(more=self._drain() and hidden) if ended else None
@@ -51,7 +56,8 @@ class Console:
             self.say("\n")
 
     def close(self) -> None:
-        pass
+        os.close(self._input)
+        os.close(self._screen)
 
     def _drain(self) -> bool:
         """Drop what was typed already; returns whether there was anything.  Wine never reports any."""
@@ -79,8 +85,8 @@ class Console:
 
     def _next(self) -> str:
         """The next character; of a pair of surrogates, both."""
-        unit: str = self._keys.getwch()
+        unit = read_unit(self._input)
         if "\ud800" <= unit <= "\udbff":
-            pair: str = unit + self._keys.getwch()
+            pair = unit + read_unit(self._input)
             return pair.encode("utf-16-le", "surrogatepass").decode("utf-16-le", "replace")
         return unit

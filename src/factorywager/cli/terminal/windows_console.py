@@ -1,0 +1,155 @@
+"""The Windows console API: Unicode text in both directions, whatever the code page, and escape sequences.
+
+A console interprets bytes in its own code page, so UTF-8 is converted to UTF-16, in locked memory because it may be a
+secret.  A console's mode is shared with the shell and with child processes, so it changes only around a read or write.
+"""
+
+from __future__ import annotations
+
+import ctypes
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+from functools import cache
+from typing import Any, Final
+
+from ...model.locked import LockedBuffer
+
+_UTF8: Final = 65001  # CP_UTF8
+_CHUNK: Final = 8192  # bytes; older consoles fail on a write of more than about 32,000 characters
+
+# consoleapi.h
+_ESCAPES: Final = 0x1 | 0x4  # ENABLE_PROCESSED_OUTPUT, ENABLE_VIRTUAL_TERMINAL_PROCESSING
+_COOKED: Final = 0x1 | 0x2 | 0x4 | 0x200  # ENABLE_PROCESSED_INPUT, _LINE_INPUT, _ECHO_INPUT, _VIRTUAL_TERMINAL_INPUT
+
+_writing: Final = threading.RLock()  # one thread must not restore the mode while another writes
+
+
+def is_console(descriptor: int) -> bool:
+    """Whether the descriptor is a console.  `os.isatty` is also true for ``NUL``."""
+    return _read_mode(descriptor) is not None
+
+
+@cache
+def supports_escapes(descriptor: int) -> bool:
+    """Whether this console can interpret escape sequences; the legacy console cannot."""
+    with enable_escapes(descriptor) as enabled:
+        return enabled
+
+
+@contextmanager
+def enable_escapes(descriptor: int) -> Iterator[bool]:
+    """Interpret escape sequences within the block; yields whether the console does."""
+    with _writing, _change_mode(descriptor, on=_ESCAPES) as enabled:
+        yield enabled
+
+
+@contextmanager
+def enable_raw_input(descriptor: int) -> Iterator[None]:
+    """Deliver each character at once and without echo within the block, Ctrl-C included.
+
+    Raises:
+        OSError: the console rejects this mode.
+    """
+    with _change_mode(descriptor, off=_COOKED) as changed:
+        _check(changed)
+        yield
+
+
+def write_utf8(descriptor: int, data: memoryview) -> None:
+    """Show UTF-8 text; invalid bytes appear as U+FFFD.
+
+    Raises:
+        OSError: the console is gone.
+    """
+    narrow, wide = LockedBuffer(_CHUNK), LockedBuffer(2 * _CHUNK)
+    try:
+        source, target = _find_address(narrow), _find_address(wide)
+        begin = 0
+        while begin < len(data):
+            end = _find_chunk_end(data, begin)
+            narrow.view[: end - begin] = data[begin:end]
+            units = _load_kernel().MultiByteToWideChar(
+                _UTF8, 0, ctypes.c_void_p(source), end - begin, ctypes.c_void_p(target), _CHUNK
+            )
+            _check(units)
+            _write_units(descriptor, target, units)
+            begin = end
+    finally:
+        narrow.wipe()
+        wide.wipe()
+
+
+def read_unit(descriptor: int) -> str:
+    """Wait for the next UTF-16 unit in raw mode.
+
+    Keys without a character, such as arrows, are skipped.  `msvcrt.getwch` reports them as ``à`` and a letter.
+
+    Raises:
+        OSError: the console is gone.
+        KeyboardInterrupt: Ctrl-Break ended the read.
+    """
+    unit, count = ctypes.c_uint16(), ctypes.c_uint32()
+    _check(_load_kernel().ReadConsoleW(_get_handle(descriptor), ctypes.byref(unit), 1, ctypes.byref(count), None))
+    if not count.value:
+        raise KeyboardInterrupt
+    return chr(unit.value)
+
+
+def _find_chunk_end(data: memoryview, begin: int) -> int:
+    """The end of the chunk that starts at ``begin``, between two characters."""
+    end = begin + _CHUNK
+    if end >= len(data):
+        return len(data)
+    return next((at for at in range(end, end - 4, -1) if data[at] & 0xC0 != 0x80), end)
+
+
+def _write_units(descriptor: int, address: int, units: int) -> None:
+    handle, count = _get_handle(descriptor), ctypes.c_uint32()
+    while units > 0:
+        _check(_load_kernel().WriteConsoleW(handle, ctypes.c_void_p(address), units, ctypes.byref(count), None))
+        _check(count.value)
+        address += 2 * count.value
+        units -= count.value
+
+
+@contextmanager
+def _change_mode(descriptor: int, *, on: int = 0, off: int = 0) -> Iterator[bool]:
+    before = _read_mode(descriptor)
+    if before is None or (wanted := (before | on) & ~off) == before:
+        yield before is not None
+        return
+    handle = _get_handle(descriptor)
+    try:
+        yield bool(_load_kernel().SetConsoleMode(handle, wanted))
+    finally:
+        _load_kernel().SetConsoleMode(handle, before)
+
+
+def _read_mode(descriptor: int) -> int | None:
+    try:
+        handle = _get_handle(descriptor)
+    except OSError:  # the descriptor is closed
+        return None
+    mode = ctypes.c_uint32()
+    return mode.value if _load_kernel().GetConsoleMode(handle, ctypes.byref(mode)) else None
+
+
+@cache
+def _load_kernel() -> Any:
+    return ctypes.WinDLL("kernel32", use_last_error=True)  # type: ignore[attr-defined, unused-ignore]
+
+
+def _get_handle(descriptor: int) -> ctypes.c_void_p:
+    import msvcrt
+
+    return ctypes.c_void_p(msvcrt.get_osfhandle(descriptor))  # type: ignore[attr-defined, unused-ignore]
+
+
+def _find_address(buffer: LockedBuffer) -> int:
+    return ctypes.addressof(ctypes.c_char.from_buffer(buffer.view))
+
+
+def _check(result: int) -> None:
+    if not result:
+        raise ctypes.WinError(ctypes.get_last_error())  # type: ignore[attr-defined, unused-ignore]
