@@ -31,7 +31,8 @@ class Field:
     Attributes:
         name: the attribute that holds its value.
         flags: the spellings of an option, longest first; empty for an argument.
-        metavar: stands for the value in help; ``None`` for a flag, which takes none.
+        metavar: stands for the value in help; ``None`` for a flag, which takes none.  On Windows, ``FILE``, ``PATH``
+            and the like also make ``~`` and wildcards work (``windows_paths.py``).
         help: one clause, without a period.
         default: the value when it is not given.
         read: turns the text into the value; raises `ArgumentValueError` with a message that does not repeat the text.

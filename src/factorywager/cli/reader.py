@@ -8,6 +8,7 @@ Source: docs/adr/0010-typed-options-and-results.md.
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterator, Sequence
 from itertools import islice
 from operator import length_hint
@@ -160,6 +161,7 @@ def read(kind: type[O], words: Sequence[str], program: str, before: int = 0) -> 
 
     Raises:
         ArgumentValueError: they cannot be read so.
+        NotFoundError: on Windows, a wildcard matches no file.
         HelpWanted: help was asked for.
     """
     return _Reader(kind, program, before).read(kind, words)
@@ -254,6 +256,15 @@ class _Reader:
             self._fail(f"this command takes {takes}, not {len(arguments)}")
 
     def _take(self, field: Field, text: str) -> None:
+        if sys.platform == "win32":
+            from .windows_paths import expand_argument
+
+            for each in expand_argument(field, text):
+                self._take_value(field, each)
+        else:
+            self._take_value(field, text)
+
+    def _take_value(self, field: Field, text: str) -> None:
         if field.choices and text not in field.choices:
             self._fail(f"{field.label}: expected one of {', '.join(field.choices)}")
         value: Any = text
