@@ -107,11 +107,6 @@ def test_ctrl_c_reaches_the_command_once_and_run_ends_as_it_does(token: Wine, tm
     assert console.screen.count("stopped") == 1
 
 
-def test_what_needs_signals_is_refused(token: Wine) -> None:
-    for option in ("--mask", "--watch"):
-        assert "use them in WSL" in _run(token, option, "--", code="pass").err
-
-
 def test_a_credential_for_one_run_ends_with_it(wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     python = wine.path(wine.python_home / "python.exe")
     (tmp_path / "lend.py").write_text(

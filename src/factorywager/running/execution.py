@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import os
+import sys
 from typing import TYPE_CHECKING
 
 from ..transports.launch import NotStartedError, Program
@@ -17,17 +17,11 @@ def carry_out(plan: RunPlan, resources: RunResources) -> int:
     session = resources.session
     if resources.leases is not None and not resources.leases.leases:
         resources.end_leases()
-    becomes_it = not (resources.is_lasting or resources.holder is not None or plan.masks)
+    becomes_it = not (sys.platform == "win32" or resources.is_lasting or resources.holder is not None or plan.masks)
     try:
         program = resources.make_program(plan.given, becomes_it=becomes_it)
         if not resources.is_lasting:
             session.close()
-        if os.name == "nt":
-            from ..transports.launch_windows import run
-
-            if resources.leases is not None:
-                resources.leases.begin()
-            return run(program)
         if becomes_it:
             if resources.of_npm is not None:
                 resources.of_npm.hand_over()

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import sys
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from importlib.util import find_spec
 from typing import Any, Final
 
 from ..matching.anchors import Piece
-from ..matching.hidden import SHORTEST, hidden
+from ..matching.hidden import SHORTEST, Hidden, hidden
 from ..matching.masker import Finder, Masker, Plain, bracketed
 from .environment import is_secret
 from .preparation import Prepared
@@ -63,7 +64,7 @@ class Masking:
 
     def masker(self, stream: str) -> Masker:
         """The masker for the stream of this name.  Make it when there is output: fifty values have 2,000 forms."""
-        made = Masker(hidden(self._values), finder(), self._mask)
+        made = Masker([*hidden(self._values), *_list_code_page_forms(self._values)], finder(), self._mask)
         self._maskers.append((stream, made))
         return made
 
@@ -73,6 +74,18 @@ class Masking:
         return Counter(
             {(name, stream): count for stream, masker in self._maskers for name, count in masker.hidden.items()}
         )
+
+
+def _list_code_page_forms(values: Mapping[str, bytes]) -> list[Hidden]:
+    """The values in the legacy encodings that Windows programs use for pipes: cmd.exe and Python, for example."""
+    forms: list[Hidden] = []
+    if sys.platform == "win32":
+        from ..transports.supervision.windows_streams import encode_in_code_pages
+
+        for name, value in values.items():
+            for encoded in encode_in_code_pages(value):
+                forms += hidden({name: encoded})
+    return forms
 
 
 def finder() -> Callable[[Sequence[Piece]], Finder]:

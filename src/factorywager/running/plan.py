@@ -140,8 +140,6 @@ def _find_named(resources: RunResources, project: Project, name: str) -> _Comman
     ]
     trust.require(project, f"its command @{name} is not run")
     masks, how = bool(said.get("mask")), said.get("watch", "no")
-    if masks or how != "no":
-        resources.require_posix("`mask` and `watch`")
     if how != "no":
         resources.start_watch(how, said.get("signal") or ("SIGTERM" if how == "restart" else "SIGHUP"))
     return _Command([*said["run"], *request.command[1:]], project, request.scope or said.get("scope"), masks)

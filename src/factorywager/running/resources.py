@@ -123,6 +123,11 @@ class RunResources:
             return
         from .watch import RunWatch, signal_named
 
+        if os.name == "nt" and how == "signal":
+            raise PlatformError(
+                '`watch = "signal"` is not supported on Windows, which has no signals',
+                hint='use `watch = "restart"` in factorywager.toml, or run the command with --watch',
+            )
         for path in self.request.env_file:
             if os.path.exists(path) and not os.path.isfile(path):
                 raise ArgumentValueError(f"{path} can be read only once, so it cannot be watched", hint="name a file")
@@ -135,7 +140,7 @@ class RunResources:
 
         self.watch = RunWatch(
             self.session.operations,
-            signal_named(signal),
+            signal_named("SIGTERM" if os.name == "nt" else signal),  # Windows terminates the command instead
             restarts=how == "restart",
             again=again,
             paths=lambda: [*self.watched, *self.request.env_file],

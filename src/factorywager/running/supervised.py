@@ -2,16 +2,21 @@
 
 from __future__ import annotations
 
+import sys
 from collections import Counter
 from typing import TYPE_CHECKING
 
 from ..transports.launch import NotStartedError
-from ..transports.supervision.child import end_as
-from ..transports.supervision.supervisor import Supervisor
-from .masking import Masking
+
+if sys.platform == "win32":
+    from ..transports.supervision.windows_supervisor import WindowsSupervisor as Supervisor
+else:
+    from ..transports.supervision.child import end_as
+    from ..transports.supervision.supervisor import Supervisor
 
 if TYPE_CHECKING:
     from ..transports.launch import Program
+    from .masking import Masking
     from .plan import CommandInput
     from .preparation import Prepared
     from .resources import RunResources
@@ -64,9 +69,15 @@ class SupervisedCommand:
         if self._options.mask_report:
             self._report()
         supervisor.carry_on()
-        return end_as(status) or int(bool(lost))  # the command cannot know that its output was lost
+        if sys.platform != "win32":
+            status = end_as(status)
+        elif supervisor.has_cut_output:
+            self._output.warning("the command left a process running; with --mask, its further output is lost")
+        return status or int(bool(lost))  # the command cannot know that its output was lost
 
     def _masking(self, prepared: Prepared) -> Masking:
+        from .masking import Masking
+
         masking = Masking(prepared, self._options.mask_with)
         if masking.too_short:
             self._output.warning(f"too short to mask: {', '.join(masking.too_short)}")

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import os
 import signal
+import sys
 import threading
 import time
 from collections.abc import Callable, Iterable
@@ -145,7 +146,8 @@ class RunWatch(Generic[T]):
             self._failed, again_at = "", inf
             if found != self._given:
                 self._given = found
-                signal.pthread_kill(self._main, signal.SIGCHLD)
+                if sys.platform != "win32":  # there the supervisor polls `is_due`
+                    signal.pthread_kill(self._main, signal.SIGCHLD)
 
     def _settle(self) -> None:
         """Wait until nothing changes any more."""
@@ -173,7 +175,8 @@ def _status(path: str) -> _Status | None:
         found = os.stat(path)
     except OSError:
         return None
-    return _Status(found.st_dev, found.st_ino, found.st_size, found.st_ctime_ns)
+    changed = found.st_mtime_ns if sys.platform == "win32" else found.st_ctime_ns  # there, st_ctime is the creation
+    return _Status(found.st_dev, found.st_ino, found.st_size, changed)
 
 
 def signal_named(name: str) -> int:

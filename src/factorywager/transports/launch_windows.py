@@ -1,28 +1,27 @@
-"""Running a program on Windows, where no process can become another one: we wait for it, and end as it has ended.
-
-The program has our console and our handles.  Ctrl-C reaches it from the console, as it reaches us, who leave it alone.
-A job object ends it, and all that it has started, if we are killed.
-"""
+"""Start the command of `run` on Windows, where no process can become another one; see `WindowsSupervisor`."""
 
 from __future__ import annotations
 
 import os
 import re
-import signal
 import subprocess
 from collections.abc import Mapping
 from typing import Final
 
 from ..errors import PlatformError
 from .launch import NOT_EXECUTABLE, NOT_FOUND, NotStartedError, Program
-from .windows_jobs import Job
 from .windows_programs import LONGEST_TEXT, application, command_line, located
 
 _ERROR_NOT_FOUND: Final = (2, 3)
 
 
-def run(program: Program) -> int:
-    """Run a program; returns its exit status, all 32 bits of it, as `os._exit` takes them.
+def start_program(program: Program, streams: Mapping[int, int], *, flags: int = 0) -> subprocess.Popen[bytes]:
+    """Start a program at our console.
+
+    Args:
+        streams: the descriptors that replace standard output (1) and standard error (2).  If there are any, the program
+            inherits no other handle, because one of those would lead around the replacement.
+        flags: for CreateProcess.
 
     Raises:
         NotStartedError: it cannot be started.
@@ -34,28 +33,35 @@ def run(program: Program) -> int:
             raise NotStartedError(
                 f"one variable has at most {LONGEST_TEXT:,} characters, and {name} has {len(value):,}",
                 NOT_EXECUTABLE,
-                "let the program read a long value with the library, or from a file",
+                "deliver a long value as a file: `as` in factorywager.toml",
             )
-    path = found(argv[0], environment)
+    path = found(argv[0], {name.upper(): value for name, value in environment.items()})
     try:
         line = command_line(path, argv)
     except PlatformError as error:
         raise NotStartedError(error.message, NOT_EXECUTABLE, error.hint) from None
-    for number in (signal.SIGINT, getattr(signal, "SIGBREAK", signal.SIGINT)):
-        signal.signal(number, lambda *_: None)  # not SIG_IGN, which a program would inherit
-    job = Job()
-    job.join()
     try:
-        process = subprocess.Popen(  # noqa: S603 - what the user asked for
-            line, executable=application(path), env=environment, close_fds=False
+        return subprocess.Popen(  # noqa: S603 - what the user asked for
+            line,
+            executable=application(path),
+            env=environment,
+            stdout=streams.get(1),
+            stderr=streams.get(2),
+            close_fds=bool(streams),
+            creationflags=flags,
         )
     except OSError as error:
         why = (error.strerror or "unknown").lower().rstrip(".")
         status = NOT_FOUND if getattr(error, "winerror", 0) in _ERROR_NOT_FOUND else NOT_EXECUTABLE
         raise NotStartedError(f"{argv[0]} cannot be run: {why}", status) from None
-    status = process.wait()
-    job.release()
-    return status - (1 << 32) if status >= 1 << 31 else status
+
+
+def wait_for_exit(process: subprocess.Popen[bytes], seconds: float) -> int | None:
+    """The exit status; ``None`` if the process still runs after so long."""
+    try:
+        return process.wait(seconds)
+    except subprocess.TimeoutExpired:
+        return None
 
 
 def found(name: str, environment: Mapping[str, str]) -> str:

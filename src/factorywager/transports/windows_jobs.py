@@ -3,21 +3,32 @@
 from __future__ import annotations
 
 import ctypes
+import time
 from typing import Any, Final
 
+SUSPENDED: Final = 0x4  # CREATE_SUSPENDED, for `Job.adopt`
+
+_ACCOUNTING: Final = 1  # JobObjectBasicAccountingInformation
 _EXTENDED_LIMITS: Final = 9  # JobObjectExtendedLimitInformation
 _KILL_ON_CLOSE: Final = 0x2000
+_BREAKAWAY_OK: Final = 0x800
+_POLL: Final = 0.01  # seconds
 
 
 class Job:
-    """Ends its processes when it is closed, and also if this process is killed (JOB_OBJECT_LIMIT_KILL_ON_JOB_CLOSE)."""
+    """Ends its processes when it is closed, and also if this process is killed (JOB_OBJECT_LIMIT_KILL_ON_JOB_CLOSE).
 
-    def __init__(self) -> None:
+    Args:
+        allows_breakaway: whether a process may start another outside the job (CREATE_BREAKAWAY_FROM_JOB).
+    """
+
+    def __init__(self, *, allows_breakaway: bool = False) -> None:
+        self._flags = _BREAKAWAY_OK if allows_breakaway else 0
         self._kernel: Any = _library("kernel32")
         self._kernel.CreateJobObjectW.restype = ctypes.c_void_p
         self._kernel.GetCurrentProcess.restype = ctypes.c_void_p
         self._job = ctypes.c_void_p(self._kernel.CreateJobObjectW(None, None))
-        self._limit(_KILL_ON_CLOSE)
+        self.bind()
 
     def join(self) -> None:
         """Put this process into the job, and so all that it starts."""
@@ -36,6 +47,10 @@ class Job:
                 ctypes.c_void_p(process)
             )  # as psutil does; Popen keeps no thread's handle
 
+    def bind(self) -> None:
+        """Undo `release`."""
+        self._limit(_KILL_ON_CLOSE)
+
     def release(self) -> None:
         """Let what the job's processes have left behind live on."""
         self._limit(0)
@@ -43,6 +58,15 @@ class Job:
     def end(self) -> None:
         """End every process that is in it."""
         self._kernel.TerminateJobObject(self._job, 1)
+
+    def wait_until_empty(self, seconds: float) -> None:
+        """Wait for the processes to be gone, with their ports and open files: `end` returns before that."""
+        counts, give_up = _Accounting(), time.monotonic() + seconds
+        query = self._kernel.QueryInformationJobObject
+        while query(self._job, _ACCOUNTING, ctypes.byref(counts), ctypes.sizeof(counts), None):
+            if not counts.ActiveProcesses or time.monotonic() > give_up:
+                return
+            time.sleep(_POLL)
 
     def close(self) -> None:
         """Safe to call twice."""
@@ -56,12 +80,24 @@ class Job:
 
     def _limit(self, flags: int) -> None:
         limits = _ExtendedLimits()
-        limits.LimitFlags = flags
+        limits.LimitFlags = flags | self._flags
         self._kernel.SetInformationJobObject(self._job, _EXTENDED_LIMITS, ctypes.byref(limits), ctypes.sizeof(limits))
 
 
 def _library(name: str) -> Any:
     return getattr(ctypes, "WinDLL")(name)  # noqa: B009 - mypy runs on Linux
+
+
+class _Accounting(ctypes.Structure):
+    """JOBOBJECT_BASIC_ACCOUNTING_INFORMATION (winnt.h)."""
+
+    _fields_ = (
+        ("Times", ctypes.c_int64 * 4),
+        ("TotalPageFaultCount", ctypes.c_uint32),
+        ("TotalProcesses", ctypes.c_uint32),
+        ("ActiveProcesses", ctypes.c_uint32),
+        ("TotalTerminatedProcesses", ctypes.c_uint32),
+    )
 
 
 class _ExtendedLimits(ctypes.Structure):

@@ -70,8 +70,6 @@ def run(session: Session, options: Options) -> Result[None]:
 
 def _read_options(options: Options) -> RunRequest:
     masks = options.mask or options.mask_report or options.mask_with is not None
-    if masks or options.watch:
-        RunResources.require_posix("--mask and --watch")
     if options.json:
         raise ArgumentValueError("standard output belongs to the command", hint="leave --json out")
     if options.give and not options.broker:

@@ -15,7 +15,9 @@ from ..files.descriptor import poller
 _CHUNK: Final = 1 << 20  # bytes; a pipe holds no more (fcntl(2), F_SETPIPE_SZ)
 _GATHERED: Final = 1 << 16  # bytes; a terminal gives at most 4,095 at a time, and the filter costs as much for those
 _FIRST: Final = 1 << 12  # bytes; what comes first is not to wait until the filter is ready for much
-_PAUSE: Final = 0.02  # seconds without a byte, after which a writer is taken to wait
+PAUSE: Final = 0.02  # seconds without a byte, after which a writer is taken to wait
+
+STREAM_NAMES: Final = {(1,): "standard output", (2,): "standard error", (1, 2): "standard output and error"}
 
 
 class Filter(Protocol):
@@ -96,7 +98,7 @@ class Relay:
         ready_within = poller([self.source, self._stop])
         waited = False
         while True:
-            ready = ready_within(0 if self._stopping else _PAUSE if self._holds and not waited else None)
+            ready = ready_within(0 if self._stopping else PAUSE if self._holds and not waited else None)
             if self._stop in ready and not self._stopping:
                 self._stopping = True
                 ready_within = poller([self.source])

@@ -15,12 +15,13 @@ import time
 from collections.abc import Callable, Collection
 from contextlib import suppress
 from functools import partial
-from typing import Final, NoReturn, Protocol
+from typing import Final, NoReturn
 
 from ..launch import Program
 from ..start import is_started
 from .child import StartedProgram, forked
-from .relay import Filter, Relay
+from .relay import STREAM_NAMES, Filter, Relay
+from .renewal import Renewal
 from .streams import ProgramStream, copy_size, is_foreground, streams
 from .terminal import TerminalSession
 from .witness import Witness, let_wait
@@ -36,25 +37,8 @@ _FORWARDED: Final = frozenset(
     if hasattr(signal, name)
 ) | frozenset(range(getattr(signal, "SIGRTMIN", 1), getattr(signal, "SIGRTMAX", 0) + 1))  # fmt: skip
 
-_NAMES: Final = {(1,): "standard output", (2,): "standard error", (1, 2): "standard output and error"}
 _ENDING: Final = frozenset({signal.SIGINT, signal.SIGQUIT, signal.SIGTERM, signal.SIGHUP})
 _PATIENCE: Final = 10.0  # seconds that a program has to end before it is killed, as with docker stop and watchexec
-
-
-class Renewal(Protocol):
-    """The reaction to a change of what a running program was given.
-
-    Attributes:
-        signal: the signal that it gets.
-        restarts: whether it is to end then, because another takes its place.
-    """
-
-    signal: int
-    restarts: bool
-
-    def is_due(self) -> bool:
-        """Whether there is a change that it has not been told of.  A change comes with SIGCHLD, which wakes us."""
-        ...
 
 
 class Supervisor:
@@ -147,7 +131,8 @@ class Supervisor:
             terminal = os.fstat(1).st_rdev if whole else None
             for stream in streams(besides=terminal):
                 self._streams.append(stream)
-                self.relays.append(Relay(stream.outer, stream.target, partial(self._make, _NAMES[stream.numbers])))
+                make = partial(self._make, STREAM_NAMES[stream.numbers])
+                self.relays.append(Relay(stream.outer, stream.target, make))
                 where.update(dict.fromkeys(stream.numbers, stream.inner))
         if ignores_children:
             signal.signal(signal.SIGCHLD, signal.SIG_IGN)

@@ -1,0 +1,134 @@
+"""`WindowsRelay`: carry a program's output through a filter on Windows, on a thread.
+
+Reads from an anonymous pipe can neither time out nor be canceled, so this uses a named pipe with overlapped reads.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+import threading
+import time
+from math import inf
+from typing import TYPE_CHECKING, Final
+
+from .relay import PAUSE
+from .windows_streams import GONE, OutputWriter
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Sequence
+
+    from .relay import Filter
+
+if sys.platform == "win32":
+    import _winapi
+    import msvcrt
+
+assert sys.platform == "win32" or not TYPE_CHECKING  # mypy skips the rest for other systems
+
+_SIZE: Final = 1 << 16  # bytes in the pipe, and in one read
+_REJECT_REMOTE_CLIENTS: Final = 0x8
+_POLL: Final = 0.1  # seconds between two checks for the program's end, or for Ctrl-C
+_GRACE: Final = 1.0  # seconds for the processes that a program leaves behind to close its streams
+
+
+class WindowsRelay:
+    """One stream.
+
+    Args:
+        target: our own descriptor, where the bytes go.
+        make: makes the filter; called on the relay's thread, when the program has written something.
+
+    Attributes:
+        inner: the descriptor for the program; `start` closes ours.
+        failure: why output was lost, unless its reader is gone.
+        is_cut: whether the stream was closed while a process that outlives the program had it.
+    """
+
+    def __init__(self, target: int, make: Callable[[], Filter]) -> None:
+        self.failure: str | None = None
+        self.is_cut = False
+        self._target = target
+        self._writer = OutputWriter(target)
+        self._make = make
+        self._give_up = inf
+        self._thread = threading.Thread(target=self._carry, name="factorywager-relay", daemon=True)
+        # One inbound instance, which we connect to ourselves: nobody else can read it.
+        name = rf"\\.\pipe\factorywager-{os.urandom(16).hex()}"
+        mode = _winapi.PIPE_ACCESS_INBOUND | _winapi.FILE_FLAG_OVERLAPPED | _winapi.FILE_FLAG_FIRST_PIPE_INSTANCE
+        self._source = _winapi.CreateNamedPipe(name, mode, _REJECT_REMOTE_CLIENTS, 1, 0, _SIZE, 0, _winapi.NULL)
+        access = _winapi.GENERIC_WRITE | 0x80  # FILE_READ_ATTRIBUTES, for programs that call fstat on their output
+        inner = _winapi.CreateFile(name, access, 0, _winapi.NULL, _winapi.OPEN_EXISTING, 0, _winapi.NULL)
+        self.inner = msvcrt.open_osfhandle(inner, 0)
+
+    def start(self) -> None:
+        os.close(self.inner)
+        self._thread.start()
+
+    def stop(self) -> None:
+        """The program has ended: carry what it wrote, and do not wait long for other writers."""
+        self._give_up = time.monotonic() + _GRACE
+
+    def wait(self) -> None:
+        """Wait until the stream is closed."""
+        while self._thread.is_alive():
+            self._thread.join(_POLL)  # Ctrl-C cannot interrupt an unbounded wait
+
+    def _carry(self) -> None:
+        try:
+            self._filter_chunks()
+        except Exception as error:  # noqa: BLE001 - on a thread; the program must not write unmasked
+            self.failure = f"descriptor {self._target} was closed: masking failed ({type(error).__name__})"
+        finally:
+            _winapi.CloseHandle(self._source)  # a program that still writes gets an error, as from a closed reader
+
+    def _filter_chunks(self) -> None:
+        made: Filter | None = None
+        for chunk in self._read_chunks():
+            if chunk and made is None:
+                made = self._make()
+            if made is not None and not self._write(made.feed(chunk) if chunk else made.pause()):
+                return
+        if made is not None:
+            self._write(made.end(), is_last=True)
+
+    def _read_chunks(self) -> Iterator[bytes]:
+        """Yield the program's bytes, and an empty chunk whenever it pauses."""
+        try:
+            while time.monotonic() < self._give_up:
+                reading, _ = _winapi.ReadFile(self._source, _SIZE, overlapped=True)
+                try:
+                    if not _is_done(reading, PAUSE):
+                        yield b""
+                    while not _is_done(reading, _POLL) and time.monotonic() < self._give_up:
+                        pass
+                finally:
+                    reading.cancel()
+                size, _ = reading.GetOverlappedResult(True)
+                if size:
+                    yield reading.getbuffer() or b""
+            left = _winapi.PeekNamedPipe(self._source)[0]  # a slow reader of ours must lose nothing
+            while isinstance(left, int) and left > 0:
+                reading, _ = _winapi.ReadFile(self._source, left, overlapped=True)
+                left -= reading.GetOverlappedResult(True)[0]
+                yield reading.getbuffer() or b""
+            _winapi.PeekNamedPipe(self._source)  # fails if no writer is left
+            self.is_cut = True
+        except OSError as error:
+            if error.winerror not in GONE:
+                raise
+
+    def _write(self, pieces: Sequence[bytes | memoryview], *, is_last: bool = False) -> bool:
+        """Write all of it; returns whether the target takes more."""
+        try:
+            self._writer.write(b"".join(pieces), is_last=is_last)
+        except OSError as error:
+            if error.winerror not in GONE:
+                reason = (error.strerror or "").lower().rstrip(".")
+                self.failure = f"descriptor {self._target} cannot be written: {reason}"
+            return False
+        return True
+
+
+def _is_done(reading: _winapi.Overlapped, seconds: float) -> bool:
+    return _winapi.WaitForSingleObject(reading.event, round(seconds * 1000)) != _winapi.WAIT_TIMEOUT

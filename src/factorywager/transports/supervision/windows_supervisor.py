@@ -1,0 +1,133 @@
+"""`WindowsSupervisor`: run a program under this process on Windows, with the interface of `Supervisor`.
+
+The program shares our console, so Ctrl-C reaches it directly, and we only wait for what it does then.  A job object
+ends it, and all that it has started, if we are killed.
+"""
+
+from __future__ import annotations
+
+import signal
+import sys
+from functools import cache, partial
+from typing import TYPE_CHECKING, Final
+
+from ..launch_windows import start_program, wait_for_exit
+from ..windows_jobs import SUSPENDED, Job
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from ..launch import Program
+    from ..start import StartedProcess
+    from .relay import Filter
+    from .renewal import Renewal
+    from .windows_relay import WindowsRelay
+
+assert sys.platform == "win32" or not TYPE_CHECKING  # mypy skips the rest for other systems
+
+_POLL: Final = 0.1  # seconds between two checks for changed values
+_PATIENCE: Final = 10.0  # seconds for terminated processes to be gone
+
+
+class WindowsSupervisor:
+    """One program, from its start to its end.
+
+    Args:
+        make: makes the filter of an output stream, whose name it gets; ``None`` leaves all as they are.
+        renewal: when it is due, the program's whole process tree is terminated.
+
+    Attributes:
+        replaced: whether the program has ended because another is to take its place.
+    """
+
+    def __init__(
+        self, program: Program, make: Callable[[str], Filter] | None = None, renewal: Renewal | None = None
+    ) -> None:
+        self._program = program
+        self._make = make
+        self._renewal = renewal
+        self._relays: list[WindowsRelay] = []
+        self._is_interrupted = False
+        self.replaced = False
+
+    def run(self) -> int:
+        """Run it; returns its exit status, all 32 bits of it, as `os._exit` takes them.
+
+        Raises:
+            NotStartedError: it cannot be started.
+        """
+        # a handler, because the program would inherit SIG_IGN
+        handlers = {number: signal.signal(number, self._note_interrupt) for number in (signal.SIGINT, signal.SIGBREAK)}
+        own = _join_job()
+        own.bind()
+        try:
+            status = self._start().wait() if self._renewal is None else self._run_until_due(self._renewal)
+        finally:
+            own.release()
+            for number, handler in handlers.items():
+                signal.signal(number, handler)
+        for relay in self._relays:
+            relay.stop()
+        for relay in self._relays:
+            relay.wait()
+        self.replaced &= not self._is_interrupted
+        return status - (1 << 32) if status >= 1 << 31 else status
+
+    @property
+    def failures(self) -> list[str]:
+        """The reasons why streams ended before the program did, other than a reader that is gone."""
+        return [relay.failure for relay in self._relays if relay.failure is not None]
+
+    @property
+    def has_cut_output(self) -> bool:
+        """Whether a process that outlives the program still had one of its filtered streams."""
+        return any(relay.is_cut for relay in self._relays)
+
+    def carry_on(self) -> None:
+        """Do nothing: without fork, no process can stay behind to filter the output of those that remain."""
+
+    def _note_interrupt(self, *_: object) -> None:
+        self._is_interrupted = True
+
+    def _start(self, flags: int = 0) -> StartedProcess:
+        where: dict[int, int] = {}
+        if self._make is not None:
+            from .relay import STREAM_NAMES
+            from .windows_relay import WindowsRelay
+            from .windows_streams import group_outputs
+
+            for numbers in group_outputs():
+                relay = WindowsRelay(numbers[0], partial(self._make, STREAM_NAMES[numbers]))
+                self._relays.append(relay)
+                where.update(dict.fromkeys(numbers, relay.inner))
+        try:
+            return start_program(self._program, where, flags=flags)
+        finally:
+            for relay in self._relays:
+                relay.start()  # without a program, it ends at once
+
+    def _run_until_due(self, renewal: Renewal) -> int:
+        tree = Job(allows_breakaway=True)
+        try:
+            process = self._start(SUSPENDED)
+            tree.adopt(int(process._handle))  # type: ignore[attr-defined]
+            while not renewal.is_due():
+                self._is_interrupted = False  # it has survived any Ctrl-C so far
+                if (status := wait_for_exit(process, _POLL)) is not None:
+                    return status
+            self.replaced = True
+            tree.end()
+            process.kill()  # in case Windows did not admit it to the job
+            tree.wait_until_empty(_PATIENCE)
+            return process.wait()
+        finally:
+            tree.release()
+            tree.close()
+
+
+@cache
+def _join_job() -> Job:
+    """Put this process into a job, so that a program is in it from its first instant."""
+    job = Job(allows_breakaway=True)
+    job.join()
+    return job
