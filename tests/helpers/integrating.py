@@ -43,6 +43,7 @@ def installed(helpers: Helpers) -> None:
     helpers.env["PATH"] = ":".join(each for each in directories if not Path(each, "keyring").exists())
     for name in [each for each in helpers.env if each.upper().startswith(_OF_TOOLS)]:
         del helpers.env[name]  # they would win over the files
+    helpers.env["GIT_CONFIG_SYSTEM"] = os.devnull  # this machine's may set helpers
 
 
 def prepared(helpers: Helpers, tmp_path: Path) -> Place:

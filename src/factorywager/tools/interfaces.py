@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Protocol
 
 if TYPE_CHECKING:
     from ..errors import FactoryWagerError
+    from ..flow import Flow
     from .helpers.question import FoundCredential, Question, ToolReply
     from .integrations.change import Exists, LoginCall, ToolChange, ToolLogin
 
@@ -96,3 +97,17 @@ class Integrable(Protocol):
         Args:
             texts: of the files, as `change` has made them.
         """
+
+
+class Layered(Integrable, Protocol):
+    """A tool that also has settings outside of its `paths`."""
+
+    def plan_change(
+        self,
+        paths: Sequence[str],
+        texts: Sequence[str | None],
+        places: Sequence[str],
+        program: str,
+        environment: Mapping[str, str],
+    ) -> Flow[ToolChange]:
+        """Read those settings, and return the `change` that takes them into account."""

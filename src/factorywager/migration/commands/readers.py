@@ -64,7 +64,9 @@ def offer(session: Session, read: list[ValueFile]) -> list[ValueFile]:
         for line in asked(tool, outcome):
             session.output.note(line)
         if outcome.advice:
-            session.output.note(outcome.advice)
+            session.output.note(shown(outcome.advice))
+        for warning in outcome.warnings:
+            session.output.warning(shown(warning))
     return left
 
 

@@ -63,7 +63,10 @@ def run(session: Session, options: Options) -> Result[Integrated | list[Integrab
         if options.places:
             raise ArgumentValueError("--undo takes back all places", hint="name none")
         return _reported(tool, options, session.run(integrations.undo(tool)))
-    result = _reported(tool, options, session.run(integrations.integrate(tool, options.places)))
+    outcome = session.run(integrations.integrate(tool, options.places))
+    result = _reported(tool, options, outcome)
+    for warning in outcome.warnings:
+        session.output.warning(shown(warning))
     if session.other_store is not None:
         session.output.warning(
             f"{tool} asks the store of its own environment: set FACTORYWAGER_STORE={session.other_store} where it runs"
@@ -116,7 +119,7 @@ def _reported(tool: str, options: Options, outcome: IntegrationOutcome) -> Resul
         line = f"factorywager set {store}--service com.factorywager.helpers {shown(outcome.entry)}"
         notes.append(f"the store has no credential for it yet: `{line}`")
     if outcome.advice:
-        notes.append(outcome.advice)
+        notes.append(shown(outcome.advice))
     return Result(
         lambda: {
             "tool": tool,

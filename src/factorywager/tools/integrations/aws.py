@@ -17,6 +17,7 @@ PROGRAM: Final = "factorywager"
 _KEYS: Final = ("aws_access_key_id", "aws_secret_access_key", "aws_session_token")
 _OTHERS: Final = (
     *("credential_process", "credential_source", "role_arn", "sso_session", "sso_start_url"),
+    "web_identity_token_file",
     "login_session",  # of `aws login`, which botocore asks first
 )
 _PROFILE: Final = re.compile(r"[\w.@+:/ -]+")
@@ -49,8 +50,11 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         process = f"credential_process = {_quoted(program)}{_ASKS}{_quoted(profile)}"
         if process in map(str.strip, _lines(config, section)):
             continue
-        if any(_key(line) in _OTHERS for line in _lines(config, section)):
-            raise taken(paths[0], f"the profile {profile} has another source of credentials")
+        # botocore merges the two files, and takes [profile default] for [default]
+        merged = (_lines(config, section) + _lines(config, f"profile {profile}"), _lines(credentials, profile))
+        for path, lines in zip(paths, merged, strict=True):
+            if any(_key(line) in _OTHERS for line in lines):
+                raise taken(path, f"the profile {profile} has another source of credentials")
         credentials, found = _without_keys(credentials, profile)
         if not found:
             config, found = _without_keys(config, section)

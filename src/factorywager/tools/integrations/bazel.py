@@ -14,6 +14,9 @@ from .change import Exists, LoginCall, ToolChange, ToolLogin, appended
 PROGRAM: Final = "factorywager-bazel"
 
 _HOST: Final = re.compile(r"(\*\.)?[\w.-]+")
+_HELPER: Final = re.compile(
+    r"""^[^#\n]*?--(?:experimental_)?credential_helper[= ]["']?(?:([\w.*-]+)=)?([^\s"']+)""", re.MULTILINE
+)
 
 
 def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence[str]:
@@ -22,14 +25,19 @@ def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence
 
 def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
     text = texts[0]
+    others = [(host, path) for host, path in _HELPER.findall(text or "") if PROGRAM not in path]
+    replaced = []
     for place in places or ("",):
         host = place.removeprefix("https://").rstrip("/")
         if place and not _HOST.fullmatch(host):
             raise ArgumentValueError("expected a host, such as example.com or *.example.com")
+        replaced += [path for scope, path in others if scope == host]  # the last one for a host is used
         option = f"--credential_helper={host}{'=' if host else ''}{program}"
         text = appended(text, f'common "{option}"\n' if " " in option else f"common {option}\n")
     host = places[0].removeprefix("https://").rstrip("/") if places else ""
-    return ToolChange((text,), entry=entry_name("bazel", f"https://{host}") if host and "*" not in host else None)
+    entry = entry_name("bazel", f"https://{host}") if host and "*" not in host else None
+    advice = f"bazel no longer asks {', '.join(replaced)}. To go back, run `factorywager integrate bazel --undo`"
+    return ToolChange((text,), entry=entry, advice=advice if replaced else None)
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:

@@ -35,9 +35,15 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     before = _read(text, paths[0])
     kept, values = _without_tokens(texts[1], paths[1], before)
     providers = before.get("registry", {}).get(_KEY)
+    tables = {"crates.io": before.get("registry", {}), **before.get("registries", {})}
+    warnings = [
+        f"cargo does not ask the store for {name}; to change that, remove its {_PROVIDER} from {paths[0]}"
+        for name, table in tables.items()
+        if isinstance(table, dict) and _PROVIDER in table and PROGRAM not in str(table[_PROVIDER])
+    ]
     if providers is not None:
         if any(PROGRAM in str(each) for each in providers):
-            return ToolChange((texts[0], kept), values)
+            return ToolChange((texts[0], kept), values, warnings=warnings)
         raise taken(paths[0], f"it has {_KEY}")
     # by its path, as an editor that the desktop has started has a PATH without it
     provider = program if _PATH.fullmatch(program) else PROGRAM
@@ -52,7 +58,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     wanted = before | {"registry": before.get("registry", {}) | {_KEY: ["cargo:token", provider]}}
     if _read(after, paths[0]) != wanted:
         raise taken(paths[0], "its registry is not written as [registry]")
-    return ToolChange((after, kept), values)
+    return ToolChange((after, kept), values, warnings=warnings)
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:

@@ -29,6 +29,7 @@ class ToolChange(NamedTuple):
         entry: the entry without which the tool fails from now on, if it is not among ``values``.
         passwords: what leaves the files too, by service and user, for `tools.passwords`.
         advice: a step for the user, because no file of the tool can set it.
+        warnings: settings that override ours; shown even if no file changes.
     """
 
     texts: Sequence[str | None]
@@ -36,6 +37,7 @@ class ToolChange(NamedTuple):
     entry: str | None = None
     passwords: Mapping[tuple[str, str], str] = MappingProxyType({})
     advice: str | None = None
+    warnings: Sequence[str] = ()
 
 
 def in_home(path: str, home: str) -> str:

@@ -42,8 +42,16 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
                 values |= _moved(registry, login)
     if helpers == document.get("credHelpers") and not values:
         return ToolChange(texts)
+    added = [registry for registry in helpers if registry not in (document.get("credHelpers") or {})]
+    advice = None
+    # It can have logins that the file does not list, as Docker Desktop's has.
+    if added and document.get("credsStore") not in (None, "", _OWN):
+        advice = (
+            f"docker no longer asks {document['credsStore']} (credsStore) for {', '.join(added)}. If you were logged "
+            "in there, run `docker login` again for each. To go back, run `factorywager integrate docker --undo`"
+        )
     document["credHelpers"] = helpers
-    return ToolChange((written_json(document, texts[0]),), values)
+    return ToolChange((written_json(document, texts[0]),), values, advice=advice)
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:

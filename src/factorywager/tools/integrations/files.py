@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping, Sequence
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple, cast
 
 from ...errors import ConflictError, PlatformError, UnavailableError
+from ...flow import Flow
 from ...model.home import user_home
 from ...transports.files.descriptor import Failures
 from ...transports.files.exchange import FileDraft
@@ -16,6 +17,10 @@ from ...transports.files.writing import rehearse_over
 from ...transports.processes import find
 from .. import registry
 from .difference import shown, taken_back
+
+if TYPE_CHECKING:
+    from ..interfaces import Integrable, Layered
+    from .change import ToolChange
 
 CONFIGURATION: Final = FileKind("a configuration", 16 << 20, Failures(hints={ConflictError: "run this again"}))
 
@@ -31,6 +36,20 @@ class Changed(NamedTuple):
         """See `difference.shown`; of a change that is taken ``back``, the values that return are hidden."""
         before, after = ((text or b"").decode("utf-8", "replace") for text in (self.before, self.after))
         return shown(after, before, "+-") if back else shown(before, after)
+
+
+def plan_change(
+    module: Integrable,
+    paths: Sequence[str],
+    texts: Sequence[str | None],
+    places: Sequence[str],
+    program: str,
+    environment: Mapping[str, str],
+) -> Flow[ToolChange]:
+    """The change of a tool's files, given its settings elsewhere if it has any."""
+    if hasattr(module, "plan_change"):
+        return (yield from cast("Layered", module).plan_change(paths, texts, places, program, environment))
+    return module.change(paths, texts, places, program)
 
 
 def restored(change: Changed, present: bytes | None) -> Changed:

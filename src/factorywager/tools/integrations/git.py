@@ -11,26 +11,36 @@ from typing import Final
 from urllib.parse import unquote
 
 from ...errors import ArgumentValueError
+from ...flow import Flow
 from ..helpers.git import account
 from ..helpers.question import entry_name, place_and_user
+from . import git_helpers
 from .change import Exists, LoginCall, ToolChange, ToolLogin, appended, taken
+from .git_config import GitConfig, GitSetting, covers_url, list_helpers, read_config
+from .git_helpers import HELPER, OWN, is_default_store, is_own
 
-PROGRAM: Final = "git-credential-factorywager"
+PROGRAM: Final = git_helpers.PROGRAM
 
 # A line of `git credential-store`, which encodes each part (git's builtin/credential-store.c, store_credential_file).
 _LOGIN: Final = re.compile(r"(https?://)([^:@/]+):([^@/]*)@([^/]+)(?:/(.*))?")
-_HELPER: Final = re.compile(r"\s*helper\s*=\s*(.*?)\s*")
-_BY_PATH: Final = re.compile(r"\s*usehttppath\s*(?:=\s*(?:true|yes|on|1)\s*)?", re.IGNORECASE)
+_PATH: Final = re.compile(r"\s*usehttppath\s*(?:=\s*(?:true|yes|on|1)\s*)?", re.IGNORECASE)
 _OWN: Final = "factorywager"
 _PATH: Final = re.compile(rf"/[\w/.+@%:, -]*/{PROGRAM}")  # what a shell reads as it is, but for spaces
-_PLACE: Final = re.compile(r'credential\s+"([^"]+)"', re.IGNORECASE)
 _USER: Final = re.compile(r"^\s*username\s*=", re.MULTILINE | re.IGNORECASE)
-_PLAIN: Final = re.compile(r"[\w.@+-]+")  # what needs no quotes in git's configuration
+_NEEDS_QUOTES: Final = re.compile(r"[#;]|^\s|\s$")
 _URL: Final = re.compile(r'[a-z][a-z0-9+.-]*://[^\s"\\]+')
+_NO_GIT: Final = (
+    "git is not in PATH, so its other credential helpers could not be listed. git no longer asks any that it had; "
+    "to go back, run `factorywager integrate git --undo`"
+)
 
 
 def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence[str]:
     """The file that `git config --global` writes, and the two of `git credential-store`."""
+    if environment.get("APPDATA"):  # git-for-windows, compat/mingw.c, setup_windows_environment
+        shared = environment.get("HOMEDRIVE", "") + environment.get("HOMEPATH", "")
+        is_usable = shared and exists(shared) and not shared.lower().endswith("system32")
+        home = environment.get("HOME") or (shared if is_usable else home)
     others = f"{environment.get('XDG_CONFIG_HOME') or f'{home}/.config'}/git"
     roaming = f"{environment.get('APPDATA')}/Git"  # git-for-windows, path.c, xdg_config_home_for
     if environment.get("APPDATA") and not environment.get("XDG_CONFIG_HOME") and exists(f"{roaming}/config"):
@@ -43,37 +53,57 @@ def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence
     return (other if exists(other) and not exists(own) else own, *kept)
 
 
-def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
-    text, kept = texts[0] or "", texts[1:]
-    if text.rstrip("\r\n").endswith("\\"):
+def plan_change(
+    paths: Sequence[str],
+    texts: Sequence[str | None],
+    places: Sequence[str],
+    program: str,
+    environment: Mapping[str, str],
+) -> Flow[ToolChange]:
+    if (texts[0] or "").rstrip("\r\n").endswith("\\"):
         raise taken(paths[0], "its last line is not finished")
+    return change(paths, texts, places, program, (yield from read_config(environment)))
+
+
+def change(
+    paths: Sequence[str],
+    texts: Sequence[str | None],
+    places: Sequence[str],
+    program: str,
+    config: GitConfig | None = None,
+) -> ToolChange:
+    text, kept = texts[0] or "", texts[1:]
     urls = [_url(place) for place in places]
-    sections = [f'credential "{url}"' for url in urls] or ["credential"]
-    others = _others(text, paths)
-    gone = dict.fromkeys(each for section in ("credential", *sections) for each in others.get(section, ()))
-    if file := next((each for each in gone if each.startswith("store ")), None):
-        error = taken(paths[0], f"git has logins in a file of its own (helper = {file})")
-        error.hint = f"move the lines of that file to {paths[1]}, and take out that helper, then run this again"
-        raise error
-    # What a host has of its own, such as gh's helper, goes on.
-    stay = {} if urls else {section: place[1] for section in others if (place := _PLACE.fullmatch(section))}
+    known = config or GitConfig()
+    stay = {} if urls else git_helpers.find_kept(known, paths)
     # By its path: cron, and what a desktop starts, have a PATH without it.  Earlier versions wrote the name.
-    helper = program.replace(" ", "\\\\ ") if _PATH.fullmatch(program) else _OWN
-    for section in sections:
-        # The empty line takes away the helpers of other files: git asks all, and stores what it learns in each.
-        block = _section(section, [helper])
-        if block not in text and _section(section, [_OWN]) not in text:
-            text = appended(text, "".join([block, *(_section(each, others[each]) for each in stay)]))
+    helper = program.replace(" ", "\\ ") if _PATH.fullmatch(program) else OWN
+    sections = {}
+    for url in urls or [""]:
+        is_written = any(_section(url, [each]) in text for each in (helper, OWN))
+        if not is_written or (config and not any(map(is_own, list_helpers(config.general, url)))):
+            sections[url] = [helper]
+    if sections:
+        sections |= {url: [each.value for each in helpers] for url, helpers in stay.items()}
+        # The empty value disables the helpers above it: git asks all, and stores what it learns in each.
+        text += "\n" if text and not text.endswith("\n") else ""
+        text += "".join(_section(*each) for each in sections.items())
+    added = [GitSetting(paths[0], url, HELPER, each) for url, names in sections.items() for each in ("", *names)]
+    disabled = git_helpers.find_disabled(known, added)
+    for each in disabled:
+        if each.origin == paths[0] and each.value.startswith("store ") and not is_default_store(each, paths):
+            error = taken(paths[0], f"git has logins in a file of its own (helper = {each.value})")
+            error.hint = f"move the lines of that file to {paths[1]}, and take out that helper, then run this again"
+            raise error
     values: dict[str, str] = {}
-    by_path, own = _asks_by_path(text), {url.rstrip("/") for url in stay.values()}
-    left = [_without_logins(each, urls, own, values, by_path) for each in kept]
-    if not _USER.search(text):
+    left = [_without_logins(each, urls, stay, values, _asks_by_path(known)) for each in kept]
+    if not _USER.search(text) and not any(each.key == "credential.username" for each in known.general):
         text = _with_first_users(text, values)
-    advice = (
-        f"git no longer asks {', '.join(gone)}: where only that has a login, git asks you for it once; "
-        "`factorywager integrate git --undo` returns to it"
-    )
-    return ToolChange((text, *left), values, advice=advice if gone else None)
+    if not _has_logins(left, urls, stay):
+        disabled = [each for each in disabled if not is_default_store(each, paths)]
+    advice = git_helpers.describe_disabled(disabled) if disabled else None
+    warnings = [f"{warning}; to change that, {fix}" for warning, fix in git_helpers.find_overrides(known, added)]
+    return ToolChange((text, *left), values, advice=advice if config else _NO_GIT, warnings=warnings)
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
@@ -92,25 +122,19 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
     return (LoginCall(own, shows, request, quiet), LoginCall((PROGRAM, "get"), shows, request))
 
 
-def _others(text: str, paths: Sequence[str]) -> dict[str, list[str]]:
-    """The other helpers that have logins which git would lose, by the sections that name them."""
-
-    def has_logins(helper: str) -> bool:
-        name, _, options = helper.partition(" ")
-        if name == "store":  # the files of `paths` are read here
-            return options.partition("--file")[2].strip(" ='\"") not in ("", "~/.git-credentials", *paths)
-        return name != "cache" and not _is_own(helper)
-
-    found = {section: [each for each in helpers if has_logins(each)] for section, helpers in _helpers(text).items()}
-    return {section: helpers for section, helpers in found.items() if helpers}
+def _section(url: str, helpers: Sequence[str]) -> str:
+    name = f'credential "{_escape(url)}"' if url else "credential"
+    return "".join([f"[{name}]\n\thelper =\n", *(f"\thelper = {_quote(each)}\n" for each in helpers)])
 
 
-def _is_own(helper: str) -> bool:
-    return helper.partition(" ")[0] == _OWN or PROGRAM in helper
+def _escape(text: str) -> str:
+    return text.replace("\\", "\\\\").replace('"', '\\"')
 
 
-def _section(name: str, helpers: Sequence[str]) -> str:
-    return "".join([f"[{name}]\n\thelper =\n", *(f"\thelper = {each}\n" for each in helpers)])
+def _quote(value: str) -> str:
+    """A value as `git config` writes it."""
+    escaped = _escape(value).replace("\n", "\\n").replace("\t", "\\t")
+    return f'"{escaped}"' if _NEEDS_QUOTES.search(value) else escaped
 
 
 def _with_first_users(text: str, values: Mapping[str, str]) -> str:
@@ -120,21 +144,23 @@ def _with_first_users(text: str, values: Mapping[str, str]) -> str:
         users.setdefault(place, []).append(user)
     for place, (first, *more) in users.items():
         if more and first:  # a login for any user comes first by itself
-            escaped = first.replace("\\", "\\\\").replace('"', '\\"')
-            name = first if _PLAIN.fullmatch(first) else f'"{escaped}"'
-            text = appended(text, f'[credential "{place}"]\n\tusername = {name}\n')
+            text = appended(text, f'[credential "{place}"]\n\tusername = {_quote(first)}\n')
     return text
 
 
-def _asks_by_path(text: str) -> bool:
+def _asks_by_path(config: GitConfig) -> bool:
     """Whether git names the path of every repository (``credential.useHttpPath``)."""
-    section = ""
-    for line in text.splitlines():
-        if head := re.match(r"\s*\[([^\]]*)\]", line):
-            section = head[1].strip().lower()
-        if section == "credential" and _BY_PATH.fullmatch(line):
-            return True
-    return False
+    values = [each.value for each in config.general if each.key == "credential.usehttppath" and not each.url]
+    return bool(values) and values[-1].lower() in ("true", "yes", "on", "1")
+
+
+def _has_logins(texts: Sequence[str | None], urls: Sequence[str], others: Collection[str]) -> bool:
+    """Whether the files of `git credential-store` still have a login that git can no longer get, such as for SMTP."""
+    return any(
+        any(covers_url(url, line) for url in urls or [""]) and not any(covers_url(url, line) for url in others)
+        for text in texts
+        for line in (text or "").split()
+    )
 
 
 def _without_logins(
@@ -152,7 +178,7 @@ def _without_logins(
     for line in (kept or "").splitlines(keepends=True):
         login = _LOGIN.fullmatch(line.strip())
         host = "" if login is None else f"{login[1]}{unquote(login[4])}"
-        if login is None or host in others or (urls and host not in urls):
+        if login is None or any(covers_url(each, host) for each in others) or (urls and host not in urls):
             left.append(line)
             continue
         user, password = account(unquote(login[2]), unquote(login[3]))
@@ -165,25 +191,6 @@ def _without_logins(
         for name in names:
             values.setdefault(name, password)
     return kept if kept is None or len(left) == len(kept.splitlines()) else "".join(left)
-
-
-def beside(text: str) -> list[str]:
-    """The helpers that git asks besides ours, for the same places: an empty one takes away those above it."""
-    return [
-        each for found in _helpers(text).values() if any(map(_is_own, found)) for each in found if not _is_own(each)
-    ]
-
-
-def _helpers(text: str) -> dict[str, list[str]]:
-    """The helpers that each section names."""
-    helpers: dict[str, list[str]] = {}
-    section = ""
-    for line in text.splitlines():
-        if head := re.match(r"\s*\[([^\]]*)\]", line):
-            section = head[1]
-        if found := _HELPER.fullmatch(line):
-            helpers[section] = [*helpers.get(section, ()), found[1]] if found[1] else []
-    return helpers
 
 
 def _url(place: str) -> str:

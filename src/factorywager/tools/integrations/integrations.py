@@ -16,6 +16,7 @@ from ...errors import (
     ConflictError,
     LockedError,
     NotFoundError,
+    PlatformError,
     StoreError,
 )
 from ...flow import Flow
@@ -33,7 +34,7 @@ from .. import registry
 from ..passwords import Passwords
 from .asking import Asked, Asking, said
 from .change import SHARED, LoginCall, ToolChange, ToolLogin
-from .files import CONFIGURATION, Changed, draft_of, put, rehearse, restored, startable, tool_paths
+from .files import CONFIGURATION, Changed, draft_of, plan_change, put, rehearse, restored, startable, tool_paths
 
 
 class IntegratedFile(NamedTuple):
@@ -64,6 +65,7 @@ class IntegrationOutcome(NamedTuple):
         entry: the one that the tool needs and the store does not have yet.
         advice: a step for the user.
         asked: what the tool was asked for, or would be in a dry run.
+        warnings: settings of the tool that override ours.
     """
 
     files: Sequence[Changed]
@@ -71,6 +73,7 @@ class IntegrationOutcome(NamedTuple):
     entry: str | None = None
     advice: str | None = None
     asked: Sequence[Asked] = ()
+    warnings: Sequence[str] = ()
 
 
 class Integrations:
@@ -130,7 +133,7 @@ class Integrations:
         paths = tool_paths(tool, self._environment, self._root)
         before = [read_if_there(path, CONFIGURATION) for path in paths]
         texts = [None if raw is None else raw.decode("utf-8", "surrogateescape") for raw in before]
-        change = module.change(paths, texts, places, program)
+        change = yield from plan_change(module, paths, texts, places, program, self._environment)
         values = yield from filled(self._operations, change.values)
         change = change._replace(values=values, passwords=(yield from filled(self._operations, change.passwords)))
         after = [None if text is None else text.encode("utf-8", "surrogateescape") for text in change.texts]
@@ -158,7 +161,7 @@ class Integrations:
                     Changed(path, None, text) for path, text in zip(paths, before, strict=True) if _is_shared(text)
                 ]
                 asked = yield from self._move(tool, change, files, shared, asking, calls)
-        return IntegrationOutcome(files, stored, missing, change.advice if files else None, asked)
+        return IntegrationOutcome(files, stored, missing, change.advice if files else None, asked, change.warnings)
 
     def undo(self, tool: str) -> Flow[IntegrationOutcome]:
         """Take back every change of a tool's files; entries stay.  A rehearsal writes nothing.
@@ -279,6 +282,9 @@ class Integrations:
                         if not self._accept(said(login)):
                             raise
                         asked.append(asking.planned(login, ways))
+                    except PlatformError as error:
+                        error.hint = "; ".join(change.warnings) or error.hint  # the likely cause
+                        raise
                 yield from ledger.reach(journal, Stage.DONE)
                 return asked
             except (Exception, KeyboardInterrupt):

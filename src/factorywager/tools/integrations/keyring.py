@@ -49,6 +49,14 @@ def command(path: str, text: str | None, program: str) -> str:
     return text
 
 
+def find_override(tool: str, environment: Mapping[str, str]) -> list[str]:
+    """A warning if the tool's variable, which overrides its file, selects another provider."""
+    variable = f"{tool.upper()}_KEYRING_PROVIDER"
+    if environment.get(variable, "") in ("", "subprocess"):
+        return []
+    return [f"{tool} does not ask the store while {variable}={environment[variable]} is set; to change that, unset it"]
+
+
 def without_passwords(
     path: str, text: str | None, asked: Callable[[str], str]
 ) -> tuple[str, dict[tuple[str, str], str]]:

@@ -11,6 +11,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from ...errors import ArgumentValueError
+from ...flow import Flow
 from . import keyring
 from .change import Exists, LoginCall, ToolChange, ToolLogin, appended, below, directories, head, prints, taken
 
@@ -40,6 +41,10 @@ _HINT: Final = (
     "update pip if it is older than 23.1; install factorywager outside of this environment (`uv tool install`), or "
     "add ~/.local/bin to PATH; then run this again"
 )
+_ADVICE: Final = (
+    "pip no longer asks the Python package keyring or its plug-ins in environments that have it. To copy a password "
+    "from there, run `factorywager-keyring set HOST USER`. To go back, run `factorywager integrate pip --undo`"
+)
 _OTHER: Final = re.compile(r"^keyring[-_]provider\s*[=:]\s*(.*?)\s*$", re.MULTILINE)
 
 
@@ -58,11 +63,23 @@ def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence
     return (environment.get("PIP_CONFIG_FILE") or own, keyring.command_path(environment, home, exists, environments))
 
 
+def plan_change(
+    paths: Sequence[str],
+    texts: Sequence[str | None],
+    places: Sequence[str],
+    program: str,
+    environment: Mapping[str, str],
+) -> Flow[ToolChange]:
+    yield from ()
+    return change(paths, texts, places, program)._replace(warnings=keyring.find_override("pip", environment))
+
+
 def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
     if places:
         raise ArgumentValueError("pip asks one program for all indexes", hint="name none")
     # `_get_index_url` of pip ends each URL with a slash
     text, passwords = keyring.without_passwords(paths[0], texts[0], lambda url: f"{url.rstrip('/')}/")
+    advice = None if _OTHER.search(text) else _ADVICE
     if found := _OTHER.search(text):
         if found[1] != "subprocess":
             raise taken(paths[0], f"its keyring-provider is {found[1]}")
@@ -72,7 +89,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         text = below(text, at, _MARK + _LINE)
     else:
         text = appended(text, f"[global]\n{_MARK}{_LINE}\n")
-    return ToolChange((text, keyring.command(paths[1], texts[1], program)), passwords=passwords)
+    return ToolChange((text, keyring.command(paths[1], texts[1], program)), passwords=passwords, advice=advice)
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:

@@ -8,10 +8,12 @@ from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
 from ...errors import FactoryWagerError, PlatformError
+from ...flow.blocking import run
 from ...transports.files.exchange import read_if_there
 from .. import registry
-from . import git
-from .files import CONFIGURATION, startable, tool_paths
+from .files import CONFIGURATION, plan_change, startable, tool_paths
+from .git_config import read_config
+from .git_helpers import find_overrides
 
 _STARTED: Final = re.compile(r"^#!/bin/sh\n(?:#.*\n)?exec '?(/[^'\n]*?)'? \"\$@\"\n")  # as earlier versions made it
 
@@ -59,7 +61,7 @@ def remarks(tool: str, environment: Mapping[str, str] = os.environ) -> Sequence[
     found = []
     program = startable(module.PROGRAM, environment)
     try:
-        change = module.change(paths, texts, (), program)
+        change = run(plan_change(module, paths, texts, (), program, environment))
     except FactoryWagerError:  # it has another arrangement for some places, which `integrate` names
         change = None
     if change and (number := len(change.values) + len(change.passwords)):
@@ -76,7 +78,6 @@ def remarks(tool: str, environment: Mapping[str, str] = os.environ) -> Sequence[
             if not os.path.exists(each):
                 hint = f"`factorywager integrate {tool} --undo` takes that back; then set it up again"
                 found.append((f"{path} starts {each}, which is gone", hint))
-    if tool == "git" and (others := git.beside(texts[0] or "")):
-        names = ", ".join(others)
-        found.append((f"git also asks {names}, and stores there what it learns", f"take that out of {paths[0]}"))
+    if tool == "git" and (config := run(read_config(environment))):
+        found += find_overrides(config)
     return found

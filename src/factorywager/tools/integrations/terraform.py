@@ -5,14 +5,19 @@ Tokens that ``terraform login`` has written win over a helper, so they go to the
 
 from __future__ import annotations
 
+import glob
 import json
+import os
 import re
 from collections.abc import Mapping, Sequence
 from typing import Final
 
 from ...errors import ArgumentValueError
+from ...flow import Flow
+from ...transports.files.exchange import read_if_there
 from ..helpers.question import entry_name
 from .change import Exists, LoginCall, ToolChange, ToolLogin, appended, json_object, starter, taken, written_json
+from .files import CONFIGURATION
 
 PROGRAM: Final = "terraform-credentials-factorywager"
 
@@ -22,6 +27,7 @@ _TOKEN: Final = re.compile(
     r'^credentials\s+"([^"\\]+)"\s*\{\s*token\s*=\s*"([^"\\$%]+)"\s*\}[ \t]*(?:\r?\n|\Z)', re.MULTILINE
 )
 _OTHER: Final = re.compile(r"^\s*credentials(_helper)?\s", re.MULTILINE)
+_HELPER: Final = re.compile(rb'^\s*credentials_helper\s+(?!"factorywager")|"credentials_helper"\s*:', re.MULTILINE)
 
 
 def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence[str]:
@@ -42,6 +48,23 @@ def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence
         f"{directory}/credentials.tfrc.json",
         *([own] if not named and exists(own) else []),
     )
+
+
+def plan_change(
+    paths: Sequence[str],
+    texts: Sequence[str | None],
+    places: Sequence[str],
+    program: str,
+    environment: Mapping[str, str],
+) -> Flow[ToolChange]:
+    """Terraform also reads the ``*.tfrc`` files of its directory, and accepts only one helper in all of them."""
+    yield from ()
+    if not environment.get("TF_CLI_CONFIG_FILE"):
+        directory = glob.escape(os.path.dirname(paths[2]))
+        for path in (*glob.glob(f"{directory}/*.tfrc"), *glob.glob(f"{directory}/*.tfrc.json")):
+            if _HELPER.search(read_if_there(path, CONFIGURATION) or b""):
+                raise taken(path, "it has another credentials helper")
+    return change(paths, texts, places, program)
 
 
 def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:

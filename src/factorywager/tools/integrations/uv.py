@@ -10,6 +10,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from ...errors import ArgumentValueError, CorruptError
+from ...flow import Flow
 from . import keyring
 from .change import Exists, LoginCall, ToolChange, ToolLogin, prints, taken
 
@@ -27,6 +28,17 @@ def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence
         environment.get("UV_CONFIG_FILE") or f"{directory}/uv/uv.toml",
         keyring.command_path(environment, home, exists),
     )
+
+
+def plan_change(
+    paths: Sequence[str],
+    texts: Sequence[str | None],
+    places: Sequence[str],
+    program: str,
+    environment: Mapping[str, str],
+) -> Flow[ToolChange]:
+    yield from ()
+    return change(paths, texts, places, program)._replace(warnings=keyring.find_override("uv", environment))
 
 
 def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
