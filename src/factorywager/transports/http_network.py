@@ -7,7 +7,6 @@ machine (`stores.origin`).
 from __future__ import annotations
 
 import os
-import re
 import ssl
 import sys
 from base64 import b64encode
@@ -18,10 +17,10 @@ from typing import Final, NamedTuple
 from urllib.parse import unquote, urlsplit
 
 from ..errors import ArgumentValueError
+from .system_cas import has_hashed_names, load_system_cas
 
 _BUNDLES: Final = ("REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE")
 _PORT: Final = 80
-_HASHED: Final = re.compile(r"[0-9a-f]{8}\.[0-9]+")  # how OpenSSL wants a directory's files to be called
 
 
 class Proxy(NamedTuple):
@@ -103,7 +102,7 @@ def trust(context: ssl.SSLContext, authorities: str | None) -> None:
         OSError: a file cannot be used.
     """
     if authorities is None:
-        context.load_default_certs()
+        load_system_cas(context)
         for path in filter(None, map(os.environ.get, _BUNDLES)):
             if os.path.exists(path):
                 _load(context, path)
@@ -117,11 +116,10 @@ def _load(context: ssl.SSLContext, path: str) -> None:
     if not os.path.isdir(path):
         context.load_verify_locations(path)
         return
-    names = os.listdir(path)
-    if any(map(_HASHED.fullmatch, names)):
+    if has_hashed_names(path):
         context.load_verify_locations(capath=path)
         return
-    for name in names:
+    for name in os.listdir(path):
         with suppress(OSError):  # a key, or a note
             context.load_verify_locations(f"{path}{os.sep}{name}")
 

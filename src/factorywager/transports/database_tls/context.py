@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from ...errors import ArgumentValueError
+from ..system_cas import load_system_cas
 from .policy import TlsMode, TlsPolicy
 
 
@@ -21,7 +22,7 @@ def create_tls_context(policy: TlsPolicy) -> ssl.SSLContext:
     if policy.ca is not None:
         _load_trusted(context, "CA file", policy.ca)
     elif policy.mode >= TlsMode.VERIFY_CA:
-        context.load_default_certs()
+        load_system_cas(context)
     else:
         context.verify_mode = ssl.CERT_NONE
     for crl in policy.crls:
