@@ -83,6 +83,7 @@ class VaultEngine:
                 self._connection.execute(f"pragma key='raw:{key.view.hex()}'", can_cache=False)
             self._connection.execute(
                 "pragma journal_mode=truncate; pragma synchronous=full; pragma secure_delete=on;"
+                "pragma fullfsync=on; pragma checkpoint_fullfsync=on;"  # for macOS, see `flush_file`
                 "pragma temp_store=memory; pragma trusted_schema=off; pragma cell_size_check=on"
             ).fetchall()  # apsw runs a statement only when the rows of the one before it are fetched
         except imported_apsw().Error as error:

@@ -27,6 +27,11 @@ Act: TypeAlias = Literal["read", "write to", "replace", "remove", "use"]
 _FULL: Final = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
 _DENIED: Final = (errno.EACCES, errno.EPERM)
 
+BLOCKED_BY_MACOS: Final = (
+    "blocked by privacy settings: give your terminal Full Disk Access in System Settings > Privacy & Security, "
+    "then restart it"
+)
+
 
 class Failures(NamedTuple):
     """Turns an ``OSError`` into an error of this project, which names the file and has a hint.
@@ -96,11 +101,39 @@ def reason(error: OSError) -> str:
     """The reason why a file that a search came upon is not searched: a clause, without the path."""
     if error.errno in (errno.ENOENT, errno.ENOTDIR, errno.ESTALE):
         return "vanished meanwhile"
+    if sys.platform == "darwin" and error.errno == errno.EPERM:  # file modes give EACCES
+        return BLOCKED_BY_MACOS
     if error.errno in _DENIED:
         return "not readable by you"
     if error.errno == errno.ELOOP:
         return "a symbolic link"
     return error.strerror or "not readable"
+
+
+def flush_file(descriptor: int, *, data_only: bool = False) -> None:
+    """Return when the drive has stored what was written to a file or directory.
+
+    On macOS, fsync(2) leaves the data in the drive's cache, and only ``F_FULLFSYNC`` flushes that (fcntl(2)).
+
+    Args:
+        data_only: whether the file's times may be lost, which is faster on Linux.
+
+    Raises:
+        OSError: the data could not be stored.
+    """
+    if sys.platform == "darwin":
+        import fcntl
+
+        try:
+            fcntl.fcntl(descriptor, fcntl.F_FULLFSYNC)
+        except OSError as error:
+            # File systems without it, such as SMB, answer with various codes. After a failed write, though, a second
+            # flush may report success for data that is lost.
+            if error.errno in (errno.EIO, *_FULL):
+                raise
+        else:
+            return
+    (os.fdatasync if sys.platform == "linux" and data_only else os.fsync)(descriptor)
 
 
 def _flags(*names: str) -> int:

@@ -17,7 +17,7 @@ from typing import Final, TypeAlias
 from ...errors import ConflictError, NotFoundError
 from ...flow.request import Deadline
 from ...model.named_tuple import NamedTuple
-from .descriptor import CREATE
+from .descriptor import CREATE, flush_file
 from .private import denial, discard, write_all
 from .reading import FileKind, read_named
 
@@ -78,7 +78,7 @@ class FileDraft(NamedTuple):
                 write_all(descriptor, data)
                 if os.name != "nt":
                     _copy_attributes(descriptor, self.path, mode, within)
-                os.fsync(descriptor)
+                flush_file(descriptor)
             finally:
                 os.close(descriptor)
             if os.name == "nt":  # by name, and last: a read-only file cannot be opened for writing
@@ -293,7 +293,7 @@ def sync_directory(path: str) -> None:
         return
     descriptor = os.open(path or os.curdir, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)  # a bare name has ""
     try:
-        os.fsync(descriptor)
+        flush_file(descriptor)
     except OSError as error:
         if error.errno not in _LACKING:
             raise

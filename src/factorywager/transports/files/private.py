@@ -9,7 +9,7 @@ from contextlib import suppress
 from time import sleep
 
 from ...errors import AccessDeniedError, FactoryWagerError
-from .descriptor import CREATE, PLAIN, READ_NO_LINK, Failures, read_now
+from .descriptor import CREATE, PLAIN, READ_NO_LINK, Failures, flush_file, read_now
 
 _TRIES, _PAUSE = 20, 0.01  # seconds
 
@@ -156,7 +156,7 @@ def create_private(path: str, data: bytes | memoryview, failures: Failures = PLA
         raise failures.of(error, path, "use") from None
     try:
         write_all(descriptor, data)
-        os.fsync(descriptor)
+        flush_file(descriptor)
     except BaseException as error:  # Ctrl-C too
         os.close(descriptor)  # before it is removed: Windows keeps a file that is open
         discard(path)

@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import os
-import sys
 
-from .descriptor import LOCK, PLAIN, Failures, read_at, write_at
+from .descriptor import LOCK, PLAIN, Failures, flush_file, read_at, write_at
 
 
 class SharedFile:
@@ -65,7 +64,7 @@ class SharedFile:
     def sync(self) -> None:
         """Return when the disk has what was written."""
         try:
-            (os.fdatasync if sys.platform == "linux" else os.fsync)(self._descriptor)
+            flush_file(self._descriptor, data_only=True)
         except OSError as error:
             raise self._failures.of(error, self._path, "write to") from None
 

@@ -10,7 +10,7 @@ from contextlib import contextmanager, suppress
 from typing import Final
 
 from ...errors import ArgumentValueError, ConflictError
-from .descriptor import APPEND, CREATE, PLAIN, Failures, read_at
+from .descriptor import APPEND, CREATE, PLAIN, Failures, flush_file, read_at
 from .exchange import appear, replace, sync_directory
 from .private import demand_writable, discard, write_all
 
@@ -56,7 +56,7 @@ def emerging(
         descriptor, is_named = _made(at, mode)
         try:
             yield descriptor
-            os.fsync(descriptor)
+            flush_file(descriptor)
             if not is_named:
                 _name(descriptor, at, mode)
         finally:
@@ -82,7 +82,7 @@ def settle(descriptor: int) -> None:
 
     .. versionadded:: 1.4
     """
-    os.fsync(descriptor)
+    flush_file(descriptor)
     if hasattr(os, "posix_fadvise"):
         with suppress(OSError):  # not every file system takes advice
             os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_DONTNEED)
@@ -114,7 +114,7 @@ def _name(descriptor: int, at: str, mode: int) -> None:
         while piece := read_at(descriptor, 1 << 20, done):
             write_all(copy, piece)
             done += len(piece)
-        os.fsync(copy)
+        flush_file(copy)
     finally:
         os.close(copy)
 
