@@ -190,16 +190,16 @@ def test_xsel_serves_where_xclip_is_not(x: XDisplay, token: CommandLine, tmp_pat
 # What other systems' programs do, as far as their command lines are concerned: they copy, print, or empty.
 _DOUBLE = """#!/bin/sh
 case "$0 $*" in
-*pbpaste*|*-get*|*Get-Clipboard*) cat "${0%/*}/there" ;;
+*-get*|*Get-Clipboard*) cat "${0%/*}/there" ;;
 *Clear*) : > "${0%/*}/there" ;;
 *) cat > "${0%/*}/there" ;;
 esac
 """
 
 
-@pytest.mark.parametrize("name", ["pbcopy", "termux", "powershell"])
+@pytest.mark.parametrize("name", ["termux", "powershell"])
 def test_programs_of_other_systems(name: str, tmp_path: Path) -> None:
-    for program in ("pbcopy", "pbpaste", "termux-clipboard-set", "termux-clipboard-get", "powershell.exe"):
+    for program in ("termux-clipboard-set", "termux-clipboard-get", "powershell.exe"):
         (tmp_path / program).write_text(_DOUBLE)
         (tmp_path / program).chmod(0o755)
     clipboard = ProgramClipboard(name, {"PATH": f"{tmp_path}:{os.environ['PATH']}"})

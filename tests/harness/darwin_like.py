@@ -2,7 +2,8 @@
 
 It is not macOS. Every Python process started from its virtual environment has ``sys.platform == "darwin"`` and lacks
 the Linux-only calls (`darwin_startup`). bubblewrap gives it a root without ``/proc``, ``/sys``, ``/run`` and
-``/dev/shm``, and without the programs of systemd and of Linux desktops. The Keychain and ``diskutil`` are mocks.
+``/dev/shm``, and without the programs of systemd and of Linux desktops. The Keychain, the clipboard and ``diskutil``
+are mocks. A Python that is started with ``-S`` skips `darwin_startup`, and only has the file system.
 """
 
 from __future__ import annotations
@@ -22,6 +23,7 @@ import pytest
 from .keychain import compile_double
 from .macos import write_disk_programs
 from .parts import require
+from .pasteboard import compile_appkit
 from .shell import PROMPT, SIZE, Shell
 from .terminal import Terminal
 
@@ -107,6 +109,7 @@ class DarwinLike:
         argv += ["--ro-bind", "/usr", f"{_HOST}/usr", "--bind", "/proc", f"{_HOST}/proc", "--tmpfs", f"{_HOST}/memory"]
         for name, target in {"fd": "fd", "stdin": "fd/0", "stdout": "fd/1", "stderr": "fd/2"}.items():
             argv += ["--symlink", f"{_HOST}/proc/self/{target}", f"/dev/{name}"]
+        argv += ["--tmpfs", "/var/log"]  # the host's logs have links and protected files, and differ everywhere
         return [*argv, "--ro-bind", str(self._root / "System"), "/System", "--"]
 
     def _create_venv(self) -> None:
@@ -128,7 +131,8 @@ class DarwinLike:
         libraries = self._root / "libraries"
         libraries.mkdir()
         compile_double(libraries)
-        for name in ("CoreFoundation", "Security"):
+        compile_appkit(libraries)
+        for name in ("CoreFoundation", "Security", "AppKit"):
             framework = self._root / "System" / "Library" / "Frameworks" / f"{name}.framework"
             framework.mkdir(parents=True)
             (framework / name).symlink_to(libraries / f"lib{name}.so")

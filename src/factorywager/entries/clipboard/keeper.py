@@ -105,11 +105,18 @@ def _windows(_: Mapping[str, str]) -> Clipboard:
     return WindowsClipboard()
 
 
+def _open_macos(_: Mapping[str, str]) -> Clipboard:
+    from .macos import MacClipboard
+
+    return MacClipboard()
+
+
 KINDS: Final[Mapping[str, Callable[[Mapping[str, str]], Clipboard]]] = {
-    **{name: _program(name) for name in ("xclip", "xsel", "pbcopy", "powershell", "termux")},
+    **{name: _program(name) for name in ("xclip", "xsel", "powershell", "termux")},
     "wayland": _wayland,
     "terminal": _terminal,
     "windows": _windows,
+    "macos": _open_macos,
 }
 
 
@@ -191,6 +198,8 @@ def _keep(clipboard: Clipboard, mark: Mark, seconds: int, turn: Turn) -> None:
 
 def _now() -> float:
     """Seconds that also pass while the machine sleeps, where the system counts them."""
+    if sys.platform == "darwin":  # unlike the clock behind `time.monotonic`, this one does (clock_gettime(3))
+        return time.clock_gettime(time.CLOCK_MONOTONIC)
     return time.clock_gettime(time.CLOCK_BOOTTIME) if hasattr(time, "CLOCK_BOOTTIME") else time.monotonic()
 
 

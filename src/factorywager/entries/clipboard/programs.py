@@ -1,6 +1,6 @@
 """Clipboards that another program reaches.  It gets the value on its standard input, and never as an argument.
 
-Sources: xclip(1), xsel(1), pbcopy(1), termux-clipboard-set of Termux:API, System.Windows.Forms.Clipboard of .NET.
+Sources: xclip(1), xsel(1), termux-clipboard-set of Termux:API, System.Windows.Forms.Clipboard of .NET.
 """
 
 from __future__ import annotations
@@ -49,7 +49,6 @@ LINES: Final[Mapping[str, ClipboardCommands]] = {
         ("xsel", "--clipboard", "--output"),
         ("xsel", "--clipboard", "--clear"),
     ),
-    "pbcopy": ClipboardCommands(("pbcopy",), ("pbpaste",)),
     "termux": ClipboardCommands(("termux-clipboard-set",), ("termux-clipboard-get",)),
     "powershell": ClipboardCommands(
         (
@@ -77,8 +76,7 @@ class ProgramClipboard:
 
     def __init__(self, name: str, environment: Mapping[str, str]) -> None:
         self._lines = LINES[name]
-        # pbcopy decodes its input by the locale
-        self._environment = {**environment, "LC_ALL": "en_US.UTF-8"} if name == "pbcopy" else environment
+        self._environment = environment
 
     def put(self, value: Secret) -> None:
         """

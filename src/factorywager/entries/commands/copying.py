@@ -105,7 +105,7 @@ def choose(environment: Mapping[str, str]) -> str:
     if "SSH" in places and not shown:
         found = None
     elif sys.platform == "darwin":
-        found = "pbcopy"
+        found = "macos"
     else:
         found = _of_desktop(environment, in_wsl="WSL" in places)
     if found is None and ("SSH" in places or not shown) and _has_terminal(environment):
