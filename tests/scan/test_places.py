@@ -43,6 +43,30 @@ _VALUE = "madeup_0123456789abcdefghijklmnop"
         ("log", ".gradle/daemon/8.5/daemon-1.out.log"),
         ("log", "npm-debug.log"),
         ("log", "build.log.1"),
+        ("history", ".bash_sessions/1A.history"),
+        ("history", ".zsh_sessions/1A.history"),
+        ("history", "Library/Application Support/nushell/history.sqlite3-wal"),
+        ("history", "Library/Application Support/iTerm2/ShellHistory.sqlite"),
+        ("history", "Library/Containers/org.p0deje.Maccy/Data/Library/Application Support/Maccy/Storage.sqlite"),
+        ("history", "AppData/Roaming/Microsoft/Windows/PowerShell/PSReadLine/ConsoleHost_history.txt"),
+        ("history", "AppData/Roaming/postgresql/psql_history"),
+        ("history", "AppData/Local/dbcli/pgcli/history"),
+        ("history", "AppData/Local/Packages/Microsoft.WindowsTerminal_8wekyb3d8bbwe/LocalState/buffer_1.txt"),
+        ("editor", "Library/Application Support/Sublime Text/Local/Session.sublime_session"),
+        ("editor", "Library/Application Support/Sublime Text 3/Local/Session.sublime_session"),
+        ("editor", "Library/Application Support/Zed/db/0-stable/db.sqlite"),
+        ("editor", "Library/Application Support/JetBrains/PyCharm2025.2/scratches/scratch.http"),
+        ("editor", "Library/Caches/Google/AndroidStudio2025.1/LocalHistory/changes.storageData"),
+        ("editor", "AppData/Roaming/Sublime Text/Local/Session.sublime_session"),
+        ("editor", "AppData/Roaming/Kiro/User/History/1/x.env"),
+        ("editor", "AppData/Roaming/Notepad++/backup/new 1@2026-01-31_120000"),
+        ("editor", "AppData/Local/Zed/db/0-stable/db.sqlite"),
+        ("editor", "AppData/Local/nvim-data/shada/main.shada"),
+        ("editor", "_viminfo"),
+        ("log", "Library/Caches/claude-cli-nodejs/-Users-ada-shop/mcp-logs-db/1.jsonl"),
+        ("log", "AppData/Roaming/gcloud/logs/2026.01.31/1.log"),
+        ("trash", ".Trash/.env"),
+        ("trash", ".local/share/Trash/files/.env"),
     ],
 )
 def test_places_that_programs_leave_copies_in(place: str, path: str, tmp_path: Path) -> None:
@@ -54,7 +78,15 @@ def test_places_that_programs_leave_copies_in(place: str, path: str, tmp_path: P
 
 @pytest.mark.parametrize(
     ("variable", "name"),
-    [("HISTFILE", ""), ("ZDOTDIR", ".zsh_history"), ("CLAUDE_CONFIG_DIR", "projects/x"), ("CODEX_HOME", "sessions/x")],
+    [
+        ("HISTFILE", ""),
+        ("ZDOTDIR", ".zsh_history"),
+        ("CLAUDE_CONFIG_DIR", "projects/x"),
+        ("CODEX_HOME", "sessions/x"),
+        ("XDG_DATA_HOME", "fish/fish_history"),
+        ("APPDATA", "nushell/history.txt"),
+        ("LOCALAPPDATA", "clink/clink_history"),
+    ],
 )
 def test_a_variable_moves_a_history(variable: str, name: str, tmp_path: Path) -> None:
     moved = tmp_path / "elsewhere"
@@ -63,6 +95,34 @@ def test_a_variable_moves_a_history(variable: str, name: str, tmp_path: Path) ->
     file.write_text(_VALUE)
     roots = known_places(tmp_path / "home", {variable: str(moved)})["history"]
     assert any(file.is_relative_to(root) for root in roots)
+
+
+def test_browser_caches_and_downloads_of_editors_are_not_searched(tmp_path: Path) -> None:
+    for path in ("Library/Caches/Google/Chrome", "AppData/Local/Google/Chrome", "Library/Application Support/Zed/node"):
+        (tmp_path / path).mkdir(parents=True)
+    assert known_places(tmp_path, {})["editor"] == []
+
+
+def test_only_recycle_bins_that_can_be_opened_are_searched(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A folder stands for the drive, and a file for the bin of another user."""
+    ours = tmp_path / "$Recycle.Bin" / "S-1-5-21-1-2-3-1001"
+    ours.mkdir(parents=True)
+    ours.with_name("S-1-5-18").touch()
+    with monkeypatch.context() as patch:
+        patch.setattr(type(tmp_path), "anchor", str(tmp_path))
+        patch.setattr("sys.platform", "win32")
+        found = known_places(tmp_path / "home", {})
+    assert (found["trash"], found["log"]) == ([str(ours)], [])
+
+
+@pytest.mark.parametrize("has_journal_files", [False, True])
+def test_a_missing_journalctl_is_a_gap_only_if_there_is_a_journal(
+    has_journal_files: bool, search: Callable[..., Report], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.setattr("factorywager.scan.live._JOURNALS", [tmp_path if has_journal_files else tmp_path / "none"])
+    report = search(tmp_path, places=frozenset({"journal"}))
+    assert [each.path for each in report.skipped] == ["journal"] * has_journal_files
 
 
 @pytest.fixture

@@ -131,6 +131,30 @@ def test_a_pack_without_an_index_is_searched(wine: Wine, tmp_path: Path) -> None
     assert done.out.strip().endswith(b"\\tmp_pack_x!blob 1"), done
 
 
+def test_prove_searches_the_folders_of_windows_and_is_complete(wine: Wine, tmp_path: Path) -> None:
+    home, project = tmp_path / "ada", tmp_path / "shop"
+    roaming = tmp_path / "redirected"
+    copies = [roaming / "Sublime Text/Local/Session.sublime_session", home / "AppData/Local/clink/clink_history"]
+    for copy in copies:
+        copy.parent.mkdir(parents=True)
+        copy.write_text(VALUE)
+    project.mkdir()
+    env = _env("places")
+    assert wine.factorywager("set", "token", stdin=VALUE.encode(), env=env).status == 0
+    # Wine sets these variables itself, whatever it is given.
+    code = (
+        "import os, sys\n"
+        "os.environ.update(USERPROFILE=sys.argv.pop(), APPDATA=sys.argv.pop(), LOCALAPPDATA='')\n"
+        "from factorywager.cli.main import program\n"
+        "program()\n"
+    )
+    line = ["-c", code, "prove", "--json", "--places", "all", wine.path(project), wine.path(roaming), wine.path(home)]
+    report = json.loads(wine.python(*line, env=env).out)
+    assert sorted(each["place"] for each in report["scan"]["found"]) == ["editor", "history"]
+    assert (report["complete"], report["scan"]["passed_over"]) == (True, [])
+    assert not {"process", "journal"} & set(report["plan"]["places"])
+
+
 def test_scan_names_what_windows_has_not(wine: Wine, tmp_path: Path) -> None:
     done = wine.factorywager("scan", "--json", "--places", "journal", wine.path(tmp_path), env=_env("none"))
     assert done.status == 21, done  # a place that was named could not be searched

@@ -13,7 +13,7 @@ from ..flow.pieces import Steps
 from .finding import Finding
 from .program_output import output_of
 
-_ON_A_DISK: Final = frozenset({"file", "archive", "history", "editor", "log"})
+_ON_A_DISK: Final = frozenset({"file", "archive", "history", "editor", "log", "trash"})
 
 
 class Exposure(StrEnum):

@@ -32,7 +32,8 @@ class ScanTarget(NamedTuple):
     """Something that is searched.
 
     Attributes:
-        place: ``file``, ``archive``, ``git``, ``staged``, ``history``, ``log``, ``editor``, ``process``, ``journal``.
+        place: ``file``, ``archive``, ``git``, ``staged``, ``history``, ``log``, ``editor``, ``trash``,
+            ``process``, ``journal``.
         path: its path.  Members of archives follow after ``!``, as in ``a.zip!b/c.txt``.
         blob: in git, the object's name.
     """

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import sys
 from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
@@ -25,6 +26,19 @@ _PROC: Final = Path("/proc")
 _PARTS: Final = ("environ", "cmdline")
 _CURSOR: Final = b"__CURSOR="
 _PATIENCE: Final = 60.0  # seconds without a byte from journalctl
+_JOURNALS: Final = ("/var/log/journal", "/run/log/journal")  # systemd-journald(8)
+
+
+def exists_here(place: str) -> bool:
+    """Whether this system has the place ``process`` (Linux's ``/proc``), or ``journal``."""
+    is_linux = sys.platform == "linux"
+    if place == "process" or not is_linux:
+        return is_linux
+    try:
+        find("journalctl", os.environ)
+    except PlatformError:
+        return any(map(os.path.isdir, _JOURNALS))
+    return True
 
 
 def search_processes(scanner: Scanner, findings: Findings, proc: Path = _PROC) -> Steps[None]:
@@ -32,7 +46,7 @@ def search_processes(scanner: Scanner, findings: Findings, proc: Path = _PROC) -
     try:
         numbers = sorted(int(name) for name in os.listdir(proc) if name.isdigit())  # names only
     except OSError:
-        findings.skip(str(proc), "this system has no such file system")
+        findings.skip(str(proc), "not mounted")
         return
     for number in numbers:
         for part in _PARTS:

@@ -97,6 +97,7 @@ def _described(
     from platform import machine, node, release, system
 
     scanned = document(report)
+    places = scope.places - {place for place in ("process", "journal") if not report.searched.get(place)}
     return {
         "format": FORMAT.number,
         "made": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime()),
@@ -105,7 +106,7 @@ def _described(
         "system": f"{system()} {release()} {machine()}",
         "store": store,
         "paths": report.said[: len(scope.paths)],
-        "plan": _plan(scope._replace(exclude=report.said[len(scope.paths) :])),
+        "plan": _plan(scope._replace(places=places, exclude=report.said[len(scope.paths) :])),
         "entries": [ref._asdict() for ref in report.searched_for],
         "clean": report.is_clean,
         "complete": _is_complete(report),

@@ -24,7 +24,7 @@ from .exposure import exposed, in_history
 from .files import FileSearch, Limits
 from .finding import Excluded, Finding, Findings, Skipped, Unsearched
 from .git_changes import Stage, Staged, search_stage, staged_now
-from .live import search_journal, search_processes
+from .live import exists_here, search_journal, search_processes
 from .names import mask_names
 from .places import known_places
 from .program_output import output_of
@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from .unknown import Detector
 
 # Places that need no path.
-ELSEWHERE: Final = ("history", "editor", "log", "process", "journal")
+ELSEWHERE: Final = ("history", "editor", "log", "trash", "process", "journal")
 PLACES: Final = ("git", "archive", *ELSEWHERE)
 
 
@@ -280,6 +280,7 @@ def _search_places(scope: Scope, scanner: Scanner, findings: Findings) -> Steps[
         findings.limit(scope.limits.option)
     findings.searching = "files"
     yield from files.search(scope.paths)
+    named_repositories = set(files.repositories)
     findings.is_named = False
     for place, paths in _known_places().items():
         if place in scope.places:
@@ -291,20 +292,32 @@ def _search_places(scope: Scope, scanner: Scanner, findings: Findings) -> Steps[
     if "git" in scope.places:
         for directory in files.repositories:
             findings.searching = f"the history in {directory}"
+            findings.is_named = directory in named_repositories
             first = len(findings.found)
             output = partial(output_of, repository=directory)
             rules = CommittedRules(("HEAD",), output, findings, fwignore=scope.fwignore)
             yield from Repository(directory, scanner, findings, archives, rules).search(scope.limits.since)
             findings.found[first:] = yield from in_history(directory, findings.found[first:])
     findings.is_named = False
-    if "process" in scope.places:
+    if _is_available("process", scope, findings):
         findings.searching = "processes"
         yield from search_processes(scanner, findings)
         _demand("process", scope, findings)
-    if "journal" in scope.places:
+    if _is_available("journal", scope, findings):
         findings.searching = "the journal"
         yield from search_journal(scanner, findings, scope.limits.since)
         _demand("journal", scope, findings)
+
+
+def _is_available(place: str, scope: Scope, findings: Findings) -> bool:
+    """Whether to search a place. One that this system lacks is no gap, unless it was asked for by its name."""
+    if place not in scope.places:
+        return False
+    if exists_here(place):
+        return True
+    if place in scope.demanded:
+        findings.fail(place, "not available on this system")
+    return False
 
 
 def _demand(place: str, scope: Scope, findings: Findings) -> None:
@@ -313,7 +326,7 @@ def _demand(place: str, scope: Scope, findings: Findings) -> None:
         findings.fail(place, "it could not be searched")
 
 
-_IN_WORDS: Final = {"history": "histories", "editor": "editors' files", "log": "logs"}
+_IN_WORDS: Final = {"history": "histories", "editor": "editors' files", "log": "logs", "trash": "the trash"}
 
 
 def _known_places() -> dict[str, list[str]]:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from ...cli.results import Table
 from ...project.naming import words
+from ...transports.files.descriptor import BLOCKED_BY_MACOS
 from ..document import coverage, stated
 from ..exposure import Exposure
 from ..finding import SEEN_BY_OTHERS, Finding, entry_of
@@ -81,9 +82,19 @@ def notes_of(session: Session, report: Report) -> Iterator[str]:
     yield from _left_out(session, report)
     for by, files, directories in report.excluded:
         yield f"left out by {by}: {count(files, 'file')}, {count(directories, 'folder')}"
+    yield from _explain_blocked(report)
     for each in report.unsearched:
         session.output.warning(f"{each.path} was not searched: {each.why}")
     yield result_of(report)
+
+
+def _explain_blocked(report: Report) -> Iterator[str]:
+    """Name the paths that macOS's privacy protection denied, except those that get a warning of their own."""
+    warned = {each.path for each in report.unsearched}
+    blocked = [each.path for each in report.skipped if each.why == BLOCKED_BY_MACOS and each.path not in warned]
+    if blocked := list(dict.fromkeys(blocked)):
+        more = f" and {len(blocked) - _MOST_NAMED:,} more" * (len(blocked) > _MOST_NAMED)
+        yield f"not searched: {', '.join(blocked[:_MOST_NAMED])}{more} ({BLOCKED_BY_MACOS})"
 
 
 def result_of(report: Report) -> str:

@@ -2,8 +2,8 @@
 
 It searches for the values themselves, in all usual encodings, in one pass, and never prints one.  It also searches for
 old values, until `revoke` or a rotation has ended them.  Without PATHS it searches the current directory, and also
-shell histories, logs, editors' files, processes and systemd's journal.  It writes nothing to the store, except with
-`--write-baseline`.
+shell histories, logs, editors' files, the trash and, on Linux, processes and systemd's journal.  It writes nothing to
+the store, except with `--write-baseline`.
 
 The last line names everything that was left out.  The exit status is 20 if a copy was found.  It is 21 if none was
 found, but one may be left: something below PATHS could not be searched, or a secret is too short to be searched for.
@@ -186,10 +186,11 @@ def _due_at_once(session: Session, report: Report) -> list[str]:
 def scope(session: Session, options: ScopeOptions) -> Scope:
     """The scope that the options ask for."""
     everywhere = PLACES if not options.paths else ("git", "archive")
+    is_all = options.places is None or options.places | {"trash"} == set(PLACES)  # earlier releases had no `trash`
     return Scope(
         options.paths or ["."],
         places=frozenset(everywhere) if options.places is None else options.places,
-        demanded=frozenset() if options.places in (None, frozenset(PLACES)) else options.places or frozenset(),
+        demanded=frozenset() if is_all else options.places or frozenset(),
         unknown=options.unknown,
         service=options.service,
         only=[entry_of(session, name) for name in options.only],
