@@ -149,6 +149,8 @@ def _table(fields: Iterable[Field]) -> str:
 
 def _spelling(field: Field) -> str:
     value = f" {field.metavar}" if field.flags and field.metavar is not None else ""
+    if field.implied is not None:
+        value = f" [{field.metavar}]"
     return ", ".join(f"`{each}{value}`" for each in field.flags or [f"{field.metavar}{'…' * field.many}"])
 
 

@@ -86,12 +86,6 @@ def _of_a_scheduler(project: CommandLine) -> dict[str, str]:
     return {name: text for name, text in project.env.items() if not name.startswith("FACTORYWAGER_")}
 
 
-def test_windows_gets_one_line(command: CommandLine) -> None:
-    done = command("rotate", "--install-timer", "task-scheduler")
-    assert done.out.startswith(b"schtasks /create /sc hourly /tn factorywager-rotate-")
-    assert done.out.count(b"\n") == 1
-
-
 @pytest.mark.parametrize("name", ["backups ", "backups\\", "a\\%b\\\\c"])
 def test_a_directory_that_looks_like_syntax_is_escaped(name: str, command: CommandLine) -> None:
     (analyze,) = require("systemd-analyze")
@@ -116,7 +110,7 @@ def test_a_directory_that_looks_like_syntax_is_escaped(name: str, command: Comma
     [
         *((kind, "two\nlines") for kind in ("systemd", "cron", "launchd", "task-scheduler")),
         ("systemd", "caf\udce9"),
-        ("task-scheduler", "R&D"),
+        ("task-scheduler", "%TEMP%"),
     ],
 )
 def test_a_directory_that_a_scheduler_cannot_hold_is_rejected(kind: str, name: str, command: CommandLine) -> None:

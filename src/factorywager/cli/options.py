@@ -37,12 +37,25 @@ class Field:
         default: the value when it is not given.
         read: turns the text into the value; raises `ArgumentValueError` with a message that does not repeat the text.
         choices: the only texts allowed; any if empty.
+        implied: the value of an option that is not followed by one of its choices; ``None`` if it needs one.
         required: an argument that must be given.
         many: may be given several times; the value is a tuple.
         verbatim: an argument that begins another program's command line: no word after it is an option of this one.
     """
 
-    __slots__ = ("choices", "default", "flags", "help", "many", "metavar", "name", "read", "required", "verbatim")
+    __slots__ = (
+        "choices",
+        "default",
+        "flags",
+        "help",
+        "implied",
+        "many",
+        "metavar",
+        "name",
+        "read",
+        "required",
+        "verbatim",
+    )
 
     def __init__(
         self,
@@ -53,6 +66,7 @@ class Field:
         default: Any = None,
         read: Callable[[str], Any] | None = None,
         choices: Sequence[str] = (),
+        implied: str | None = None,
         required: bool = False,
         many: bool = False,
         verbatim: bool = False,
@@ -64,6 +78,7 @@ class Field:
         self.default = default
         self.read = read
         self.choices = choices
+        self.implied = implied
         self.required = required
         self.many = many
         self.verbatim = verbatim
@@ -110,7 +125,9 @@ def flag(*flags: str, help: str) -> bool:  # noqa: A002
 
 
 @overload
-def option(flag: str, metavar: str, help: str, *, choices: Sequence[str] = ..., short: str = ...) -> str | None: ...
+def option(
+    flag: str, metavar: str, help: str, *, choices: Sequence[str] = ..., short: str = ..., implied: str = ...
+) -> str | None: ...
 @overload
 def option(flag: str, metavar: str, help: str, *, default: str, choices: Sequence[str] = ...) -> str: ...
 @overload
@@ -126,9 +143,12 @@ def option(
     default: Any = None,
     choices: Sequence[str] = (),
     short: str = "",
+    implied: str | None = None,
 ) -> Any:
     """An option with a value; ``short`` is its other name, such as ``-o``."""
-    return Field((flag, short) if short else (flag,), metavar, help, read=read, default=default, choices=choices)
+    return Field(
+        (flag, short) if short else (flag,), metavar, help, read=read, default=default, choices=choices, implied=implied
+    )
 
 
 @overload

@@ -82,6 +82,8 @@ def _add(to: Any, field: Field) -> argparse.Action:
             settings["choices"] = field.choices
         if field.flags and field.many:
             settings["action"] = "append"
+        elif field.implied is not None:
+            settings["nargs"] = "?"
         elif field.verbatim:
             settings["nargs"] = argparse.REMAINDER
         elif not field.flags and not field.required:

@@ -224,6 +224,10 @@ class _Reader:
                 self._fail(f"{name} takes no value")
             self._values[field.name] = True
             return
+        if field.implied is not None and not has_value:
+            left = length_hint(line)
+            if not left or self._words[-left] not in field.choices:
+                value, has_value = field.implied, "="
         text: str | None = value if has_value else next(line, None)
         if text is None:
             self._fail(f"{name} needs a value: {field.metavar}")

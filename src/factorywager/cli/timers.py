@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import shlex
+import sys
 from typing import TYPE_CHECKING, Final
 
-from ..transports.timers import Timer
+from ..errors import UnavailableError
+from ..transports.timers import AUTO, Timer, has_scheduler, is_installed
 from ..vault_admin import current as vault_admin
 from .results import Result
 
@@ -15,25 +18,73 @@ if TYPE_CHECKING:
     from .results import D
     from .session import Session
 
-_NEXT: Final = {
-    "cron": "add this line with `crontab -e`",
-    "launchd": "save this as ~/Library/LaunchAgents/{name}.plist, which is read at the next login",
-    "task-scheduler": "run this line in a command prompt",
-}
+_NATIVE: Final = ("task-scheduler", "launchd", "systemd", "cron")  # the first that a system has is its own
+_NO_SCHEDULER: Final = "start systemd, or install cron; `--install-timer cron` prints a crontab line"
 
 
-def install(timer: Timer, kind: str, options: RehearsedOptions, document: Callable[[str], D]) -> Result[D]:
-    """Write systemd's units, or print the text for another scheduler.
+def choose_scheduler(kind: str) -> str:
+    """Return the scheduler that ``--install-timer`` means.
+
+    Raises:
+        UnavailableError: files would be written for a scheduler that this system does not have.
+    """
+    native = next(filter(has_scheduler, _NATIVE), None)
+    if kind == AUTO:
+        if native is None:
+            raise UnavailableError(
+                "found no scheduler: systemd is not running, and cron is not installed", hint=_NO_SCHEDULER
+            )
+        return native
+    # Where systemd is installed but not running, this may be an image that is being built.
+    if kind == "systemd" and native != kind and not (sys.platform == "linux" and is_installed("systemctl")):
+        hint = f"run `--install-timer` without a value to use {native}" if native else _NO_SCHEDULER
+        raise UnavailableError("this system does not have systemd", hint=hint)
+    return kind
+
+
+def install(
+    session: Session, timer: Timer, requested: str, options: RehearsedOptions, document: Callable[[str], D]
+) -> Result[D]:
+    """Write or print the timer's definition, and say how to activate it.
 
     Args:
-        document: makes the command's document; is told the path of the timer, or the text.
+        document: makes the command's document from what is printed, or else from the path that was written.
     """
-    if kind != "systemd":
-        text = timer.text_for(kind)
-        return Result(lambda: document(text), text=text, note=_NEXT[kind].format(name=timer.name))
-    path = timer.install_units(dry_run=options.dry_run)
-    start = f"`systemctl --user enable --now {timer.name}.timer` starts it"
-    return Result(lambda: document(str(path)), note=f"{options.done('wrote', 'write')} {path}; {start}")
+    kind = choose_scheduler(requested)
+    is_here = has_scheduler(kind)
+    text = None
+    if kind == "systemd":
+        path = timer.install_units(dry_run=options.dry_run)
+        step = f"`systemctl --user enable --now {timer.name}.timer` starts it"
+    elif kind == "launchd" and requested == AUTO:  # scripts that specify launchd save the output themselves
+        path = timer.install_agent(dry_run=options.dry_run)
+        step = f"{_load_agent(shlex.quote(str(path)))} starts it, and so does your next login"
+    elif kind == "task-scheduler" and is_here:
+        path = timer.install_task(dry_run=options.dry_run)
+        text = f'schtasks /create /tn {timer.name} /xml "{path}" /f'
+        step = "the `schtasks` command above starts it"
+    else:
+        definition = timer.text_for(kind)
+        if not is_here:
+            session.output.warning(f"this system does not have {kind}, so this timer cannot run here")
+        note = f"nothing was installed; {_explain_activation(kind, timer.name)}" if is_here else "nothing was installed"
+        return Result(lambda: document(definition), text=definition, note=note)
+    note = f"{options.done('wrote', 'write')} {path} without activating it"
+    if not is_here:
+        note += ", and the timer cannot run here while systemd is not running"
+    note += "" if options.dry_run else f"; {step}"
+    return Result(lambda: document(text or str(path)), text=text, note=note)
+
+
+def _explain_activation(kind: str, name: str) -> str:
+    if kind == "cron":
+        return "to activate the timer, add this line with `crontab -e`"
+    path = f"~/Library/LaunchAgents/{name}.plist"
+    return f"to activate the timer, save this as {path} and run {_load_agent(path)}"
+
+
+def _load_agent(path: str) -> str:
+    return f"`launchctl bootstrap gui/$(id -u) {path}`"
 
 
 def warn_of_passphrase(session: Session) -> None:

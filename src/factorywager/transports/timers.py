@@ -1,26 +1,31 @@
-"""`Timer`: has the system run a command again and again: units of systemd, or text for other schedulers."""
+"""`Timer`: a command that runs regularly: the definitions for each scheduler, and which ones exist here."""
 
 from __future__ import annotations
 
 import os
 import re
 import shlex
+import sys
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Final, Literal, NamedTuple
 from zlib import crc32
 
-from ..errors import ArgumentValueError, LockedError, UnavailableError
-from ..model.home import config_directory
+from ..errors import ArgumentValueError, LockedError, PlatformError, UnavailableError
+from ..model.home import config_directory, user_home
 from .files.private import make_public_directory
 from .files.writing import rehearse_over, write_over
-from .processes import python
+from .processes import IMPORT_PATH, find, python
 
-KINDS: Final = ("systemd", "cron", "launchd", "task-scheduler")
+AUTO: Final = "auto"
+KINDS: Final = (AUTO, "systemd", "cron", "launchd", "task-scheduler")
 
-# What a scheduler cannot carry: control characters, and bytes that are not UTF-8; for cmd.exe also its operators.
+_SYSTEMD_RUNTIME: Final = "/run/systemd/system"  # exists if the system was booted with systemd (sd_booted(3))
+
+# What a scheduler cannot carry: control characters, and bytes that are not UTF-8.
+# Task Scheduler expands %NAME%, and has no way to escape it.
 _UNWRITABLE: Final = re.compile(r"[\x00-\x1f\x7f\ud800-\udfff]")
-_UNWRITABLE_FOR_CMD: Final = re.compile(r'[\x00-\x1f\x7f\ud800-\udfff"%&^|<>]')
+_UNWRITABLE_IN_TASK: Final = re.compile(r"[\x00-\x1f\x7f\ud800-\udfff\ufffe\uffff%]")
 
 # Without quotes, a directory lasts to the end of its line (systemd.exec(5)).
 _SERVICE: Final = """\
@@ -82,10 +87,7 @@ class Timer(NamedTuple):
             AccessDeniedError, StorageFullError, PlatformError: they cannot be written.
         """
         self._require_writable("systemd")
-        own = config_directory()
-        if own is None:
-            raise UnavailableError("there is no home directory for systemd's units", hint="set HOME")
-        place = Path(own).parent / "systemd/user"
+        place = _require_home(config_directory()).parent / "systemd/user"
         purpose = _specified(self.purpose.replace("\\", "/"))  # a backslash at the end would continue the line
         units = {
             f"{self.name}.service": _SERVICE.format(
@@ -97,18 +99,24 @@ class Timer(NamedTuple):
             ),
             f"{self.name}.timer": _TIMER.format(purpose=purpose, every=self.every),
         }
-        if not dry_run:
-            make_public_directory(str(place))
         for name, text in units.items():
-            path = place / name
-            if dry_run:
-                rehearse_over(str(path), makes_directories=True)
-            else:
-                write_over(str(path), os.fsencode(text), 0o644)
+            path = _write_file(place / name, os.fsencode(text), dry_run=dry_run)
         return path
 
+    def install_agent(self, *, dry_run: bool) -> Path:
+        """Write the property list where launchd loads it at the next login.  Raises what `install_units` does."""
+        path = _require_home(user_home()) / f"Library/LaunchAgents/{self.name}.plist"
+        return _write_file(path, f"{self.text_for('launchd')}\n".encode(), dry_run=dry_run)
+
+    def install_task(self, *, dry_run: bool) -> Path:
+        """Write the XML file for `schtasks` to register.  Raises what `install_units` does."""
+        from .scheduled_task import encode_task
+
+        path = _require_home(config_directory()) / f"timers/{self.name}.xml"
+        return _write_file(path, encode_task(self.text_for("task-scheduler")), dry_run=dry_run)
+
     def text_for(self, kind: str) -> str:
-        """The text for another scheduler.
+        """The definition for cron, launchd or Task Scheduler.
 
         Raises:
             ArgumentValueError: a path or a setting has a character that this scheduler cannot hold.
@@ -134,15 +142,17 @@ class Timer(NamedTuple):
                 "EnvironmentVariables": dict(self.environment),
             }
             return plistlib.dumps(agent).decode().rstrip()
-        # Task Scheduler starts a task in a directory of its own, and `schtasks` cannot name another
-        given = "".join(f'set "{name}={text}" && ' for name, text in self.environment.items())
-        command = _double_backslashes(" ".join(f'"{word}"' for word in self._command))
-        words = f'cmd /c {given}cd /d "{self.directory}" && {command}'
-        escaped = _double_backslashes(words).replace('"', '\\"')
-        return f'schtasks /create /sc {self.every} /tn {self.name} /tr "{escaped}"'
+        from .scheduled_task import render_task
+
+        variables = (f"{name}={text}" for name, text in self.environment.items())
+        argv = _build_command("factorywager.cli.scheduled", *variables, "--", *self.words, "--no-input")
+        windowless = os.path.join(os.path.dirname(argv[0]), "pythonw.exe")
+        if os.path.isfile(windowless):
+            argv[0] = windowless
+        return render_task(self.purpose, argv, self.directory, hourly=self.every == "hourly")
 
     def _require_writable(self, kind: str) -> None:
-        unwritable = _UNWRITABLE_FOR_CMD if kind == "task-scheduler" else _UNWRITABLE
+        unwritable = _UNWRITABLE_IN_TASK if kind == "task-scheduler" else _UNWRITABLE
         texts = [("the directory", self.directory), *self.environment.items()]
         for what, text in (*texts, *(("the command", word) for word in self._command)):
             if (found := unwritable.search(text)) is not None:
@@ -153,7 +163,48 @@ class Timer(NamedTuple):
 
     @property
     def _command(self) -> list[str]:
-        return python("-m", "factorywager", *self.words)
+        return _build_command("factorywager", *self.words)
+
+
+def has_scheduler(kind: str) -> bool:
+    """Whether this system has that scheduler; systemd counts only if it is running."""
+    if kind == "systemd":
+        return sys.platform == "linux" and os.path.isdir(_SYSTEMD_RUNTIME)
+    if kind == "cron":
+        return sys.platform != "win32" and is_installed("crontab")
+    return sys.platform == ("darwin" if kind == "launchd" else "win32")
+
+
+def is_installed(program: str) -> bool:
+    try:
+        find(program, os.environ)
+    except PlatformError:
+        return False
+    return True
+
+
+def _build_command(module: str, *words: str) -> list[str]:
+    import site
+
+    program, isolated, *arguments = python("-m", module, *words)
+    is_user_install = os.path.normcase(IMPORT_PATH) == os.path.normcase(os.path.abspath(site.getusersitepackages()))
+    # -I would also hide what `pip install --user` has installed
+    return [program, *(("-E", "-P") if is_user_install else (isolated,)), *arguments]
+
+
+def _require_home(directory: str | None) -> Path:
+    if directory is None:
+        raise UnavailableError("there is no home directory for the timer's files", hint="set HOME")
+    return Path(directory)
+
+
+def _write_file(path: Path, data: bytes, *, dry_run: bool) -> Path:
+    if dry_run:
+        rehearse_over(str(path), makes_directories=True)
+    else:
+        make_public_directory(str(path.parent))
+        write_over(str(path), data, 0o644)
+    return path
 
 
 def digest(*texts: str) -> str:
@@ -168,11 +219,6 @@ def _specified(text: str) -> str:
 def _spell_directory(path: str) -> str:
     """systemd strips trailing spaces, and joins the next line to one that ends with a backslash (systemd.syntax(7))."""
     return _specified(f"{path}/" if path.endswith((" ", "\\")) else path)
-
-
-def _double_backslashes(text: str) -> str:
-    """Windows programs read backslashes before a quote as escapes (CommandLineToArgvW)."""
-    return re.sub(r'(\\+)"', r'\1\1"', text)
 
 
 def _assigned(name: str, text: str) -> str:

@@ -22,7 +22,7 @@ from ...cli.session import Session
 from ...errors import ArgumentValueError, CorruptError, NotFoundError, StoreError
 from ...model.home import default_home
 from ...stores.provider import is_alone
-from ...transports.timers import KINDS, Timer, digest
+from ...transports.timers import AUTO, KINDS, Timer, digest
 from .. import backups, retention
 from ..file import rehearse, save
 from ..gathering import Gathering
@@ -73,8 +73,10 @@ class Options(RehearsedOptions):
     install_timer: str | None = option(
         "--install-timer",
         "KIND",
-        f"have the system make a backup every day, and keep {_KEPT_BY_TIMER}: {', '.join(KINDS)}",
+        f"have the system make a backup every day, and keep {_KEPT_BY_TIMER}: {', '.join(KINDS)} "
+        "(default: this system's own)",
         choices=KINDS,
+        implied=AUTO,
     )
 
 
@@ -89,9 +91,9 @@ def run(session: Session, options: Options) -> Result[BackupMade]:
         backups.identify()
     place = os.path.join(options.file, backups.new_name(session.store)) if is_folder else options.file
     rehearse(place, over=options.force and not is_folder)
-    recipients, sheets = _recipients(session, options)
     if options.install_timer is not None:
-        return _timed(session, options, recipients, sheets)
+        return _timed(session, options, options.install_timer)
+    recipients, sheets = _recipients(session, options)
     gathering = Gathering(session.operations)
     lines = encoded(Head(session.store, datetime.now(UTC), __version__), gathering.pieces())
     if options.dry_run:
@@ -176,10 +178,12 @@ def _recipients(session: Session, options: Options) -> tuple[list[Recipient], li
     return [new_passphrase(session)], []
 
 
-def _timed(session: Session, options: Options, recipients: list[Recipient], sheets: list[Sheet]) -> Result[BackupMade]:
+def _timed(session: Session, options: Options, kind: str) -> Result[BackupMade]:
     """`--install-timer`."""
-    from ...cli.timers import install, warn_of_passphrase
+    from ...cli.timers import choose_scheduler, install, warn_of_passphrase
 
+    choose_scheduler(kind)  # fail before a recovery sheet is printed
+    recipients, sheets = _recipients(session, options)
     warn_of_passphrase(session)
     place = os.path.realpath(options.file)
     timer = Timer(
@@ -198,5 +202,9 @@ def _timed(session: Session, options: Options, recipients: list[Recipient], shee
     )
 
     return install(
-        timer, options.install_timer or "", options, lambda made: _document(session, options, sheets, timer=made)
+        session,
+        timer,
+        kind,
+        options,
+        lambda made: _document(session, options, sheets, timer=made),
     )

@@ -33,7 +33,7 @@ from ...project.demands import warn_of_rules
 from ...project.naming import to_change
 from ...project.team_changes import choose_session, find_other_copies
 from ...project.trust import Trust
-from ...transports.timers import KINDS
+from ...transports.timers import AUTO, KINDS
 from ..drivers import DRIVERS, fitting, make, names
 from ..planned import declared
 from ..rotations import Rotations, Task
@@ -83,8 +83,9 @@ class Options(RehearsedOptions, ReadingOptions):
     install_timer: str | None = option(
         "--install-timer",
         "KIND",
-        f"have the system run `rotate --due` here, once an hour: {', '.join(KINDS)}",
+        f"have the system run `rotate --due` here, once an hour: {', '.join(KINDS)} (default: this system's own)",
         choices=KINDS,
+        implied=AUTO,
     )
     no_wait: bool = flag("--no-wait", help="with --resume: end the old value now")
     force: bool = flag("--force", help="with --resume or --undo: overwrite values that were changed in the meantime")
@@ -103,6 +104,8 @@ class Options(RehearsedOptions, ReadingOptions):
             "plan": ("profile", "reason"),
             "install_timer": ("profile", "dry_run"),
         }
+        if self.install_timer == AUTO and self.name is not None:  # probably a mistyped scheduler
+            raise ArgumentValueError(f"--install-timer takes no NAME, only a scheduler: {', '.join(KINDS)}")
         for verb in _VERBS:
             if getattr(self, verb):
                 self.alone(_label(verb), besides=heeds[verb])

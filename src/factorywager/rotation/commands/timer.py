@@ -37,4 +37,4 @@ def install_rotation(session: Session, options: Options, kind: str) -> Result[Ro
     def document(made: str) -> RotationsShown:
         return {"store": session.store, "rotations": [], "planned": [], "timer": made, "dry_run": session.dry_run}
 
-    return install(timer, kind, options, document)
+    return install(session, timer, kind, options, document)

@@ -1,0 +1,29 @@
+"""The entry point of Windows scheduled tasks: ``pythonw -m factorywager.cli.scheduled NAME=VALUE ... -- WORD ...``.
+
+A task cannot set environment variables, and cmd.exe would open a window at every run.  Registered tasks contain this
+module's name and arguments, so neither may change.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+
+from .main import program
+
+
+def run_task() -> None:
+    """Set the variables, and run the command that follows them."""
+    end = sys.argv.index("--")
+    os.environ.update(word.split("=", 1) for word in sys.argv[1:end])
+    del sys.argv[1 : end + 1]
+    if sys.stdout is None:  # pythonw.exe starts without standard streams
+        null = os.open(os.devnull, os.O_RDWR)
+        for descriptor in {0, 1, 2} - {null}:
+            os.dup2(null, descriptor)
+        sys.stdin = sys.stdout = sys.stderr = os.fdopen(null, "r+", encoding="utf-8")
+    program()
+
+
+if __name__ == "__main__":
+    run_task()

@@ -1,0 +1,122 @@
+"""`--install-timer` of `rotate` and `vault backup`: the choice of the scheduler, and what is reported about it."""
+
+from __future__ import annotations
+
+import plistlib
+import site
+import sys
+from pathlib import Path
+from xml.etree import ElementTree
+
+import pytest
+
+from factorywager.backup.commands import backup
+from factorywager.cli.reader import read
+from factorywager.cli.timers import choose_scheduler
+from factorywager.errors import ArgumentValueError, UnavailableError
+from factorywager.transports import timers
+from factorywager.transports.processes import IMPORT_PATH
+from harness.command_line import CommandLine
+
+BOTH = [("rotate",), ("vault", "backup", ".", "--sheet")]
+
+
+@pytest.mark.parametrize(
+    ("words", "kind", "folder"),
+    [
+        ("--install-timer DIR", "auto", "DIR"),
+        ("DIR --install-timer", "auto", "DIR"),
+        ("--install-timer --sheet DIR", "auto", "DIR"),
+        ("--install-timer systemd DIR", "systemd", "DIR"),
+        ("DIR --install-timer cron", "cron", "DIR"),
+        ("--install-timer=launchd cron", "launchd", "cron"),
+        ("--install-timer -- cron", "auto", "cron"),
+    ],
+)
+def test_the_scheduler_is_optional(words: str, kind: str, folder: str) -> None:
+    options = read(backup.Options, words.split(), "fw vault backup")
+    assert (options.install_timer, options.file) == (kind, folder)
+
+
+@pytest.mark.parametrize("words", ["--install-timer sytemd DIR", "--install-timer=sytemd DIR", "--install-timer= DIR"])
+def test_a_mistyped_scheduler_is_rejected(words: str) -> None:
+    with pytest.raises(ArgumentValueError):
+        read(backup.Options, words.split(), "fw vault backup")
+
+
+def test_rotate_lists_the_schedulers_after_a_mistyped_one(command: CommandLine) -> None:
+    done = command("rotate", "--install-timer", "sytemd")
+    assert (done.status, "systemd, cron" in done.err) == (2, True)
+
+
+@pytest.mark.parametrize(
+    ("is_booted", "programs", "chosen"),
+    [
+        (True, ["systemctl", "crontab"], "systemd"),
+        (False, ["systemctl", "crontab"], "cron"),
+        (False, ["systemctl"], None),
+    ],
+)
+def test_linux_gets_a_scheduler_that_runs(
+    is_booted: bool, programs: list[str], chosen: str | None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The programs are empty files: only their presence is checked."""
+    monkeypatch.setattr(timers, "_SYSTEMD_RUNTIME", str(tmp_path if is_booted else tmp_path / "missing"))
+    monkeypatch.setenv("PATH", str(tmp_path))
+    for name in programs:
+        (tmp_path / name).touch(0o755)
+    if chosen is None:
+        with pytest.raises(UnavailableError, match="found no scheduler"):
+            choose_scheduler("auto")
+    else:
+        assert choose_scheduler("auto") == chosen
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("words", BOTH)
+def test_a_mac_rejects_systemd_before_it_prints_or_writes(command: CommandLine, words: tuple[str, ...]) -> None:
+    done = command.on_a_mac(*words, "--install-timer", "systemd")
+    assert (done.status, done.out) == (UnavailableError.exit_status, b"")
+    assert "without a value to use launchd" in done.err
+    assert not list(Path(command.env["HOME"]).rglob("*.timer"))
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("words", BOTH)
+def test_a_mac_gets_a_launch_agent(command: CommandLine, words: tuple[str, ...]) -> None:
+    agents = Path(command.env["HOME"], "Library/LaunchAgents")
+    printed = command.on_a_mac(*words, "--install-timer", "launchd")
+    assert (b"</plist>" in printed.out, "nothing was installed" in printed.err) == (True, True)
+    assert command.on_a_mac(*words, "--install-timer", "--dry-run").status == 0
+    assert not agents.exists()
+    done = command.on_a_mac(*words, "--install-timer")
+    (file,) = agents.iterdir()
+    assert plistlib.loads(file.read_bytes())["Label"] == file.stem
+    assert f"without activating it; `launchctl bootstrap gui/$(id -u) {file}`" in done.err
+
+
+@pytest.mark.parametrize(("kind", "start"), [("launchd", b"<?xml"), ("task-scheduler", b"<Task"), ("cron", b"17 ")])
+def test_another_system_s_definition_is_printed_with_a_warning(command: CommandLine, kind: str, start: bytes) -> None:
+    done = command("rotate", "--install-timer", kind, env={"PATH": "/missing"})
+    assert (done.status, done.out.startswith(start)) == (0, True)
+    assert f"this system does not have {kind}" in done.err
+
+
+def test_a_task_repeats_and_survives_sleep_and_battery() -> None:
+    timer = timers.Timer("name", "R&D <a>", "C:\\R&D", ["rotate"], {})
+    task = {
+        each.tag.partition("}")[2]: each.text
+        for each in ElementTree.fromstring(timer.text_for("task-scheduler")).iter()
+    }
+    wanted = {"WorkingDirectory": "C:\\R&D", "Interval": "PT1H", "StartWhenAvailable": "true"}
+    wanted |= {"DisallowStartIfOnBatteries": "false", "StopIfGoingOnBatteries": "false"}
+    assert wanted.items() <= task.items()
+    assert "Repetition" not in timer._replace(every="daily").text_for("task-scheduler")
+    with pytest.raises(ArgumentValueError, match="longer than 260"):
+        timer._replace(directory="C:\\" + "a" * 258).text_for("task-scheduler")
+
+
+def test_a_timer_finds_a_user_install(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(site, "USER_SITE", IMPORT_PATH)
+    agent = plistlib.loads(timers.Timer("name", "", "/", ["rotate"], {}).text_for("launchd").encode())
+    assert agent["ProgramArguments"][:4] == [sys.executable, "-E", "-P", "-m"]
