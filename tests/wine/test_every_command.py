@@ -139,9 +139,8 @@ def test_prove_searches_the_folders_of_windows_and_is_complete(wine: Wine, tmp_p
         copy.parent.mkdir(parents=True)
         copy.write_text(VALUE)
     project.mkdir()
-    env = _env("places")
+    env = {**_env("places"), "PYTHONPATH": wine.path(TESTS.parent / "src")}
     assert wine.factorywager("set", "token", stdin=VALUE.encode(), env=env).status == 0
-    # Wine sets these variables itself, whatever it is given.
     code = (
         "import os, sys\n"
         "os.environ.update(USERPROFILE=sys.argv.pop(), APPDATA=sys.argv.pop(), LOCALAPPDATA='')\n"
@@ -149,7 +148,9 @@ def test_prove_searches_the_folders_of_windows_and_is_complete(wine: Wine, tmp_p
         "program()\n"
     )
     line = ["-c", code, "prove", "--json", "--places", "all", wine.path(project), wine.path(roaming), wine.path(home)]
-    report = json.loads(wine.python(*line, env=env).out)
+    done = wine.python(*line, env=env)
+    assert done.status == 20, done
+    report = json.loads(done.out)
     assert sorted(each["place"] for each in report["scan"]["found"]) == ["editor", "history"]
     assert (report["complete"], report["scan"]["passed_over"]) == (True, [])
     assert not {"process", "journal"} & set(report["plan"]["places"])
