@@ -5,6 +5,7 @@ from __future__ import annotations
 import io
 import os
 import stat
+import sys
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -322,7 +323,7 @@ def _why_absent(path: str, error: Exception) -> str:
 def _virtual_devices() -> frozenset[int]:
     """The devices of virtual file systems, wherever they are mounted (proc(5), mountinfo)."""
     found: set[int] = set()
-    if os.name == "nt":  # it has none, and Wine shows those of the system below, whose numbers are not Windows' own
+    if sys.platform == "win32":  # it has none, and Wine shows those of the system below, with other numbers
         return frozenset()
     for path in _VIRTUAL:
         with suppress(OSError):

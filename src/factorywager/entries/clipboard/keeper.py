@@ -88,9 +88,11 @@ def _program(name: str) -> Callable[[Mapping[str, str]], Clipboard]:
 
 
 def _wayland(environment: Mapping[str, str]) -> Clipboard:
-    from .wayland import WaylandClipboard
+    if sys.platform != "win32":
+        from .wayland import WaylandClipboard
 
-    return WaylandClipboard(environment)
+        return WaylandClipboard(environment)
+    raise NotImplementedError
 
 
 def _terminal(environment: Mapping[str, str]) -> Clipboard:
@@ -200,7 +202,9 @@ def _now() -> float:
     """Seconds that also pass while the machine sleeps, where the system counts them."""
     if sys.platform == "darwin":  # unlike the clock behind `time.monotonic`, this one does (clock_gettime(3))
         return time.clock_gettime(time.CLOCK_MONOTONIC)
-    return time.clock_gettime(time.CLOCK_BOOTTIME) if hasattr(time, "CLOCK_BOOTTIME") else time.monotonic()
+    if sys.platform == "linux":
+        return time.clock_gettime(time.CLOCK_BOOTTIME)
+    return time.monotonic()
 
 
 def _given() -> Secret:

@@ -9,6 +9,7 @@ Sources: xterm's ctlseqs.ms, "Manipulate Selection Data"; tmux(1); the limit of 
 from __future__ import annotations
 
 import os
+import sys
 import time
 from base64 import b64encode
 from collections.abc import Mapping
@@ -48,10 +49,13 @@ class TerminalClipboard:
     def __init__(self, environment: Mapping[str, str]) -> None:
         self._environment = environment
         self._terminal = os.dup(2)
-        self._shell = os.getsid(os.getppid())  # it ends at logout
+        self._shell = os.getppid()  # it ends at logout
+        if sys.platform != "win32":
+            self._shell = os.getsid(self._shell)
         self._end: int | None = None  # a descriptor that becomes readable then
-        with suppress(AttributeError, OSError):  # Linux from 5.3 on
-            self._end = os.pidfd_open(self._shell)
+        if sys.platform == "linux":
+            with suppress(AttributeError, OSError):  # from 5.3 on
+                self._end = os.pidfd_open(self._shell)
 
     def put(self, value: Secret) -> None:
         """

@@ -11,6 +11,7 @@ import os
 import select
 import socket
 import struct
+import sys
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
@@ -21,6 +22,8 @@ from ...flow import Deadline
 if TYPE_CHECKING:
     from ...model import Secret
     from .keeper import Mark
+
+assert sys.platform != "win32" or not TYPE_CHECKING  # mypy skips the rest for Windows
 
 _CONTROLS: Final = ("ext_data_control_manager_v1", "zwlr_data_control_manager_v1")
 

@@ -6,6 +6,7 @@ Source: Microsoft's pages "Clipboard Functions" and "Clipboard Formats" (Cloud C
 from __future__ import annotations
 
 import ctypes
+import sys
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -88,4 +89,6 @@ class WindowsClipboard:
 
 
 def _library(name: str) -> Any:
-    return ctypes.WinDLL(name, use_last_error=True)  # type: ignore[attr-defined]
+    if sys.platform != "win32":
+        raise NotImplementedError
+    return ctypes.WinDLL(name, use_last_error=True)

@@ -125,7 +125,7 @@ def _of_desktop(environment: Mapping[str, str], *, in_wsl: bool) -> str | None:
         return "powershell"
     if _is_there("termux-clipboard-set", environment):
         return "termux"
-    if environment.get("WAYLAND_DISPLAY"):
+    if sys.platform != "win32" and environment.get("WAYLAND_DISPLAY"):
         from ..clipboard.wayland import gives_control
 
         if gives_control(environment):

@@ -69,7 +69,7 @@ class Failures(NamedTuple):
 
     def _of_another(self, path: str, act: Act) -> StoreError | None:
         """The error for a file of this program's own that another user owns, as after root has restored a backup."""
-        if act != "use" or os.name == "nt":
+        if act != "use" or sys.platform == "win32":
             return None
         from .private import check_status
 
@@ -133,7 +133,10 @@ def flush_file(descriptor: int, *, data_only: bool = False) -> None:
                 raise
         else:
             return
-    (os.fdatasync if sys.platform == "linux" and data_only else os.fsync)(descriptor)
+    if sys.platform == "linux" and data_only:
+        os.fdatasync(descriptor)
+    else:
+        os.fsync(descriptor)
 
 
 def _flags(*names: str) -> int:
@@ -202,7 +205,7 @@ def read_now(descriptor: int, into: bytearray | memoryview) -> int:
     Raises:
         OSError: it cannot be read.
     """
-    if os.name == "nt":  # it has no readv
+    if sys.platform == "win32":  # it has no readv
         with open(descriptor, "rb", buffering=0, closefd=False) as stream:
             return stream.readinto(into) or 0
     return os.readv(descriptor, [into])
@@ -214,7 +217,7 @@ def read_at(descriptor: int, size: int, offset: int) -> bytes:
     Raises:
         OSError: it cannot be read.
     """
-    if os.name == "nt":  # it has no pread
+    if sys.platform == "win32":  # it has no pread
         position = os.lseek(descriptor, 0, os.SEEK_CUR)
         os.lseek(descriptor, offset, os.SEEK_SET)
         try:
@@ -230,7 +233,7 @@ def write_at(descriptor: int, data: bytes, offset: int) -> None:
     Raises:
         OSError: it cannot be written; a part of it may be.
     """
-    if os.name == "nt":  # it has no pwrite
+    if sys.platform == "win32":  # it has no pwrite
         os.lseek(descriptor, offset, os.SEEK_SET)
         while data:
             data = data[os.write(descriptor, data) :]
@@ -242,7 +245,7 @@ def write_at(descriptor: int, data: bytes, offset: int) -> None:
 
 def ends_at(descriptor: int, offset: int) -> bool:
     """Whether a file ends at this offset.  Some file systems report the size 0 for every file, so this reads."""
-    if os.name == "nt":  # it has no pread
+    if sys.platform == "win32":  # it has no pread
         return os.fstat(descriptor).st_size <= offset
     return not os.pread(descriptor, 1, offset)
 
@@ -256,7 +259,7 @@ def read_into(descriptor: int, into: memoryview, deadline: Deadline) -> int | No
     Raises:
         OSError: it cannot be read.
     """
-    if os.name == "nt":
+    if sys.platform == "win32":
         return _read_in_thread(descriptor, into, deadline)
     return os.readv(descriptor, [into]) if readable([descriptor], deadline) else None
 
@@ -274,7 +277,8 @@ def poller(descriptors: list[int]) -> Callable[[float | None], list[int]]:
     """What waits so many seconds, or without end, and returns those of these descriptors that can be read by then."""
     import select
 
-    if sys.platform != "linux" and max(descriptors) < _SELECTABLE:  # poll(2) of macOS does not know terminals
+    # poll(2) of macOS does not know terminals, and Windows has none
+    if sys.platform == "win32" or (sys.platform != "linux" and max(descriptors) < _SELECTABLE):
         return lambda seconds: select.select(descriptors, [], [], seconds)[0]
     poll = select.poll()
     for descriptor in descriptors:
@@ -335,6 +339,8 @@ def may_write(descriptor: int) -> bool:
     Raises:
         OSError: there is no such descriptor.
     """
+    if sys.platform == "win32":
+        raise NotImplementedError
     import fcntl
 
     return fcntl.fcntl(descriptor, fcntl.F_GETFL) & os.O_ACCMODE != os.O_RDONLY

@@ -10,6 +10,7 @@ from __future__ import annotations
 import errno
 import os
 import stat
+import sys
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Final, TypeAlias
@@ -21,7 +22,7 @@ from .descriptor import CREATE, flush_file
 from .private import denial, discard, write_all
 from .reading import FileKind, read_named
 
-if os.name == "nt":
+if sys.platform == "win32":
     from . import windows
 
 # renameat2(2)
@@ -76,13 +77,15 @@ class FileDraft(NamedTuple):
         try:
             try:
                 write_all(descriptor, data)
-                if os.name != "nt":
-                    _copy_attributes(descriptor, self.path, mode, within)
+                _copy_attributes(descriptor, self.path, mode, within)
                 flush_file(descriptor)
             finally:
                 os.close(descriptor)
-            if os.name == "nt":  # by name, and last: a read-only file cannot be opened for writing
-                _copy_windows_attributes(self.at, self.path, mode)
+            if sys.platform == "win32":  # by name, and last: a read-only file cannot be opened for writing
+                if mode is None:
+                    windows.copy_attributes(self.at, self.path)
+                else:  # a new file takes its access list from its directory
+                    os.chmod(self.at, mode)
         except BaseException as error:  # Ctrl-C too
             self.remove()
             if isinstance(error, OSError):
@@ -178,7 +181,7 @@ class FileDraft(NamedTuple):
         Raises:
             AccessDeniedError, StorageFullError: as `write`.
         """
-        if os.name == "nt":
+        if sys.platform == "win32":
             return
         directory = os.path.dirname(self.path)
         try:
@@ -217,7 +220,7 @@ class FileDraft(NamedTuple):
     def remove(self) -> None:
         """Remove the draft if it is there and can be removed; `settle` tries again."""
         with suppress(OSError):
-            if os.name == "nt":
+            if sys.platform == "win32":
                 windows.remove(self.at)
             else:
                 os.unlink(self.at)
@@ -253,7 +256,7 @@ def replace(at: str, path: str) -> None:
     Raises:
         OSError: it cannot be; both are as they were.
     """
-    if os.name == "nt":
+    if sys.platform == "win32":
         windows.replace(at, path)
     else:
         os.replace(at, path)
@@ -266,7 +269,7 @@ def appear(at: str, path: str) -> None:
         FileExistsError: there is one.
         OSError: it cannot be; nothing was changed.
     """
-    if os.name == "nt":
+    if sys.platform == "win32":
         os.rename(at, path)  # on Windows it replaces nothing
         return
     try:
@@ -289,7 +292,7 @@ def sync_directory(path: str) -> None:
     Raises:
         OSError: it cannot be synced.
     """
-    if os.name == "nt":
+    if sys.platform == "win32":
         return
     descriptor = os.open(path or os.curdir, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)  # a bare name has ""
     try:
@@ -327,6 +330,8 @@ def _rename(first: str, second: str, how: int) -> bool:
 
 def _copy_attributes(descriptor: int, path: str, mode: int | None, within: Permissions | None = None) -> None:
     """Give a draft the file's owner, mode, and extended attributes (which include access control lists)."""
+    if sys.platform == "win32":
+        return
     if mode is not None:
         allowed = mode if within is None else mode & _narrowed(descriptor, within)
         os.fchmod(descriptor, allowed)
@@ -339,7 +344,7 @@ def _copy_attributes(descriptor: int, path: str, mode: int | None, within: Permi
     else:
         allowed &= _narrowed(descriptor, within, like)
     os.fchmod(descriptor, allowed)
-    if not hasattr(os, "listxattr"):
+    if sys.platform != "linux":
         return
     try:
         names = os.listxattr(path)
@@ -383,18 +388,10 @@ def _give(descriptor: int, own: os.stat_result, uid: int, gid: int, mode: int) -
     Raises:
         PermissionError: it cannot have them, and that matters.
     """
-    if (uid, gid) == (own.st_uid, own.st_gid):
+    if sys.platform == "win32" or (uid, gid) == (own.st_uid, own.st_gid):
         return
     try:
         os.fchown(descriptor, uid, gid)
     except PermissionError:
         if uid != own.st_uid or mode >> 3 & 7 != mode & 7:
             raise
-
-
-def _copy_windows_attributes(at: str, path: str, mode: int | None) -> None:
-    """`_copy_attributes` on Windows.  A file that is new takes its access list from its directory."""
-    if mode is None:
-        windows.copy_attributes(at, path)
-    else:
-        os.chmod(at, mode)

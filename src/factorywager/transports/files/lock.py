@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import errno
 import os
+import sys
 from typing import Final
 
 from ...flow import Deadline, Flow, Pause, Work, forks
@@ -63,10 +64,10 @@ class FileLock:
             AccessDeniedError, PlatformError: the file cannot be locked.
         """
         try:
-            if os.name == "nt":
+            if sys.platform == "win32":
                 import msvcrt
 
-                msvcrt.locking(self._descriptor, msvcrt.LK_NBLCK, 1)  # type: ignore[attr-defined]
+                msvcrt.locking(self._descriptor, msvcrt.LK_NBLCK, 1)
             else:
                 import fcntl
 
@@ -92,10 +93,10 @@ class FileLock:
             PlatformError: the file cannot be unlocked.
         """
         try:
-            if os.name == "nt":
+            if sys.platform == "win32":
                 import msvcrt
 
-                msvcrt.locking(self._descriptor, msvcrt.LK_UNLCK, 1)  # type: ignore[attr-defined]
+                msvcrt.locking(self._descriptor, msvcrt.LK_UNLCK, 1)
             else:
                 import fcntl
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import errno
 import os
 import stat
+import sys
 from contextlib import suppress
 from time import sleep
 
@@ -37,7 +38,7 @@ def _check_caller(path: str, failures: Failures) -> None:
         AccessDeniedError: the first directory that is there is the caller's.
     """
     caller = os.environ.get("SUDO_UID", "0")
-    if caller == "0" or os.name == "nt" or os.geteuid() != 0:
+    if sys.platform == "win32" or caller == "0" or os.geteuid() != 0:
         return
     while not os.path.lexists(path) and path != os.path.dirname(path):
         path = os.path.dirname(path)
@@ -121,9 +122,11 @@ def demand_writable(path: str) -> None:
 
 def denial(path: str) -> int:
     """Why a path cannot be written: its file system (EROFS), or its permissions (EACCES)."""
+    if sys.platform == "win32":
+        return errno.EACCES
     try:
         return errno.EROFS if os.statvfs(path).f_flag & os.ST_RDONLY else errno.EACCES
-    except (AttributeError, OSError):  # Windows has no such call
+    except OSError:
         return errno.EACCES
 
 
@@ -271,12 +274,12 @@ def check_status(found: os.stat_result, path: str, failures: Failures = PLAIN) -
     Raises:
         AccessDeniedError: another user owns it, or others may read or write it.
     """
-    if os.name == "nt":
+    if sys.platform == "win32":
         return  # st_mode means nothing there; the access list of the user's profile keeps others out
     if found.st_uid != os.geteuid():
         raise AccessDeniedError(
             f"{path} belongs to user {found.st_uid}, not to you (user {os.geteuid()})",
-            hint=_advice(found.st_uid, path),
+            hint=_advice(found.st_uid, os.geteuid(), path),
             store=failures.store,
         )
     if found.st_mode & 0o077:
@@ -300,17 +303,17 @@ def _correction(found: os.stat_result, path: str) -> str:
     return f"chmod {'700' if stat.S_ISDIR(found.st_mode) else '600'} {quote(path)}"
 
 
-def _advice(owner: int, path: str) -> str:
+def _advice(owner: int, user: int, path: str) -> str:
     """The hint for a file of another user.  Root must not take it from its owner, who would be locked out."""
     own = "or use a directory of your own with FACTORYWAGER_HOME"
-    if os.geteuid() == 0:
+    if user == 0:
         return f"run this as user {owner}, without sudo, {own}"
     from shlex import quote
 
     above = os.path.dirname(path)
-    if os.path.isdir(above) and os.stat(above).st_uid == os.geteuid():  # then everything in it should be this user's
+    if os.path.isdir(above) and os.stat(above).st_uid == user:  # then everything in it should be this user's
         path = above
-    return f"run: sudo chown -R {os.geteuid()} {quote(path)}  {own}"
+    return f"run: sudo chown -R {user} {quote(path)}  {own}"
 
 
 def discard(path: str) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import errno
 import os
 import stat
+import sys
 from typing import TYPE_CHECKING, Final
 
 from ...errors import AccessDeniedError, ArgumentValueError, PlatformError, TooLongError
@@ -176,7 +177,7 @@ def read_owned(path: str, longest: int, failures: Failures = PLAIN) -> bytes | N
         found = os.fstat(descriptor)
         if not stat.S_ISREG(found.st_mode):
             raise failures.make(PlatformError, f"{path}: this is not a file")
-        if os.name != "nt" and found.st_uid != os.geteuid():
+        if sys.platform != "win32" and found.st_uid != os.geteuid():
             raise AccessDeniedError(
                 f"{path} belongs to user {found.st_uid}, not to you",
                 hint=f"run this as that user (in a container, `--user {found.st_uid}`), or make it yours with chown",
