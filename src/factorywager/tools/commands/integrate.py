@@ -9,6 +9,7 @@ claude, codex and cursor are set up for this directory's project: they get `fact
 
 from __future__ import annotations
 
+import os
 import time
 from contextlib import suppress
 from shlex import quote
@@ -137,17 +138,26 @@ def _reported(tool: str, options: Options, outcome: IntegrationOutcome) -> Resul
 
 
 def _listed(session: Session) -> Result[Integrated | list[Integrable]]:
+    from ..integrations.agents import check_server
     from ..integrations.states import states
 
     root = None
     with suppress(FactoryWagerError):  # there is none, or its files are wrong
         root = current.project(session).root
     found = states(root=root)
-    rows = [(each.tool, _state(each.integrated, each.startable), each.path) for each in found]
+    if any(each.tool in AGENTS and each.integrated for each in found):
+        try:
+            session.run(check_server(os.environ))
+        except FactoryWagerError as error:
+            session.output.warning(f"{error.message}; {error.hint}" if error.hint else error.message)
+            found = [each._replace(startable=False) if each.tool in AGENTS else each for each in found]
+    rows = [(each.tool, _state(each.tool, each.integrated, each.startable), each.path) for each in found]
     return Result(lambda: [each._asdict() for each in found], table=Table(("TOOL", "ASKS THE STORE", "FILE"), rows))  # type: ignore[misc]
 
 
-def _state(integrated: bool, startable: bool) -> str:
+def _state(tool: str, integrated: bool, startable: bool) -> str:
     if not integrated:
         return "no"
-    return "yes" if startable else "yes, but our program is not in PATH"
+    if startable:
+        return "yes"
+    return "yes, but the MCP server does not start" if tool in AGENTS else "yes, but our program is not in PATH"

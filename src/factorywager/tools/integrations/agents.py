@@ -6,13 +6,17 @@ Everything else in the file stays as it is, byte for byte.
 from __future__ import annotations
 
 import json
+import os
 import re
 import tomllib
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from ...errors import ArgumentValueError, CorruptError
+from ...errors import ArgumentValueError, CorruptError, PlatformError, UnavailableError
+from ...flow import Deadline, Flow
+from ...transports.processes import Command, Finished, Run
 from .change import Exists, LoginCall, ToolChange, ToolLogin, appended, json_object, taken
+from .files import startable
 
 # Claude Code's, also read by VS Code and Copilot; Codex's, for projects that it trusts; Cursor's.
 _FILES: Final = {"claude": ".mcp.json", "codex": ".codex/config.toml", "cursor": ".cursor/mcp.json"}
@@ -27,20 +31,38 @@ _TABLE: Final = """\
 command = "factorywager"
 args = ["mcp"]
 startup_timeout_sec = 30
-env_vars = ["DBUS_SESSION_BUS_ADDRESS", "XDG_RUNTIME_DIR", "FACTORYWAGER_HOME", "FACTORYWAGER_STORE"]
+env_vars = [
+  "DBUS_SESSION_BUS_ADDRESS", "XDG_RUNTIME_DIR", "FACTORYWAGER_HOME", "FACTORYWAGER_STORE",
+  "SYSTEMROOT", "APPDATA", "LOCALAPPDATA",
+]
 """
+_PATIENCE: Final = 60.0  # seconds for the server's first start, which may have to compile its modules
 
 
 class Agent:
     """One of them; see `registry.Integrable`."""
 
-    PROGRAM: Final = "factorywager"
+    # Agents start a server without a shell, which on Windows finds no batch file, such as a shim of pyenv-win.
+    PROGRAM: Final = "factorywager.exe" if os.name == "nt" else "factorywager"
 
     def __init__(self, name: str) -> None:
         self._name = name
 
     def paths(self, environment: Mapping[str, str], home: str, exists: Exists) -> Sequence[str]:
         return (f"{home}/{_FILES[self._name]}",)
+
+    def plan_change(
+        self,
+        paths: Sequence[str],
+        texts: Sequence[str | None],
+        places: Sequence[str],
+        program: str,
+        environment: Mapping[str, str],
+    ) -> Flow[ToolChange]:
+        """The change, if the server starts; see `check_server`."""
+        change = self.change(paths, texts, places, program)
+        yield from check_server(environment)
+        return change
 
     def change(
         self, paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str
@@ -55,8 +77,7 @@ class Agent:
         if not isinstance(servers, dict):
             raise taken(path, f"its {key} has another form")
         if _NAME in servers:
-            if servers[_NAME].get("command") != _SERVER["command"]:
-                raise taken(path, f"it has another server with the name {_NAME}")
+            _check_entry(servers[_NAME], path)
             return ToolChange(texts)
         if is_toml:
             new = appended(text, f"\n{_TABLE}" if text and text.strip() else _TABLE)
@@ -70,6 +91,39 @@ class Agent:
 
     def calls(self, login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
         return ()  # no login leaves their files
+
+
+def check_server(environment: Mapping[str, str]) -> Flow[None]:
+    """Start the server that agents find in ``PATH``, which may belong to another installation than this program.
+
+    Its input is empty, so it ends as soon as it is ready, and reads no secret.
+
+    Raises:
+        UnavailableError: it lacks the extra `agents`.
+        PlatformError: it is not in ``PATH``, or fails for another reason.
+        DeadlineError: it does not end.
+    """
+    program = startable(Agent.PROGRAM, environment)
+    finished: Finished = yield Run(Command([program, "mcp"], {**environment, "NO_COLOR": "1"}), Deadline(_PATIENCE))
+    if finished.status == 0:
+        return
+    hint = re.search(r"^hint: (run: [^\r\n]+|install [^\r\n]+)", finished.errors, re.MULTILINE)
+    if finished.status == UnavailableError.exit_status and hint:
+        raise UnavailableError(f"the MCP server does not start: {program} lacks the extra `agents`", hint=hint[1])
+    raise PlatformError(
+        f"the MCP server does not start: `{program} mcp` exited with status {finished.status}",
+        hint="run `factorywager mcp` to see the reason",
+    )
+
+
+def _check_entry(server: object, path: str) -> None:
+    """Reject an existing entry that does not start our server.  Its arguments are the project's, and are never run."""
+    entry = server if isinstance(server, dict) else {}
+    arguments = entry.get("args")
+    if entry.get("command") != _SERVER["command"] or not isinstance(arguments, list) or "mcp" not in arguments:
+        raise taken(path, f"it has another server with the name {_NAME}")
+    if entry.get("enabled") is False:
+        raise taken(path, f"its server {_NAME} has `enabled = false`")
 
 
 def _toml(text: str, path: str) -> dict[str, Any]:

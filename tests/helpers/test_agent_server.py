@@ -1,0 +1,91 @@
+"""`integrate` for coding agents fails, and changes nothing, if the agent could not start the MCP server."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+from factorywager.errors import ConflictError
+from factorywager.tools.integrations.agents import Agent
+
+from .conftest import Helpers
+from .integrating import done_by, installed, integrate, texts_of
+from .programs import Place
+
+
+@pytest.fixture
+def place(helpers: Helpers, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Place:
+    installed(helpers)
+    root = tmp_path / "shop"
+    root.mkdir()
+    (root / "factorywager.toml").write_text('[project]\nname = "shop"\n')
+    monkeypatch.chdir(root)
+    return Place(helpers, root)
+
+
+def _remove_package(place: Place, package: str) -> None:
+    """Hide a package from the program in PATH.  This process still has it, like a second installation."""
+    program = place.helpers.path / "factorywager"
+    program.write_text(program.read_text().replace('-c "', f"-c \"import sys; sys.modules['{package}'] = None; "))
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("words", [["claude"], ["codex"], ["cursor", "--dry-run"]])
+def test_a_missing_extra_is_reported_with_the_command_that_installs_it(place: Place, words: list[str]) -> None:
+    _remove_package(place, "mcp")
+    before = texts_of(place)
+    done = integrate(place, *words)
+    assert done.status == 10
+    assert f"the MCP server does not start: {place.helpers.path}/factorywager lacks the extra `agents`" in done.err
+    assert "[agents]" in done.err.partition("hint: ")[2]
+    assert texts_of(place) == before
+
+
+@pytest.mark.long
+def test_an_existing_setup_is_not_reported_as_working_and_can_be_undone(place: Place) -> None:
+    done_by(place, "claude")
+    _remove_package(place, "mcp")
+    assert integrate(place, "claude").status == 10
+    listed = {each["tool"]: each["startable"] for each in json.loads(integrate(place, "--list", "--json").out)}
+    assert (listed["claude"], listed["git"]) == (False, True)
+    assert "yes, but the MCP server does not start" in done_by(place, "--list")
+    done_by(place, "claude", "--undo")
+    assert not (place.home / ".mcp.json").exists()
+
+
+@pytest.mark.parametrize(
+    ("script", "said"),
+    [
+        (None, "factorywager is in no directory of PATH"),
+        ("#!/removed/venv/bin/python\n", "factorywager cannot be run"),
+        ("#!/bin/sh\nexit 2\n", "mcp` exited with status 2"),  # as a version without the command
+    ],
+)
+def test_a_command_that_is_missing_or_broken_is_reported(place: Place, script: str | None, said: str) -> None:
+    program = place.helpers.path / "factorywager"
+    place.helpers.env["PATH"] = str(place.helpers.path)
+    if script is None:
+        program.unlink()
+    else:
+        program.write_text(script)
+    done = integrate(place, "claude")
+    assert done.status == 17
+    assert said in done.err
+    assert not (place.home / ".mcp.json").exists()
+
+
+@pytest.mark.parametrize(
+    ("tool", "text"),
+    [
+        ("claude", '{"mcpServers": {"factorywager": {"command": "factorywager"}}}'),
+        ("claude", '{"mcpServers": {"factorywager": {"command": "factorywager", "args": ["serve"]}}}'),
+        ("cursor", '{"mcpServers": {"factorywager": "factorywager mcp"}}'),
+        ("codex", '[mcp_servers.factorywager]\ncommand = "factorywager"\nargs = ["mcp"]\nenabled = false\n'),
+    ],
+)
+def test_an_entry_that_starts_no_server_is_a_conflict(tool: str, text: str) -> None:
+    agent = Agent(tool)
+    with pytest.raises(ConflictError):
+        agent.change(agent.paths({}, "/p", lambda _: False), [text], (), "/bin/factorywager")
