@@ -118,7 +118,7 @@ def test_a_change_by_somebody_else_meanwhile_is_not_allowed_along(project: Comma
 @pytest.mark.parametrize(
     ("line", "status", "said"),
     [
-        (("STRIPE_KEY",), 8, "run this in a terminal: factorywager rule add STRIPE_KEY 'api.stripe.com'"),
+        (("STRIPE_KEY",), 8, "run this in a terminal: factorywager rule add STRIPE_KEY api.stripe.com"),
         (("OTHER",), 2, "name it: factorywager rule add OTHER api.example.com"),
         (("STRIPE_KYE",), 2, "did you mean STRIPE_KEY?"),
         (("HIDDEN", "a.test"), 2, "deliver = 'never'"),

@@ -72,6 +72,11 @@ class Services:
         self.places = dict.fromkeys(contexts, self._server.server_port)
         threading.Thread(target=self._server.serve_forever, daemon=True).start()
 
+    def answer_as(self, host: str) -> int:
+        """Show a certificate for this host to every client from now on; returns the port."""
+        self._server.context = self.authority.server(host)
+        return self._server.server_port
+
     def stop(self) -> None:
         self._server.shutdown()
         self._server.server_close()

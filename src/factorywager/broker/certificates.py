@@ -139,7 +139,8 @@ def _path_of(data: bytes) -> Iterator[str]:
     else:
         import tempfile
 
-        with tempfile.TemporaryDirectory() as folder:  # Windows opens no file twice that is removed at its closing
+        # Windows opens no file twice that is removed at its closing, and removes none that a virus scanner has open
+        with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
             path = os.path.join(folder, "certificate")
             with open(path, "wb") as file:
                 file.write(data)

@@ -88,7 +88,11 @@ class Containment:
 
     def __init__(self) -> None:
         if sys.platform != "linux":
-            raise PlatformError("--contain needs bubblewrap, which only Linux has", hint="leave it out here")
+            raise PlatformError(
+                "--contain is only available on Linux",
+                hint="use --broker without --contain: the command gets placeholders, but is not sandboxed; "
+                f"for a sandbox, run it in {'WSL 2' if sys.platform == 'win32' else 'a Linux virtual machine'}",
+            )
         try:
             self._bubblewrap = find("bwrap", {"PATH": _PLACES})
         except PlatformError:

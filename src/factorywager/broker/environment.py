@@ -35,15 +35,6 @@ _AUTHORITIES: Final = (
     "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH",
 )
 _OF_GRPC: Final = (b"grpc_proxy", b"no_grpc_proxy")  # they count before the others (grpc's environment_variables.md)
-# Where systems keep theirs: Debian and Arch; Fedora; openSUSE; RHEL; Alpine, macOS and the BSDs (Go's
-# crypto/x509/root_linux.go and root_bsd.go).
-_OF_SYSTEMS: Final = (
-    "/etc/ssl/certs/ca-certificates.crt",
-    "/etc/pki/tls/certs/ca-bundle.crt",
-    "/etc/ssl/ca-bundle.pem",
-    "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
-    "/etc/ssl/cert.pem",
-)
 OWN_SERVERS: Final = "localhost,127.0.0.1,::1"  # are reached without the proxy
 _LONGEST: Final = 1 << 24  # bytes of a file with authorities
 _CERTIFICATE: Final = re.compile(b"-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----")
@@ -67,8 +58,11 @@ class Authorities(NamedTuple):
 
 
 def authorities(environment: Mapping[str, str]) -> Authorities:
-    """The authorities that programs with this environment trust: those that it names, and else the system's."""
-    import ssl
+    """The authorities that programs with this environment trust: those that it names, and else the system's.
+
+    On Windows, programs trust the system's in either case.
+    """
+    from ..transports.system_cas import list_system_bundles
 
     found: dict[bytes, None] = {}
     warnings = []
@@ -85,8 +79,12 @@ def authorities(environment: Mapping[str, str]) -> Authorities:
         else:
             verb = "names" if len(variables) == 1 else "name"
             warnings.append(f"{' and '.join(variables)} {verb} {path}, where no certificate can be read")
-    if environment.get("SSL_CERT_FILE") not in paths:
-        for path in (ssl.get_default_verify_paths().openssl_cafile, *_OF_SYSTEMS):
+    if os.name == "nt":
+        from .windows_roots import read_roots
+
+        found.update(dict.fromkeys(read_roots()))
+    elif environment.get("SSL_CERT_FILE") not in paths:
+        for path in list_system_bundles():
             if path and (certificates := _read(path)):
                 paths.append(path)
                 found.update(dict.fromkeys(certificates))
@@ -139,11 +137,17 @@ def through(
         BROKER: proxy,
     }
     others = {name: os.fsencode(file) for name, value in environment.items() if value in replaced}
-    for name in (b"NO_PROXY", b"no_proxy"):
-        if name in environment:
-            others[name] = os.fsencode(_without(os.fsdecode(environment[name]), rules))
-    environment = {name: value for name, value in environment.items() if name not in _OF_GRPC}
-    return {**environment, **others, **{name.encode(): os.fsencode(value) for name, value in variables.items()}}
+    ours = {_fold_case(name.encode()): os.fsencode(value) for name, value in variables.items()}
+    dropped = {*ours, *map(_fold_case, _OF_GRPC)}
+    for name, value in environment.items():
+        if _fold_case(name) in (b"NO_PROXY", b"no_proxy"):
+            others[name] = os.fsencode(_without(os.fsdecode(value), rules))
+    return {name: value for name, value in {**environment, **others}.items() if _fold_case(name) not in dropped} | ours
+
+
+def _fold_case(name: bytes) -> bytes:
+    """On Windows, ``Https_Proxy`` and ``HTTPS_PROXY`` are one variable."""
+    return name.upper() if os.name == "nt" else name
 
 
 def _without(exceptions: str, rules: Sequence[AllowedRequest]) -> str:

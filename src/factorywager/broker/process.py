@@ -4,7 +4,7 @@ It starts first, so that its imports take place while `run` reads the store.  Th
 socket: no argument, variable or file has them.  The command inherits one end of a pipe.  When nobody holds that end any
 more, the broker ends; no process number is watched, so `kill -9` of the command is enough.
 
-Each line on the socket is a JSON document; `run` sends one, and gets one back.  `opening.py` is the other end.
+Each line on the socket is a JSON document; `run` sends one, and gets one back.  `process_main.py` is the other end.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ from __future__ import annotations
 import json
 import os
 import socket
+import sys
 from collections.abc import Mapping
 from typing import Any, Final
 
@@ -23,7 +24,7 @@ from ..transports.processes import IMPORT_PATH, Command, python
 # Collecting garbage during the imports would take 5 % of the broker's instructions until it answers.
 CODE: Final = (
     "import gc, sys; gc.set_threshold(50_000); sys.path.insert(0, sys.argv.pop())\n"
-    "from factorywager.broker.opening import main; main()"
+    "from factorywager.broker.process_main import main; main()"
 )
 _PATIENCE: Final = 60.0  # seconds for the broker to start on a busy machine
 
@@ -65,7 +66,8 @@ class BrokerProcess:
         watched, self._held = os.pipe()
         self._companion.socket.settimeout(_PATIENCE)
         handed = [watched] if listener is None else [watched, listener.fileno()]
-        socket.send_fds(self._companion.socket, [b"\n"], handed)
+        if sys.platform != "win32":  # there, `BrokerThread` takes this class's place
+            socket.send_fds(self._companion.socket, [b"\n"], handed)
         os.close(watched)
         self._lines = self._companion.socket.makefile(encoding="ascii")
 

@@ -33,7 +33,7 @@ from .exchange import Request
 from .forwarding import Forwarding, Peer
 from .refusal import Refusal
 from .routes import Routes
-from .streams import Stream, tunnel
+from .streams import Stream, accept_clients, tunnel
 from .values import Values
 
 if TYPE_CHECKING:
@@ -107,12 +107,9 @@ class Broker:
             self._tasks.add(task)
             task.add_done_callback(self._ended)
 
-        loop = asyncio.get_running_loop()
-        server = await loop.create_server(lambda: Stream(accepted), sock=listener)
         try:
-            await loop.create_future()
+            await accept_clients(listener, accepted)
         finally:
-            server.close()
             for task in self._tasks:
                 task.cancel()
             await asyncio.gather(*self._tasks, return_exceptions=True)

@@ -7,6 +7,8 @@ SDKs ``message`` of a JSON document; curl, Node and git a plain text.  So each p
 from __future__ import annotations
 
 import json
+import os
+import re
 from shlex import quote
 from typing import Final
 
@@ -15,6 +17,8 @@ from ..project.manifest.requests import described, is_unclear, parse
 from .credential import Credential
 
 _LONGEST_REASON: Final = 4000  # aiohttp reads status lines of up to 8190 bytes
+# cmd.exe knows only double quotes, and expands %NAME% in them; PowerShell expands $NAME and `x, and has more quotes.
+_SPECIAL_ON_WINDOWS: Final = re.compile(r'["$`]|%[^0-9%].*%|\\$|[^ -~]')
 
 
 class Refusal(Exception):  # noqa: N818 - no fault of this program
@@ -74,11 +78,18 @@ def no_rule(credential: Credential, method: str, host: str, port: int, path: str
         missing = request
     try:
         parse(missing)
-        command = f"factorywager rule add {credential.name} {quote(missing)}"
+        command = spell_rule_command(credential.name, missing)
     except InvalidError:
         command = ""
     words = f"no rule allows {credential.name} in this request: {request}"
     return Refusal(403, words, command, name=credential.variable, request=request)
+
+
+def spell_rule_command(name: str, rule: str) -> str:
+    """The command that adds a rule, for this system's shells; empty if one of them would run or expand a part of it."""
+    if os.name != "nt":
+        return f"factorywager rule add {name} {quote(rule)}"
+    return "" if _SPECIAL_ON_WINDOWS.search(rule) else f'factorywager rule add {name} "{rule}"'
 
 
 def not_stored(credential: Credential, request: str) -> Refusal:

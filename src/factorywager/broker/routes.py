@@ -147,5 +147,7 @@ def _words(error: OSError, host: str) -> str:
     if isinstance(error, ssl.SSLError):
         return tls_failure(error, host)
     # `asyncio` has words of its own for the system's errors, and no number if several addresses failed
-    reason = os.strerror(error.errno) if error.errno is not None and error.errno > 0 else error.strerror
-    return f"{host} cannot be reached: {(reason or 'no address of it answers').lower()}"
+    reason = error.strerror
+    if error.errno is not None and error.errno > 0 and os.name != "nt":  # C's `strerror` knows none of Winsock's
+        reason = os.strerror(error.errno)
+    return f"{host} cannot be reached: {(reason or 'no address of it answers').lower().rstrip('.')}"

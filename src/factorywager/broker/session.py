@@ -1,4 +1,4 @@
-"""`BrokerSession`: the broker for one run, in its own process, once `run` has its answer."""
+"""`BrokerSession`: the broker for one run: the proxy, with the project's credentials."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import json
 import os
 import signal
 import socket
-from collections.abc import Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from typing import Any, Final
 
 from ..errors import FactoryWagerError
@@ -28,13 +28,11 @@ def _server(name: str) -> tuple[str, int]:
 class BrokerSession:
     """
     Args:
-        channel: the socket to `run`.
-        places: see `opening.main`.
+        places: the port on this machine for each server's name (``HOST`` or ``HOST:PORT``), in tests; another name is
+            an error then.
     """
 
-    def __init__(self, channel: socket.socket, opening: Opening, places: Mapping[str, int] | None) -> None:
-        self._channel = channel
-        self._lines = channel.makefile(encoding="ascii")
+    def __init__(self, opening: Opening, places: Mapping[str, int] | None = None) -> None:
         self._opening = opening
         self._credentials = ProjectCredentials()
         proxy, spared = named_proxy(os.environ)
@@ -49,53 +47,65 @@ class BrokerSession:
             passes=self._credentials.passes,
         )
 
-    def serve(self, alive: int) -> None:
-        """Serve until the other end of a pipe is closed, or SIGTERM.
+    def take(self, handed: Mapping[str, Any]) -> None:
+        """Take the credentials from `run`; later others, such as those of a new lease, from any thread."""
+        self._credentials.take(handed)
+        variables, now = self._broker.environment, handed["tls_variables"]
+        variables.update(now)  # before anything is removed: a connection must not miss PGSSLMODE meanwhile
+        for name in variables.keys() - now.keys():
+            del variables[name]
 
-        Args:
-            alive: this end of the pipe.
-        """
-        if not (line := self._lines.readline()):
-            return  # `run` has found no command to start
-        self._take(json.loads(line))
+    def serve(self, until: Callable[[], Awaitable[object]]) -> None:
+        """Serve, on an event loop of its own, until a coroutine returns."""
         try:
-            asyncio.run(self._serve(alive))
+            asyncio.run(self._serve(until))
         finally:
             self._credentials.close()
 
-    async def _serve(self, alive: int) -> None:
-        loop, over = asyncio.get_running_loop(), asyncio.Event()
+    def serve_process(self, channel: socket.socket, alive: int) -> None:
+        """Serve as a process of its own, until the other end of a pipe is closed, or SIGTERM.
 
-        def hear() -> None:
-            line = self._lines.readline()
-            if line:
-                send(self._channel, self._replied(json.loads(line)))
-            else:
-                loop.remove_reader(self._channel)  # `run` has become the command
+        Args:
+            channel: the socket to `run`.
+            alive: this end of the pipe.
+        """
+        lines = channel.makefile(encoding="ascii")
 
-        def end() -> None:
-            loop.remove_reader(alive)
-            over.set()
+        async def follow_run() -> None:
+            loop, over = asyncio.get_running_loop(), asyncio.Event()
 
-        loop.add_reader(self._channel, hear)
-        loop.add_reader(alive, end)
-        loop.add_signal_handler(signal.SIGTERM, over.set)
+            def hear() -> None:
+                if line := lines.readline():
+                    send(channel, self._replied(json.loads(line)))
+                else:
+                    loop.remove_reader(channel)  # `run` has become the command
+
+            def end() -> None:
+                loop.remove_reader(alive)
+                over.set()
+
+            loop.add_reader(channel, hear)
+            loop.add_reader(alive, end)
+            loop.add_signal_handler(signal.SIGTERM, over.set)
+            await over.wait()
+
+        if line := lines.readline():  # else `run` has found no command to start
+            self.take(json.loads(line))
+            self.serve(follow_run)
+
+    async def _serve(self, until: Callable[[], Awaitable[object]]) -> None:
+        ending = asyncio.ensure_future(until())
         serving = asyncio.create_task(self._broker.serve(self._opening.listener))
-        ending = asyncio.create_task(over.wait())
         while not (await asyncio.wait({serving, ending}, timeout=_BETWEEN_RECORDS, return_when="FIRST_COMPLETED"))[0]:
             await asyncio.to_thread(self._credentials.record)
         serving.cancel()
         await asyncio.gather(serving, return_exceptions=True)
-
-    def _take(self, handed: Mapping[str, Any]) -> None:
-        self._credentials.take(handed)
-        self._broker.environment.clear()
-        self._broker.environment.update(handed["tls_variables"])
+        self._credentials.record()  # now, because `asyncio.run` goes on to wait for threads that may hang
 
     def _replied(self, handed: Mapping[str, Any]) -> Mapping[str, Any]:
         """Take other values, such as those of a new lease."""
         try:
-            self._take(handed)
+            self.take(handed)
         except FactoryWagerError as error:
             return {"error": error.message, "hint": error.hint}
         return self._opening.answer

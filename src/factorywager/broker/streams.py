@@ -11,13 +11,14 @@ import os
 import socket
 import ssl
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import closing, suppress
 from time import monotonic
 from typing import Final
 
 PIECE: Final = 1 << 16  # bytes that are read at once, and that wait for a slow reader
 LONGEST_HEAD: Final = 1 << 17  # bytes of a request or an answer; servers that take more than 64 KiB are rare
 _HALF_OPEN: Final = 60  # seconds; hardly any program ends one direction and waits so long for the other
+_AFTER_FAILURE: Final = 0.01  # seconds, so that a lasting failure to accept does not keep a processor busy
 
 
 class Stream(asyncio.Protocol):
@@ -70,7 +71,9 @@ class Stream(asyncio.Protocol):
         return True  # the other direction goes on
 
     def connection_lost(self, exc: Exception | None) -> None:
-        if exc is not None:  # a server that takes no more may have said why, but `asyncio` reads nothing after an error
+        # A server that takes no more may have said why, but `asyncio` reads nothing after an error.  Windows discards
+        # it, and there a socket's number is no file descriptor.
+        if exc is not None and os.name != "nt":
             with suppress(OSError):
                 while data := os.read(self._transport.get_extra_info("socket").fileno(), PIECE):
                     self._received += data
@@ -236,6 +239,24 @@ class Stream(asyncio.Protocol):
 def _wake(waiting: asyncio.Future[None] | None) -> None:
     if waiting is not None and not waiting.done():
         waiting.set_result(None)
+
+
+async def accept_clients(listener: socket.socket, accepted: Callable[[Stream], None]) -> None:
+    """Accept connections until this is cancelled; then close the listener."""
+    loop = asyncio.get_running_loop()
+    if os.name != "nt":
+        with closing(await loop.create_server(lambda: Stream(accepted), sock=listener)):
+            await loop.create_future()
+    # On Windows, `asyncio`'s own server stops listening when a client resets its connection before it is accepted
+    # (python/cpython#93821).
+    listener.setblocking(False)
+    with listener:
+        while True:
+            try:
+                connection, _ = await loop.sock_accept(listener)
+                await loop.connect_accepted_socket(lambda: Stream(accepted), connection)
+            except OSError:
+                await asyncio.sleep(_AFTER_FAILURE)
 
 
 async def tunnel(one: Stream, other: Stream) -> None:

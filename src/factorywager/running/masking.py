@@ -64,7 +64,7 @@ class Masking:
 
     def masker(self, stream: str) -> Masker:
         """The masker for the stream of this name.  Make it when there is output: fifty values have 2,000 forms."""
-        made = Masker([*hidden(self._values), *_list_code_page_forms(self._values)], finder(), self._mask)
+        made = Masker(list_forms(self._values), finder(), self._mask)
         self._maskers.append((stream, made))
         return made
 
@@ -76,9 +76,9 @@ class Masking:
         )
 
 
-def _list_code_page_forms(values: Mapping[str, bytes]) -> list[Hidden]:
-    """The values in the legacy encodings that Windows programs use for pipes: cmd.exe and Python, for example."""
-    forms: list[Hidden] = []
+def list_forms(values: Mapping[str, bytes]) -> list[Hidden]:
+    """The forms to mask; on Windows also in the legacy encodings that cmd.exe and Python, say, use for pipes."""
+    forms = [*hidden(values)]
     if sys.platform == "win32":
         from ..transports.supervision.windows_streams import encode_in_code_pages
 

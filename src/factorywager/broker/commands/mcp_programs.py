@@ -8,9 +8,8 @@ from codecs import getincrementaldecoder
 from typing import TYPE_CHECKING, Final
 
 from ...flow import Deadline
-from ...matching.hidden import hidden
 from ...matching.masker import Masker
-from ...running.masking import finder
+from ...running.masking import finder, list_forms
 from ...transports.child import Child
 from ...transports.processes import Command
 
@@ -34,7 +33,7 @@ class AgentOutput:
     """
 
     def __init__(self, values: Mapping[str, bytes]) -> None:
-        forms = hidden(values)
+        forms = list_forms(values)
         self._as_written, self._as_read = Masker(forms, finder()), Masker(forms, finder())
         self._decoder = getincrementaldecoder("utf-8")("replace")
         self._begun = ""

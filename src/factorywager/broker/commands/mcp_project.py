@@ -13,7 +13,7 @@ from ...model.settings import BROKER
 from ...project import current
 from ...project.delivery import check_declared
 from ...project.outcome import ValueStatus, wipe
-from ...running.environment import is_secret
+from ...running.environment import inherited, is_secret
 from ...transports.processes import IMPORT_PATH, python
 
 if TYPE_CHECKING:
@@ -105,7 +105,7 @@ class AgentProject:
             session.close()
         values = {
             name.decode(errors="backslashreplace"): value
-            for name, value in os.environb.items()
+            for name, value in inherited().items()
             if is_secret(name, value)
         }
         if BROKER in os.environ:  # then these are placeholders

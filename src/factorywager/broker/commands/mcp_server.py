@@ -18,7 +18,7 @@ try:
     from mcp_types import ToolAnnotations
     from pydantic import BaseModel, Field
 except ImportError:
-    raise UnavailableError("agents need an implementation of their protocol", hint=with_extra("agents")) from None
+    raise UnavailableError("the MCP server requires the `agents` extra", hint=with_extra("agents")) from None
 
 from ... import __version__
 from ...transports.processes import IMPORT_PATH, python

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from ...broker.process import BrokerProcess
 from ...cli.output import is_new
-from ...errors import ArgumentValueError, PlatformError
+from ...errors import ArgumentValueError
 from ...model import Secret
 from ...model.settings import BROKER
 from ...project.location import here
@@ -20,6 +20,7 @@ from .run_notes import is_typed, warn_once
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
+    from ...broker.thread import BrokerThread
     from ...cli.session import Session
     from ...flow import Flow
     from ...project.dotenv.delivery import Request
@@ -47,8 +48,6 @@ class BrokeredRun:
                 "this program runs behind a broker already",
                 hint="leave --broker out: the command gets placeholders, too",
             )
-        if os.name == "nt":
-            raise PlatformError("--broker is not made for Windows yet", hint="use it in WSL")
         self._session = session
         self._options = options
         self._project: Project | None = None
@@ -62,7 +61,13 @@ class BrokeredRun:
 
             self._containment = Containment()
         listener = None if self._containment is None else self._containment.network.listener
-        self._process = BrokerProcess(os.environ, debug=session.settings.debug, listener=listener)
+        self._broker: BrokerProcess | BrokerThread
+        if os.name == "nt":
+            from ...broker import thread
+
+            self._broker = thread.BrokerThread(debug=session.settings.debug)
+        else:
+            self._broker = BrokerProcess(os.environ, debug=session.settings.debug, listener=listener)
 
     @property
     def given(self) -> frozenset[str]:
@@ -158,8 +163,10 @@ class BrokeredRun:
         ]
         tls_variables = select_tls_variables({**parent, **prepared.environment})
         document = {**self._document(program), "tls_variables": tls_variables}
-        answer = self._process.hand_over(document)  # last, because the broker takes a while to start
-        self._held, self._authorities = self._process.leave(), answer.file
+        answer = self._broker.hand_over(document)  # last, because the broker takes a while to start
+        self._authorities = answer.file
+        if isinstance(self._broker, BrokerProcess):
+            self._held = self._broker.leave()
         rules = [rule for name in self._placeholders for rule in declarations[name].requests]
         environment = through(environment, answer.proxy, answer.file, answer.replaced, rules)
         for variable, mark in self._placeholders.items():
@@ -193,7 +200,7 @@ class BrokeredRun:
         return self._containment.around(program, paths, self._held)
 
     def close(self) -> None:
-        self._process.close()
+        self._broker.close()
         if self._containment is not None:
             self._containment.network.close()
 
@@ -245,7 +252,8 @@ class BrokeredRun:
         for text in warnings:
             warn_once(output, text)
         if self._containment is None and is_new("a program behind the broker can ask the store", mark=True):
-            output.note(f"{program} can still ask the store, which `--contain` prevents")
+            remedy = ", which `--contain` prevents" if sys.platform == "linux" else ""
+            output.note(f"{program} can still ask the store{remedy}")
 
 
 def _placeholder(declaration: Declaration, value: bytes | None) -> str:

@@ -1,0 +1,34 @@
+"""What the broker says on systems other than Linux."""
+
+from __future__ import annotations
+
+from types import SimpleNamespace
+
+import pytest
+
+from factorywager.broker import refusal
+from harness.command_line import CommandLine
+
+
+@pytest.mark.long
+def test_contain_fails_on_macos_and_is_not_recommended_there(command: CommandLine) -> None:
+    (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n')
+    done = command.on_a_mac("run", "--broker", "--contain", "--", "echo", "started")
+    assert (done.status, done.out) == (17, b"")
+    assert "--contain is only available on Linux" in done.err
+    assert "use --broker without --contain" in done.err
+    done = command.on_a_mac("run", "--broker", "--", "echo", "started")
+    assert (done.status, done.out, done.err) == (0, b"started\n", "echo can still ask the store\n")
+
+
+@pytest.mark.parametrize(
+    ("path", "is_offered"),
+    [("/a&b", True), ("/a%2Fb%2Fc", True), ("/a'b", True), ('/a"b', False), ("/$(b)", False), ("/%PATH%", False)],
+)
+def test_a_rule_is_offered_on_windows_only_if_both_shells_take_it_literally(
+    path: str, is_offered: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The agent chooses the path, and the user pastes the command."""
+    monkeypatch.setattr(refusal, "os", SimpleNamespace(name="nt"))
+    command = refusal.spell_rule_command("TOKEN", f"GET a.test{path}")
+    assert command == (f'factorywager rule add TOKEN "GET a.test{path}"' if is_offered else "")
