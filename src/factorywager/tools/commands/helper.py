@@ -38,6 +38,12 @@ def run(session: Session, options: Options) -> Result[None]:
     session.output.quiet = True  # tools show on every call what is written to standard error
     session.purpose = options.tool
     session.output.as_json = False  # the tool's protocol sets the form of the answer
+    if options.tool == "askpass" and len(options.words) == 2:  # a prompt, which a server may write, is one word
+        from ..helpers.ssh_agent import ADD_KEY, add_key
+
+        if options.words[0] == ADD_KEY:
+            session.run(add_key(options.words[1], os.environ))
+            return Result()
     tool = registry.helper(options.tool)
     if hasattr(tool, "GREETING"):
         reply = _greeted(session, options, cast("Greets", tool))

@@ -117,7 +117,7 @@ def _reported(tool: str, options: Options, outcome: IntegrationOutcome) -> Resul
     notes += asked(tool, outcome, options.dry_run)
     if outcome.entry:
         store = f"--store {quote(options.store)} " if options.store else ""
-        line = f"factorywager set {store}--service com.factorywager.helpers {shown(outcome.entry)}"
+        line = f"factorywager set {store}--service com.factorywager.helpers {_quote_name(shown(outcome.entry))}"
         notes.append(f"the store has no credential for it yet: `{line}`")
     if outcome.advice:
         notes.append(shown(outcome.advice))
@@ -135,6 +135,11 @@ def _reported(tool: str, options: Options, outcome: IntegrationOutcome) -> Resul
         text="\n".join(lines) or None,
         note=notes,
     )
+
+
+def _quote_name(name: str) -> str:
+    """Double quotes work in sh, cmd.exe and PowerShell."""
+    return f'"{name}"' if any(each in name for each in " &'()") else name
 
 
 def _listed(session: Session) -> Result[Integrated | list[Integrable]]:

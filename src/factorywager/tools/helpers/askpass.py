@@ -47,6 +47,8 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
             if tool == "git":
                 places = up_to_host(unquote(f"{parts['scheme']}{place}"))
                 user = unquote(user) if user else None
+            elif tool == "ssh-key" and environment.get("APPDATA"):  # Windows
+                places = (spell_key(place),)
             elif tool == "ssh-key" and not place.startswith("/"):
                 places = (f"{environment.get('PWD', '')}/{place}",)
             elif not place:
@@ -57,6 +59,12 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
     if (found := _SUDO.fullmatch(prompt)) and (name := _named(found[1].split(), environment)):
         return Question("sudo", "get", (name,), required=True)
     raise ArgumentValueError("no stored value answers this question", hint="run the command at a terminal")
+
+
+def spell_key(path: str) -> str:
+    r"""One spelling of a key's path on Windows: ssh shows ``C:\Users\a/.ssh/id``, and Git's ``/c/Users/a/.ssh/id``."""
+    path = re.sub(r"(?<=[^/])/+", "/", path.replace("\\", "/"))
+    return re.sub(r"^(?:/([a-zA-Z])|([a-zA-Z]):)/", lambda drive: f"{(drive[1] or drive[2]).upper()}:/", path)
 
 
 def _named(words: Sequence[str], environment: Mapping[str, str]) -> str | None:

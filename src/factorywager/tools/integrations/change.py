@@ -5,6 +5,7 @@ The call shows that the tool gets the login from the store, before the old place
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Callable, Collection, Mapping, Sequence
 from shlex import quote
@@ -51,19 +52,31 @@ def directories(paths: str, environment: Mapping[str, str]) -> list[str]:
 
 
 def starter(path: str, text: str | None, program: str, beginning: str = ALONE) -> str:
-    """The file at the path by which a tool starts our program: a script, and on Windows the program itself.
+    """The file at the path by which a tool starts our program: a script, and on Windows a copy of the program.
 
     The script also finds a program that was installed anew elsewhere, as with another version of Python.
 
     Raises:
-        NotFoundError: it is not there, and only the user can copy it.
+        NotFoundError: the program is no executable that could be copied.
     """
     if not path.endswith(".exe"):
         name = program.rpartition("/")[2]
         return f'{beginning}program={quote(program)}\n[ -x "$program" ] || program={name}\nexec "$program" "$@"\n'
     if text is None:
-        raise NotFoundError(f"{path}: there is no such program", hint=f"copy {program} there, then run this again")
+        from ...transports.files.exchange import read_if_there
+        from ...transports.files.reading import FileKind
+
+        # an installer's launcher has the path of its Python, so it works under any name and in any directory
+        launcher = read_if_there(os.path.realpath(program), FileKind("a program", 16 << 20))
+        if not is_executable(launcher):
+            raise NotFoundError(f"{path}: there is no such program", hint=f"copy {program} there, then run this again")
+        return (launcher or b"").decode("utf-8", "surrogateescape")
     return text
+
+
+def is_executable(content: bytes | None) -> bool:
+    """Whether it is a program for Windows, and not a text."""
+    return content is not None and content.startswith(b"MZ") and b"\0" in content
 
 
 def appended(text: str | None, block: str) -> str:

@@ -16,11 +16,11 @@ from ...transports.files.reading import FileKind
 from ...transports.files.writing import rehearse_over
 from ...transports.processes import find
 from .. import registry
+from .change import ToolChange, is_executable
 from .difference import shown, taken_back
 
 if TYPE_CHECKING:
     from ..interfaces import Integrable, Layered
-    from .change import ToolChange
 
 CONFIGURATION: Final = FileKind("a configuration", 16 << 20, Failures(hints={ConflictError: "run this again"}))
 
@@ -34,6 +34,8 @@ class Changed(NamedTuple):
 
     def difference(self, *, back: bool = False) -> list[str]:
         """See `difference.shown`; of a change that is taken ``back``, the values that return are hidden."""
+        if is_executable(self.after or self.before):
+            return [f"{'+' if self.after else '-'} (a copy of factorywager's program)"]
         before, after = ((text or b"").decode("utf-8", "replace") for text in (self.before, self.after))
         return shown(after, before, "+-") if back else shown(before, after)
 

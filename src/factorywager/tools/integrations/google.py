@@ -13,6 +13,7 @@ from typing import Final
 from ...errors import ArgumentValueError, NotFoundError
 from ..helpers.question import entry_name
 from .change import Exists, LoginCall, ToolChange, ToolLogin, json_object, taken, written_json
+from .windows import use_slashes
 
 PROGRAM: Final = "factorywager"
 
@@ -40,7 +41,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         )
         raise error
     name = places[0] if places else "default"
-    command = f"{shlex.quote(program)} helper google {shlex.quote(name)}"
+    command = f"{shlex.quote(use_slashes(program))} helper google {shlex.quote(name)}"
     source = {"executable": {"command": command, "timeout_millis": _PATIENCE}}
     if document.get("credential_source") == source:
         return ToolChange(texts)

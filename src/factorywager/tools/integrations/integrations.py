@@ -33,7 +33,7 @@ from ...transports.files.exchange import read_if_there
 from .. import registry
 from ..passwords import Passwords
 from .asking import Asked, Asking, said
-from .change import SHARED, LoginCall, ToolChange, ToolLogin
+from .change import SHARED, LoginCall, ToolChange, ToolLogin, is_executable
 from .files import CONFIGURATION, Changed, draft_of, plan_change, put, rehearse, restored, startable, tool_paths
 
 
@@ -358,6 +358,7 @@ class Integrations:
 
 
 _KEPT: Final = ("before", "after")
+_KEYRING_MODULE: Final = b"factorywager.contrib.keyring_command"
 
 
 def _of_others(tool: str, journals: Sequence[Journal[IntegratedFile]]) -> set[str]:
@@ -375,4 +376,5 @@ def _bytes(value: Secret) -> bytes:
 
 
 def _is_shared(text: bytes | None) -> bool:
-    return text is not None and text.startswith(SHARED.encode())
+    """Whether it is our ``keyring``, which pip and uv both start: a script, or on Windows a launcher."""
+    return text is not None and (text.startswith(SHARED.encode()) or (is_executable(text) and _KEYRING_MODULE in text))

@@ -46,6 +46,9 @@ _PLUGIN: Final = """exec:
 
 def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence[str]:
     """The files of ``KUBECONFIG``, all of which kubectl reads."""
+    if environment.get("APPDATA"):  # on Windows, the first home that has the file (client-go, util/homedir)
+        homes = (environment.get("HOME"), environment.get("HOMEDRIVE", "") + environment.get("HOMEPATH", ""))
+        home = next((each for each in homes if each and exists(f"{each}/.kube/config")), home)
     return directories(environment.get("KUBECONFIG", ""), environment) or [f"{home}/.kube/config"]
 
 

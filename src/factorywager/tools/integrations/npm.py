@@ -9,6 +9,7 @@ do, since `npm config set` and `npm login` write the file anew without any.  Wit
 from __future__ import annotations
 
 import re
+import sys
 from collections.abc import Mapping, Sequence
 from typing import Final
 
@@ -16,6 +17,7 @@ from ...model import Ref
 from ...model.home import config_directory
 from ...model.ref import HELPERS
 from ...model.reference import SCHEME, written
+from ...transports.processes import python
 from ..helpers.question import entry_name, place_and_user
 from .change import Exists, LoginCall, ToolChange, ToolLogin, appended, prints, taken
 
@@ -26,12 +28,15 @@ HUB: Final = "registry.npmjs.org"
 _LINE: Final = re.compile(r"^(//(\S+?)/?:(_authToken|_auth|_password)[ \t]*=[ \t]*)(\S.*?)([ \t\r]*)$", re.MULTILINE)
 # What earlier versions wrote in the place of the value: a variable that is named like the reference.
 _NAMED: Final = re.compile(rf"\$\{{({SCHEME}[^${{}}?]+)\?\}}")
+_PRINTENV: Final = "import os, sys; sys.stdout.buffer.write(os.fsencode(os.environ[sys.argv[1]]))"
 
 
 def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence[str]:
     """The list of logins, and the user's file."""
     named = environment.get("NPM_CONFIG_USERCONFIG") or environment.get("npm_config_userconfig")
     own = config_directory(environment) or f"{home}/.config/factorywager"
+    if environment.get("APPDATA"):  # on Windows too, npm prefers HOME (@npmcli/config, loadHome)
+        home = environment.get("HOME") or home
     return (f"{own}/npmrc", named or f"{home}/.npmrc")
 
 
@@ -76,10 +81,11 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
     reference = variables(texts[0] or "", texts[1] or "")[f"npm_config_//{place}/:{key}"]
     shows = prints(login.value)
     name = f"npm_config_{key}"  # a shell would drop one with slashes, and our program may be started by a script
-    return (
-        LoginCall(("factorywager", "run", "--", "printenv", name), shows, environment={name: reference}),
-        LoginCall(("factorywager", "get", reference), shows),  # Windows has no printenv
-    )
+    if sys.platform == "win32":  # it has no printenv
+        argv, shown = python("-c", _PRINTENV, name), "factorywager run"
+    else:
+        argv, shown = ["printenv", name], ""
+    return (LoginCall(("factorywager", "run", "--", *argv), shows, environment={name: reference}, name=shown),)
 
 
 def registry(place: str) -> str:

@@ -35,7 +35,7 @@ if not provider.has_keyring:
     sys.exit("pip finds no command `keyring` outside of its own environment")
 print((provider.get_auth_info(*sys.argv[1:]) or ("", ""))[1])
 """
-_NO_PIP: Final = 3
+_NO_PIP: Final = (3, 9009)  # the second is that of Windows' python3.exe, which only points to the Microsoft Store
 _PYTHONS: Final = ("python3", "python")  # the first of the path has the pip of the path
 _HINT: Final = (
     "update pip if it is older than 23.1; install factorywager outside of this environment (`uv tool install`), or "
@@ -95,5 +95,5 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
     shows, asked = prints(login.value), (login.entry, login.user)
     name = f"keyring get {login.entry} {login.user}"
-    own = (LoginCall((each, "-c", _ASK, *asked), shows, unknown=(_NO_PIP,), name=name, hint=_HINT) for each in _PYTHONS)
+    own = (LoginCall((each, "-c", _ASK, *asked), shows, unknown=_NO_PIP, name=name, hint=_HINT) for each in _PYTHONS)
     return (*own, LoginCall(("keyring", "get", *asked), shows))

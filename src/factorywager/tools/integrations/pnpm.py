@@ -16,6 +16,7 @@ from ...formats.npmrc import value_of
 from ..helpers.question import entry_name, place_and_user
 from . import npm
 from .change import Exists, LoginCall, ToolChange, ToolLogin, appended, prints, taken
+from .windows import shorten_directory, use_slashes
 
 PROGRAM: Final = npm.PROGRAM
 
@@ -41,6 +42,7 @@ def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence
 
 
 def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
+    program = use_slashes(shorten_directory(program) if " " in program else program)
     if " " in program:
         raise ArgumentValueError("pnpm takes no program whose path has a space", hint="install factorywager elsewhere")
     own, listed, shared = (text or "" for text in texts)

@@ -2,6 +2,7 @@
 
 ``SSH_ASKPASS_REQUIRE=force`` in the whole environment would take every question away from the terminal, that about an
 unknown host too.  Instead ssh's own file runs a command (``Match exec``, ssh_config(5)), which alone has the variable.
+On Windows that command is our own program: see `helpers.ssh_agent`.
 """
 
 from __future__ import annotations
@@ -11,10 +12,13 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from ...errors import ArgumentValueError, NotFoundError
+from ..helpers import ssh_agent
+from ..helpers.askpass import spell_key
 from ..helpers.question import entry_name
 from .change import Exists, LoginCall, ToolChange, ToolLogin, appended, prints
+from .windows import is_windows_path, shorten_directory, use_slashes
 
-PROGRAM: Final = "factorywager-askpass"
+PROGRAM: Final = ssh_agent.PROGRAM
 
 _KEYS: Final = ("id_ed25519", "id_ecdsa", "id_rsa")
 _PLAIN: Final = re.compile(r"/[\w@+=:,./-]+")  # what neither ssh nor a shell reads as anything else
@@ -22,6 +26,11 @@ _PLAIN: Final = re.compile(r"/[\w@+=:,./-]+")  # what neither ssh nor a shell re
 _BLOCK: Final = (
     "Match exec \"sh -c 'ssh-add -qT {key}.pub 2>/dev/null; [ $? = 1 ] && "
     "SSH_ASKPASS_REQUIRE=force SSH_ASKPASS={program} ssh-add -q {key}; true'\"\n"
+)
+_PLAIN_ON_WINDOWS: Final = re.compile(r"[\w:/.~@+-]+")  # the same for cmd.exe
+_WINDOWS_ADVICE: Final = (
+    "ssh needs a running agent. Windows has one, the service ssh-agent, which is disabled by default and keeps a key "
+    "until `ssh-add -d` removes it"
 )
 
 
@@ -37,6 +46,10 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         keys = [path.removesuffix(".pub") for path, key in zip(paths[1:], public, strict=True) if key is not None]
     if not keys:
         raise NotFoundError("there is no key that ssh tries by itself", hint="name the file of a key")
+    if is_windows_path(program):
+        for key in keys:
+            text = appended(text, _build_windows_line(program, key))
+        return ToolChange((text, *public), entry=entry_name("ssh-key", spell_key(keys[0])), advice=_WINDOWS_ADVICE)
     for each in (program, *keys):
         if not _PLAIN.fullmatch(each):
             raise ArgumentValueError(
@@ -47,9 +60,24 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     return ToolChange((text, *public), entry=entry_name("ssh-key", keys[0]))
 
 
+def _build_windows_line(program: str, key: str) -> str:
+    if not is_windows_path(key):
+        raise ArgumentValueError(f"{key}: expected the absolute path of a key", hint="begin it with the drive letter")
+    command = use_slashes(program)
+    if not _PLAIN_ON_WINDOWS.fullmatch(command):
+        command = use_slashes(shorten_directory(program))
+    if not _PLAIN_ON_WINDOWS.fullmatch(command):  # by its name, cmd.exe would look for it in the current directory
+        raise ArgumentValueError(
+            f"{program}: ssh cannot start a path with spaces or punctuation, and this one has no short (8.3) name",
+            hint="install factorywager in a directory such as C:\\tools, then run this again",
+        )
+    return f'Match exec "{command} {ssh_agent.ADD_KEY} {ssh_agent.encode_path(spell_key(key))}"\n'
+
+
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
     key = login.entry.removeprefix("ssh-key:")
     said = re.search(rf"SSH_ASKPASS=(\S+) ssh-add -q {re.escape(key)};", texts[0] or "")
+    said = said or re.search(rf'"(\S+) {ssh_agent.ADD_KEY} {re.escape(ssh_agent.encode_path(key))}"', texts[0] or "")
     question = f"Enter passphrase for {key}: "
     return (
         LoginCall(
