@@ -170,9 +170,10 @@ class Log:
             while writer is None:
                 if deadline.passed:
                     self._impatient_until = monotonic() + _IMPATIENT
+                    where = "in Task Manager" if os.name == "nt" else "`ps` shows state T"
                     raise DeadlineError(
                         "timed out while another process held the audit log",
-                        hint="look for a stopped process (`ps` shows state T), and end it or let it go on",
+                        hint=f"look for a stopped process ({where}), and end it or let it go on",
                         store=STORE,
                     )
                 yield Pause(_PAUSE)

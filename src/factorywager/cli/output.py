@@ -174,13 +174,13 @@ class Output:
 
     def note(self, text: str) -> None:
         if not self.quiet:
-            say(fitted(shown(text), 2))
+            say(fitted(shown(name_program(text)), 2))
 
     def warning(self, text: str) -> None:
         """Print each text once, however often it comes up."""
         if not self.quiet and text not in self._warned:
             self._warned.add(text)
-            say(_labelled("warning:", YELLOW, shown(in_options(text))))
+            say(_labelled("warning:", YELLOW, shown(name_program(in_options(text)))))
 
     @contextmanager
     def showing_warnings(self, *, mark: bool, fallback: str | None = None) -> Iterator[None]:
@@ -231,10 +231,10 @@ class Output:
 
     def failure(self, text: str, hint: str | None) -> None:
         # an error about many things has one of them on a line, indented; any other line break is escaped
-        first, *rest = map(shown, text.split("\n  "))
+        first, *rest = map(shown, name_program(text).split("\n  "))
         say("\n".join([_labelled("error:", RED, first), *(fitted(f"  {each}", 4) for each in rest)]))
         if hint is not None:
-            say(_labelled("hint:", CYAN, shown(in_options(hint))))
+            say(_labelled("hint:", CYAN, shown(name_program(in_options(hint)))))
 
 
 def _labelled(label: str, colour: str, text: str) -> str:
@@ -316,6 +316,18 @@ def in_options(text: str) -> str:
 
     named = rf"\(({'|'.join(OPTIONS)})(?:=|(?=\))|(?<==))(\)?)"
     return re.sub(named, lambda found: f"({OPTIONS[found[1]]}{found[2] or ' '}", text)
+
+
+def name_program(text: str) -> str:
+    """Advice for people, with ``factorywager`` for ``fw`` on Windows, unless the user typed ``fw``.
+
+    In PowerShell, ``fw`` is an alias of Format-Wide: ``fw import`` prints nothing and succeeds.
+    """
+    if sys.platform != "win32" or os.path.basename(sys.argv[0]).lower() in ("fw", "fw.exe"):
+        return text
+    import re
+
+    return re.sub(r"(?m)(^|`|: |  )fw (?=[a-z])", r"\1factorywager ", text)
 
 
 def is_new(text: str, *, mark: bool) -> bool:

@@ -88,7 +88,7 @@ GROUPS: Final = MappingProxyType(
         "The vault": {
             "vault init": "create the vault and choose where its key is kept",
             "vault status": "show where the vault is and how its key is kept",
-            "vault unlock": "keep the vault open for a while",
+            "vault unlock": "keep the vault open for a while (Linux only)",
             "vault lock": "lock the vault now",
             "vault rekey": "give the vault a new key",
             "vault repair": "save what can be read of a damaged vault",

@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 from collections.abc import Mapping
 from functools import cached_property
-from shlex import quote
 from typing import TYPE_CHECKING, Any, Final, NoReturn, TypeVar, cast
 
 from ..errors import (
@@ -311,7 +310,11 @@ class Session:
     @property
     def store_option(self) -> str:
         """What names the store in a command that the user is to type: `` --store team``, or nothing."""
-        return "" if self.other_store is None else f" --store {quote(self.other_store)}"
+        if self.other_store is None:
+            return ""
+        from ..model.shell import quote_argument
+
+        return f" --store {quote_argument(self.other_store)}"
 
     def ref(self, name: str) -> Ref:
         """The entry of that name in this run's service, or the one that a reference (``fw://SERVICE/NAME``) names.

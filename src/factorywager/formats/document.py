@@ -7,6 +7,7 @@ marker in each place and reads the file again, and a value whose marker does not
 from __future__ import annotations
 
 import re
+import sys
 from bisect import bisect_right
 from collections.abc import Callable, Iterable, Mapping
 from functools import cached_property
@@ -37,7 +38,12 @@ _WIDE_MARKS: Final = {b"\xff\xfe": "utf-16-le", b"\xfe\xff": "utf-16-be"}
 _CONTROL: Final = re.compile(r"[\0-\x08\x0e-\x1f]")
 _SAVE: Final = "save it as UTF-8, for instance"
 _CODE_PAGE: Final = f"{_SAVE} with: iconv -f WINDOWS-1252 -t UTF-8 (Western Europe's; others have other code pages)"
-WITHOUT_MARK: Final = "remove it, for instance with: sed -i '1s/^\\xef\\xbb\\xbf//' FILE"
+_NOTEPAD: Final = f"{_SAVE} in Notepad: File, Save as, Encoding"
+_ON_WINDOWS: Final = sys.platform == "win32"  # which has no iconv, perl or tr
+_STRIP_MARK: Final = "remove it, for instance with: perl -pi -e 's/^\\xef\\xbb\\xbf//' FILE"  # BSD sed has no \x
+WITHOUT_MARK: Final = f"{_NOTEPAD} (not UTF-8 with BOM)" if _ON_WINDOWS else _STRIP_MARK
+_WITHOUT_NUL: Final = "remove it in an editor" if _ON_WINDOWS else "remove it, with: tr -d '\\000'"
+_WITH_NEWLINES: Final = "convert it in an editor" if _ON_WINDOWS else "convert it, for instance with: tr '\\r' '\\n'"
 # Marks that a web page, a chat or a word processor leaves in copied text, in places where a format has signs.
 _COPIED: Final = (
     (re.compile(r"\s*```"), "this line is the fence of a code block, and no part of the file: remove it"),
@@ -109,7 +115,7 @@ class Document:
         if "\0" in self.text:
             if len(_CONTROL.findall(self.text)) * 10 > len(self.text):
                 raise CorruptError(f"{file}: {_BINARY}")
-            self.refuse(self.text.index("\0"), "there is a NUL character", "remove it, with: tr -d '\\000'")
+            self.refuse(self.text.index("\0"), "there is a NUL character", _WITHOUT_NUL)
 
     @cached_property
     def _line_begins(self) -> list[int]:
@@ -145,7 +151,7 @@ class Document:
             CorruptError: they end so.
         """
         if "\n" not in self.text and "\r" in self.text.strip():
-            self.refuse(0, "its lines end in a carriage return only", "convert it, for instance with: tr '\\r' '\\n'")
+            self.refuse(0, "its lines end in a carriage return only", _WITH_NEWLINES)
 
     def misread(self, line: int, what: str, hint: str | None = None) -> NoReturn:
         """Refuse a line that is not of the format, or the one above it if that has marks that belong into no format.
@@ -177,8 +183,8 @@ def not_utf8(raw: bytes) -> tuple[str, str]:
     """
     encoding = _wide(raw)
     if encoding is None:
-        return "this is not UTF-8 text", _CODE_PAGE
-    return f"this is {encoding} text", f"{_SAVE} with: iconv -f {encoding} -t UTF-8"
+        return "this is not UTF-8 text", _NOTEPAD if _ON_WINDOWS else _CODE_PAGE
+    return f"this is {encoding} text", _NOTEPAD if _ON_WINDOWS else f"{_SAVE} with: iconv -f {encoding} -t UTF-8"
 
 
 def _wide(raw: bytes) -> str | None:

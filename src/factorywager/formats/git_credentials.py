@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import sys
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
@@ -84,7 +85,8 @@ def _lines(document: Document) -> Iterator[_Line]:
         if url is None:
             document.refuse(line.start(), "this is not a URL with a user and a password", _IGNORED)
         if line[0] != line[0].rstrip():
-            hint = "remove it, for instance with: sed -i 's/[[:space:]]*$//' FILE"
+            how = "with: sed -i 's/[[:space:]]*$//' FILE" if sys.platform == "linux" else "in an editor"
+            hint = f"remove it, for instance {how}"
             document.refuse(line.start(), "git reads the white space at its end as part of the host", hint)
         try:
             user, password, place = (unquote_to_bytes(url[part]).decode() for part in ("user", "password", "place"))

@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, Final
 
 from ..errors import ArgumentValueError, CorruptError, UnavailableError
+from ..model.shell import redirect_input
 from . import csv, keepass, registry
 from .document import Document
 from .json_text import parsed
@@ -22,7 +23,7 @@ if TYPE_CHECKING:
 
 _ONE_BY_ONE: Final = "store its secrets one by one: factorywager set NAME"
 _HINT: Final = f"name it (format=NAME), one of: {', '.join(registry.NAMES)}; or {_ONE_BY_ONE}"
-_WHOLE_HINT: Final = "store it whole: fw set NAME < FILE"
+_WHOLE_HINT: Final = f"store it whole: {redirect_input('fw set NAME')}"
 
 _WHOLE: Final = {
     re.compile(r"\s*-----BEGIN "): "a PEM file",

@@ -267,7 +267,12 @@ def _system(operations: Operations) -> list[Diagnosis]:
         Diagnosis("ok", "python", f"{platform.python_version()} at {sys.executable}"),
         Diagnosis("ok", "locked memory", "secrets are kept out of swap and core dumps")
         if locked
-        else Diagnosis("note", "locked memory", "the system refuses it; secrets may reach swap", "raise `ulimit -l`"),
+        else Diagnosis(
+            "note",
+            "locked memory",
+            "the system refuses it; secrets may reach swap",
+            None if os.name == "nt" else "raise `ulimit -l`",
+        ),
         Diagnosis("ok", "prompts", "may be shown")
         if operations.interactive
         else Diagnosis("ok", "prompts", "are never shown (no terminal or display, or switched off)"),

@@ -19,6 +19,7 @@ from ..errors import (
 )
 from ..flow import Flow
 from ..model import Secret
+from ..model.shell import format_clock_advice
 from ..stores.aws.forms import FormClient, element
 from ..stores.aws.identity import TOKENS, AwsAccess, AwsIdentity
 from ..stores.aws.stored_key import stored_key
@@ -44,7 +45,7 @@ _REFUSALS: Final[tuple[tuple[str, type[FactoryWagerError], str, str], ...]] = (
         "RequestExpired|RequestTimeTooSkewed|Signature expired|Signature not yet current",
         AuthenticationError,
         "AWS gives no {what}, because this machine's clock is wrong",
-        "set it: `timedatectl set-ntp true`",
+        format_clock_advice(),
     ),
     (
         "^ExpiredToken",

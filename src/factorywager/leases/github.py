@@ -31,6 +31,7 @@ from ..errors import (
 from ..flow import Flow, Pause
 from ..model import Secret
 from ..model.named_tuple import NamedTuple
+from ..model.shell import format_clock_advice, redirect_input
 from ..stores.origin import origin
 from ..stores.remote import Quiet, insist
 from ..stores.store import Terms
@@ -202,7 +203,7 @@ class GitHubLender(TimedLender):
         if answer.status == 401 and "claim ('" in answer.message:
             return AuthenticationError(
                 f"this machine's clock is {_difference(time.time() - answer.headers.now)} GitHub's",
-                hint="set it: `timedatectl set-ntp true`",
+                hint=format_clock_advice(),
             )
         if "Integration" in answer.message:
             return NotFoundError(f"GitHub knows no app {app}", hint="the app's page shows its client ID")
@@ -282,9 +283,10 @@ def private_key(saved: Secret) -> RSAPrivateKey:
     except (ValueError, TypeError, UnsupportedAlgorithm):
         key = None
     if not isinstance(key, RSAPrivateKey):
+        command = redirect_input("factorywager set github-app", "NAME.private-key.pem")
         raise ArgumentValueError(
             "`auth.key` does not lead to the private key of a GitHub App",
-            hint="store the file that the app's page gave you: `factorywager set github-app < NAME.private-key.pem`",
+            hint=f"store the file that the app's page gave you: `{command}`",
         )
     return key
 

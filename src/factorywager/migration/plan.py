@@ -9,7 +9,6 @@ from codecs import BOM_UTF8
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from enum import StrEnum
-from shlex import quote
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 from ..errors import ArgumentValueError, ConflictError, CorruptError
@@ -18,6 +17,7 @@ from ..formats.found import Found, Slot, rewritten
 from ..ledger.fingerprints import Fingerprints
 from ..model import Ref, Secret
 from ..model.reference import is_reference, parse, written
+from ..model.shell import quote_argument
 from ..operations import Operations
 from ..project.manifest_file import ManifestChange
 from ..project.value_files import ValueFile
@@ -271,7 +271,8 @@ def _text(plan: MigrationPlan, step: MigrationStep) -> str:
     if not step.found.places:
         raise ArgumentValueError(
             f"{step.source.given}: {step.found.key} cannot be taken out of such a file",
-            hint=f"leave it out (without={quote(step.found.key)}), or keep all values in the file (treatment=keep)",
+            hint=f"leave it out (without={quote_argument(step.found.key)}), "
+            "or keep all values in the file (treatment=keep)",
         )
     return written(Ref(plan.service, step.name), plan.provider) if plan.treatment is Treatment.REPLACE else ""
 

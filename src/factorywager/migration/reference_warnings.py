@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 from collections.abc import Container, Iterable
 from contextlib import suppress
-from shlex import quote
 from typing import TYPE_CHECKING
 
 from ..errors import FactoryWagerError, UnavailableError
@@ -54,7 +53,9 @@ def _warn(session: Session, ref: Ref, *, purging: bool, instead: str | None) -> 
     except FactoryWagerError as error:  # records that cannot be opened do not stop a deletion
         session.output.warning(f"files may refer to {ref}, which cannot be looked up: {error}")
         return
-    store = "" if session.options.store is None else f" --store {quote(session.options.store)}"
+    from ..model.shell import quote_argument
+
+    store = "" if session.options.store is None else f" --store {quote_argument(session.options.store)}"
     for file, run in found:
         if instead is not None:
             if not _is_imported(session, file):  # those lines follow the manifest

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterator, Mapping, Sequence
 from contextlib import suppress
-from shlex import quote
 from typing import Final, NamedTuple
 
 from ..detection.common_words import is_ordinary
@@ -18,6 +17,7 @@ from ..formats.document import OTHERS_STAY
 from ..formats.found import Found, ValueOrigin
 from ..model import standard_names
 from ..model.reference import is_reference, parse
+from ..model.shell import quote_argument
 from ..operations import Operations
 from ..project import other_names
 from ..project.dotenv.file_names import is_example
@@ -288,7 +288,7 @@ def _clash(clashes: Sequence[tuple[ChosenValue, ChosenValue]], *, declared: bool
         apart = "" if declared else ", each into a service of its own (service=)"
         hint = f"migrate the files one after the other{apart}"
     else:
-        hint = f"name one of them (names={quote(key)}=NAME), or leave it out (without={quote(key)})"
+        hint = f"name one of them (names={quote_argument(key)}=NAME), or leave it out (without={quote_argument(key)})"
     return ConflictError(f"{'; '.join(said)}: nothing was migrated", hint=hint)
 
 

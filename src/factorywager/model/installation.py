@@ -142,8 +142,6 @@ def _pip(command: str) -> list[str]:
 
 def _line(*words: str) -> str:
     """A line for this system's shell."""
-    from shlex import quote
+    from .shell import join_command
 
-    if os.name != "nt":
-        return " ".join(map(quote, words))
-    return " ".join(f'"{word}"' if re.search(r"[^\w./\\:-]", word) else word for word in words)
+    return join_command(words)

@@ -130,16 +130,19 @@ def encodable(text: str) -> bool:
 
 def typed(ref: Ref) -> str:
     """An entry as arguments of a command, for a hint: quoted for a shell, and behind ``--`` if it begins with ``-``."""
-    from shlex import quote
+    from .shell import quote_argument
 
-    return f"--service {quote(ref.service)} {'-- ' if ref.name.startswith('-') else ''}{quote(ref.name)}"
+    return (
+        f"--service {quote_argument(ref.service)} {'-- ' if ref.name.startswith('-') else ''}{quote_argument(ref.name)}"
+    )
 
 
 def listing(store: str, missing: Ref) -> str:
     """A hint for an entry that a store does not have."""
-    from shlex import quote
+    from .shell import quote_argument
 
-    return f"`factorywager list --store {quote(store)} --service {quote(missing.service)}` shows what there is"
+    where = f"--store {quote_argument(store)} --service {quote_argument(missing.service)}"
+    return f"`factorywager list {where}` shows what there is"
 
 
 def entry_name(variable: str) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from typing import TYPE_CHECKING
 
 from ..errors import ArgumentValueError
@@ -27,7 +28,8 @@ def require_storable(raw: Secret) -> Secret:
         elif not is_utf8(view):
             hint = "encode binary values, as base64 or hex"
             if sorted(view[:2]) == [0xFE, 0xFF]:  # the byte-order mark
-                hint = "convert it from UTF-16, for instance with: iconv -f UTF-16 -t UTF-8"
+                how = "in Notepad, by saving it as UTF-8" if os.name == "nt" else "with: iconv -f UTF-16 -t UTF-8"
+                hint = f"convert it from UTF-16, for instance {how}"
             problem = ArgumentValueError("the value is not UTF-8 text: nothing was stored", hint=hint)
         elif 0 in view:
             problem = ArgumentValueError(HAS_NUL)

@@ -6,13 +6,13 @@ import os
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from datetime import datetime, timedelta
-from shlex import quote
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ..backup import backups
 from ..errors import FactoryWagerError, NotFoundError
 from ..flow import Flow
 from ..model import Info, Ref
+from ..model.shell import quote_argument
 from ..operations import Operations
 from ..stores.provider import is_alone
 from .overview import Overview, with_copies
@@ -277,5 +277,5 @@ class Gathering:
 
 def _refusal(use: Use) -> str:
     times = {1: "once", 2: "twice"}.get(use.times, f"{use.times:,} times")
-    command = f"factorywager rule add {use.name} {quote(use.request)}"
+    command = f"factorywager rule add {use.name} {quote_argument(use.request)}"
     return f"`{command}` allows it; {use.request} was refused {times}"

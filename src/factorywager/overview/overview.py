@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence, Set
 from datetime import datetime
 from functools import cached_property
-from shlex import quote
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..health.attention import AttentionReason, Needy, attention
 from ..model import Info, Ref
+from ..model.shell import quote_argument
 from ..scan.finding import words_of
 
 if TYPE_CHECKING:
@@ -104,7 +104,7 @@ class Overview(OverviewParts):
     def words(self, ref: Ref) -> str:
         """An entry as a command takes it here: by its name alone, if that is enough."""
         is_plain = ref.service == next(iter(self.services), None) and not ref.name.startswith("-")
-        name = quote(ref.name) if is_plain else words_of(*ref)
+        name = quote_argument(ref.name) if is_plain else words_of(*ref)
         return f"{name}{self.option}"
 
 

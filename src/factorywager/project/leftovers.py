@@ -7,7 +7,6 @@ and under the name that `migrate` gives a variable.  A script that removes a lea
 from __future__ import annotations
 
 from contextlib import suppress
-from shlex import quote
 from typing import TYPE_CHECKING
 
 from ..errors import ConflictError, FactoryWagerError
@@ -56,7 +55,9 @@ def _find_leftover(session: Session, name: str, removed: Ref) -> tuple[str, str]
         is_here = operations.name == session.store
         ref = session.run(standing(operations, candidate))
         if not (is_here and ref == removed) and session.run(operations.exists(ref)):
-            store = session.store_option if is_here else f" --store {quote(operations.name)}"
+            from ..model.shell import quote_argument
+
+            store = session.store_option if is_here else f" --store {quote_argument(operations.name)}"
             shared = ", which all projects share" if ref.service == session.shared else ""
             command = f"fw {session.command}{store} {typed(ref)}"
             session.once(create_named_set).add((operations.name, ref))

@@ -90,11 +90,12 @@ def shared(session: Session, name: str) -> Ref | None:
 
 def words(session: Session, ref: Ref) -> str:
     """An entry as a command takes it here: by its name alone, if that is enough."""
-    from shlex import quote
-
+    from ..model.shell import quote_argument
     from ..scan.finding import words_of
 
-    name = quote(ref.name) if ref.service == session.service and not ref.name.startswith("-") else words_of(*ref)
+    name = (
+        quote_argument(ref.name) if ref.service == session.service and not ref.name.startswith("-") else words_of(*ref)
+    )
     return f"{name}{session.store_option}"
 
 

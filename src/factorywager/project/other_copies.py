@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from shlex import quote
 from typing import TYPE_CHECKING
 
 from ..errors import FactoryWagerError
+from ..model.shell import quote_argument
 from . import current
 
 if TYPE_CHECKING:
@@ -42,4 +42,4 @@ def _name_remotes(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> 
     for name, said in manifest.sync.items() if deletions else ():
         if said.get("direction") != "pull" and not (said["store"] == "team" and manifest.reads_team):
             verb, effect = ("plan", "shows what it still has") if True in deletions else ("apply", "updates it")
-            session.output.note(f"the remote {name} is unchanged: `fw sync {verb} {quote(name)}` {effect}")
+            session.output.note(f"the remote {name} is unchanged: `fw sync {verb} {quote_argument(name)}` {effect}")

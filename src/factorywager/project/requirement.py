@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping, Sequence
-from shlex import quote
 
 from ..errors import CorruptError, FactoryWagerError, NotFoundError, again
 from .manifest.compiled import Manifest
@@ -58,7 +57,9 @@ def check(manifest: Manifest, outcomes: Mapping[str, ValueOutcome], *, at_run: b
             break
     else:
         if names and not os.path.lexists(_FILE) and (other := find_in_main_work_tree(_FILE)) and _written(other, names):
-            hint = f"`cp {quote(other)} {_FILE}` gives this work tree the values of the main one"
+            from ..model.shell import format_copy
+
+            hint = f"`{format_copy(other, _FILE)}` gives this work tree the values of the main one"
     cause = next((each.error for each in failed if each.error is not None), None)
     if cause is not None:
         raise _like(cause, text) from cause

@@ -6,7 +6,6 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime
 from functools import cached_property
-from shlex import quote
 from typing import Final, NamedTuple
 
 from ..errors import FactoryWagerError
@@ -16,6 +15,7 @@ from ..model.ref import typed
 from ..model.reference import written
 from ..model.settings import Settings
 from ..model.several import Several
+from ..model.shell import quote_argument
 from ..operations import Operations
 from ..stores.team.file import FILE, STORE
 from . import known_copies
@@ -114,12 +114,13 @@ class TeamCopies:
 
     def spell_copy(self, pair: Pair, *, to_team: bool) -> str:
         """The command that gives one entry the value of the other."""
-        own = self.own.name if self._own_store == "auto" else quote(self._own_store)
+        own = self.own.name if self._own_store == "auto" else quote_argument(self._own_store)
         if to_team:
             source, target, stores = pair.own, pair.team, f"{self._spell_own()}--to-store {STORE}"
         else:
             source, target, stores = pair.team, pair.own, f"--store {STORE} --to-store {own}"
-        return f"`fw copy {stores} --yes {typed(source)}{'' if source == target else f' {quote(written(target))}'}`"
+        renamed = "" if source == target else f" {quote_argument(written(target))}"
+        return f"`fw copy {stores} --yes {typed(source)}{renamed}`"
 
     def spell_delete(self, pair: Pair, *, in_team: bool) -> str:
         """The command that deletes one of the entries."""
@@ -137,7 +138,7 @@ class TeamCopies:
         return {each.entry for each in self._manifest.declarations.values() if not self._list_refs(each, STORE)}
 
     def _spell_own(self) -> str:
-        return "" if self._own_store == Settings.current().store else f"--store {quote(self._own_store)} "
+        return "" if self._own_store == Settings.current().store else f"--store {quote_argument(self._own_store)} "
 
     def _list_refs(self, declaration: Declaration, kind: str) -> Sequence[Ref]:
         for link in declaration.chain:

@@ -134,14 +134,14 @@ def entry_of(ref: Ref, member: str = "") -> str:
 
 def words_of(service: str, name: str) -> str:
     """An entry, as commands take it."""
-    from shlex import quote
+    from ..model.shell import quote_argument
 
     if name.startswith("-"):  # it would be read as an option, and after `--` no option can follow
         from ..model import Ref
         from ..model.reference import Reference
 
-        return quote(str(Reference(Ref(service, name))))
-    return f"{quote(name)} --service {quote(service)}"
+        return quote_argument(str(Reference(Ref(service, name))))
+    return f"{quote_argument(name)} --service {quote_argument(service)}"
 
 
 class Findings:

@@ -8,6 +8,7 @@ container interface (``$container``), Docker's ``/.dockerenv``, Podman's ``/run/
 from __future__ import annotations
 
 import os
+import sys
 from collections.abc import Callable, Mapping
 from typing import Final, NamedTuple, TypeAlias
 
@@ -138,12 +139,13 @@ def _ssh(environ: Mapping[str, str], read: Read) -> Surrounding | None:
     marks = [name for name in ("SSH_CONNECTION", "SSH_TTY") if environ.get(name)]
     if not marks:
         return None
+    unlock = ": `factorywager vault unlock` asks on this terminal" if sys.platform == "linux" else ""
     return Surrounding(
         "SSH",
         "over SSH",
         f"${marks[0]}",
         "a locked keyring shows its prompt on the desktop, not here: unlock it there first, or use the vault "
-        "(FACTORYWAGER_STORE=vault): `factorywager vault unlock` asks on this terminal",
+        f"(FACTORYWAGER_STORE=vault){unlock}",
     )
 
 

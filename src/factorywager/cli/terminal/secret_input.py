@@ -21,7 +21,8 @@ _STDIN = 0
 _NEWLINE: Final = ord("\n")
 
 _UNWISE = (
-    "a secret in the argument list stays in the shell's history and can be seen with `ps`: "
+    "a secret in the argument list stays in the shell's history and can be seen "
+    f"{'in Task Manager' if os.name == 'nt' else 'with `ps`'}: "
     "pipe it in, or leave it out and type it at the prompt"
 )
 

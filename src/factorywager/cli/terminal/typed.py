@@ -10,6 +10,7 @@ from typing import Final
 
 from ...errors import ArgumentValueError, TooLongError
 from ...model.locked import LockedBuffer
+from ...model.shell import redirect_input
 from .secret_input import LONGEST
 
 _ENTER, _BACKSPACE, _END, _KILL_LINE, _KILL_WORD, _LITERAL, _ESCAPE = b"\n", b"\b\x7f", 0x04, 0x15, 0x17, 0x16, 0x1B
@@ -25,7 +26,7 @@ _PEM_ENDS: Final = memoryview(b"-----END ")
 _DASHES: Final = memoryview(b"-----")
 _FIRST_SIZE: Final = 4096
 
-_PIPE: Final = "pipe a value of several lines in: `factorywager set NAME < FILE`"
+_PIPE: Final = f"pipe a value of several lines in: `{redirect_input('factorywager set NAME')}`"
 
 
 class Typed:

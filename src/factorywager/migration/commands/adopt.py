@@ -58,7 +58,7 @@ def run(session: Session, options: Options) -> Result[Adoptions]:
     nameless = [adoption.entry for adoption in adoptions if not adoption.entry.name]
     if nameless:
         services = ", ".join(dict.fromkeys(entry.service for entry in nameless))
-        notes.append(f"{services}: a password stays, because {_NAMELESS}: keyring get SERVICE '' | {_SET}")
+        notes.append(f'{services}: a password stays, because {_NAMELESS}: keyring get SERVICE "" | {_SET}')
     left = [{"service": entry.service, "writer": entry.writer, "why": _NAMELESS} for entry in nameless]
     return Result(
         lambda: cast(

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import os
+import sys
 from collections.abc import Iterator, Sequence
-from shlex import join, quote
 from typing import TYPE_CHECKING, Any, Final, cast
 
-from ...cli.output import shown
+from ...cli.output import name_program, shown
 from ...cli.results import Result
 from ...cli.spans import iso_of
 from ...cli.statuses import FOUND
@@ -15,6 +15,7 @@ from ...flow import Deadline
 from ...formats.document import OTHERS_STAY
 from ...formats.found import Found
 from ...ledger.fingerprints import SHOWN
+from ...model.shell import join_arguments, quote_argument
 from ..importing.cautions import join_names, list_cautions
 from ..importing.choosing import Candidate
 from ..importing.gathering import find_other_files
@@ -109,7 +110,8 @@ class ImportReport:
                 [f"{done} of {len(self.tallies)} parts were imported; `fw import --undo` undoes them."] if done else []
             )
         status = FOUND if self._stuck else 0
-        return Result(self._document, text="\n".join(map(shown, lines)) or None, failure=failure, status=status)
+        text = name_program("\n".join(map(shown, lines)))
+        return Result(self._document, text=text or None, failure=failure, status=status)
 
     def _is_stuck(self, candidate: Candidate) -> bool:
         """Whether a value stays that the user expects to move."""
@@ -143,18 +145,21 @@ class ImportReport:
             yield f"Would write {what}." if dry_run else f"Wrote {what}. {rest}"
         others = self._session.run(find_other_files(self._gathered, Deadline(self._session.options.timeout)))
         if others and not self._only:
-            yield f"More secrets:        fw import {join(others[:_MOST])}"
+            yield f"More secrets:        fw import {join_arguments(others[:_MOST])}"
         if batch.jobs and not dry_run:
             folder = os.path.relpath(batch.root.folder)
             apps = [plan.target.folder for plan in batch.plans if plan.moves]
             start = find_start_command(batch.root.folder)
             if len(apps) == 1 and (own := find_start_command(apps[0])) is not None:
                 folder, start = os.path.relpath(apps[0]), own
-            where = "" if folder == os.curdir or set(folder.split(os.sep)) == {os.pardir} else f"cd {quote(folder)} && "
+            where = "" if folder == os.curdir or set(folder.split(os.sep)) == {os.pardir} else quote_argument(folder)
             if not where and folder != os.curdir:
                 start = find_start_command(os.path.realpath(os.curdir))
             option = self._session.store_option
-            yield f"Start your app:      {where}fw run{option} -- {start or 'COMMAND'}"
+            if where and sys.platform == "win32":  # Windows PowerShell has no &&
+                yield f"Go to your app:      cd {where}"
+                where = ""
+            yield f"Start your app:      {where and f'cd {where} && '}fw run{option} -- {start or 'COMMAND'}"
             yield f"Undo (for 30 days):  fw import --undo{option}"
 
     def _document(self) -> Migrated:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator, Sequence
 from functools import cached_property
-from shlex import quote
 from typing import TYPE_CHECKING, Any, Final, cast
 
 from ...cli.results import Result, Table
@@ -14,6 +13,7 @@ from ...cli.statuses import FOUND
 from ...flow import Deadline
 from ...formats.document import OTHERS_STAY
 from ...ledger.fingerprints import SHOWN
+from ...model.shell import quote_argument
 from ...project import current
 from ...project.folders import own_services
 from ...project.location import may_have_project
@@ -101,7 +101,7 @@ class MigrateReport:
                 *([_several(self._choice.references, *_REFERENCES)] if self._choice.references else []),
                 *self._left_values(),
                 self._nothing(),
-                *(f"`factorywager import {quote(file)}` moves the secrets of {file}" for file in self.others),
+                *(f"`factorywager import {quote_argument(file)}` moves the secrets of {file}" for file in self.others),
             ]
         elif failure is None and not self._dry_run:
             notes = list(self._afterwards())
@@ -258,7 +258,7 @@ class MigrateReport:
         if not any(file.path for file in journal.items):
             words.append("--force")  # the values may no longer be where they came from
         if self._session.options.store is not None:
-            words.append(f"--store {quote(self._session.options.store)}")
+            words.append(f"--store {quote_argument(self._session.options.store)}")
         return " ".join(words)
 
     def _outcome(self, step: MigrationStep) -> str:

@@ -9,6 +9,7 @@ from shlex import quote
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...errors import FactoryWagerError, NotFoundError
+from ...model.shell import quote_argument
 from ...project import current
 from ...project.dotenv.file_names import profile_of
 from ..plan import Treatment
@@ -67,7 +68,7 @@ class Starting(NamedTuple):
         if undeclared is None and os.path.realpath(folder) != os.path.realpath(os.curdir):
             start = None  # the command is typed here, and that one works only there
         alone = source.given if file.startswith(_ALONE) else None
-        return cls(where, before.replace("{}", quote(source.given or "")), start, edits, undeclared, alone)
+        return cls(where, before.replace("{}", quote_argument(source.given or "")), start, edits, undeclared, alone)
 
     @property
     def has_project(self) -> bool:

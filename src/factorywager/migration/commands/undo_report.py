@@ -5,11 +5,11 @@ from __future__ import annotations
 import os
 from collections.abc import Container, Iterable, Iterator, Sequence
 from functools import cached_property
-from shlex import quote
 from typing import TYPE_CHECKING, Final, cast
 
-from ...cli.output import STDOUT, fitted, shown
+from ...cli.output import STDOUT, fitted, name_program, shown
 from ...cli.results import Result
+from ...model.shell import quote_argument
 from ...project.location import NAME
 
 if TYPE_CHECKING:
@@ -87,7 +87,7 @@ class UndoReport:
         lines += self._say_remaining() if failure is None else ["Stopped early. Run the same command to continue."]
         if self._dry_run:
             lines.append("Dry run: nothing was changed.")
-        text = "\n".join(fitted(shown(line), 2, STDOUT) for line in lines)
+        text = "\n".join(fitted(shown(name_program(line)), 2, STDOUT) for line in lines)
         status = _INCOMPLETE if any(one["problem"] for one in self._remaining) else 0
         return Result(self._document, text=text, status=status, failure=failure)
 
@@ -210,7 +210,7 @@ class UndoReport:
             yield f"Only in the store, in no dotenv file: {_join(names)}. To read: {self._make_get(names, service)}"
 
     def _make_get(self, entries: Sequence[str], service: str) -> str:
-        return f"fw get {quote(entries[0])} --service {quote(service)}{self._session.store_option}"
+        return f"fw get {quote_argument(entries[0])} --service {quote_argument(service)}{self._session.store_option}"
 
 
 def _count_imports(journals: Iterable[Journal[FileNote]]) -> int:

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import os
 from collections.abc import Sequence
-from shlex import join
 from typing import TYPE_CHECKING, Final
 
 from ...errors import NotFoundError
 from ...flow import Deadline, Flow
 from ...model.home import user_home
+from ...model.shell import join_arguments
 from ...project.dotenv.file_names import is_copy, is_dotenv_name, is_example
 from ...project.dotenv.layout import is_within
 from ...project.manifest_file import manifest_in
@@ -68,7 +68,7 @@ def find_files(root: str, survey: Survey, known: Sequence[str], deadline: Deadli
     if others:
         raise NotFoundError(
             "no .env or .env.local in this folder",
-            hint=f"name the files to import: `fw import {join(others[:_MOST_NAMED])}`",
+            hint=f"name the files to import: `fw import {join_arguments(others[:_MOST_NAMED])}`",
         )
     raise NotFoundError(
         "no .env or .env.local in this folder",

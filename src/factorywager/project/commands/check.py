@@ -13,7 +13,7 @@ import os
 from typing import TYPE_CHECKING, Final
 
 from ...cli.options import ScopedOptions, flag
-from ...cli.output import shown
+from ...cli.output import name_program, shown
 from ...cli.results import Result, Table
 from ...cli.session import Session
 from ...cli.terminal.progress import of_a_scan
@@ -79,7 +79,7 @@ def run(session: Session, options: Options) -> Result[Checked]:
     return Result(
         report.document,
         table=report.table() if options.verbose else None,
-        text="\n".join(map(shown, report.lines(verbose=options.verbose))) or None,
+        text=name_program("\n".join(map(shown, report.lines(verbose=options.verbose)))) or None,
         note=() if failure is not None else summary,
         failure=failure,
     )

@@ -11,7 +11,6 @@ from __future__ import annotations
 import os
 import time
 from contextlib import suppress
-from shlex import quote
 from typing import TYPE_CHECKING, Any, Final
 
 from ...cli.options import ProjectOptions, RehearsedOptions, repeated
@@ -21,6 +20,7 @@ from ...cli.terminal.progress import of_a_scan
 from ...errors import FactoryWagerError, StoreError
 from ...flow import Deadline
 from ...model.settings import DEFAULT_SERVICE
+from ...model.shell import quote_argument
 from .. import current
 from ..dotenv.file_names import profile_of
 from ..manifest_file import ManifestChange
@@ -156,8 +156,8 @@ def _report(made: Initial, options: Options, inherited: Sequence[str]) -> Result
         notes.append("look through it, then: factorywager check --code; factorywager setup")
         for file in made.files:
             profile = profile_of(file)
-            where = f" --service {quote(f'{made.service or made.project}/{profile}')}" if profile else ""
-            notes.append(f"`factorywager migrate {quote(file)}{where}` stores the secrets of {file}")
+            where = f" --service {quote_argument(f'{made.service or made.project}/{profile}')}" if profile else ""
+            notes.append(f"`factorywager migrate {quote_argument(file)}{where}` stores the secrets of {file}")
     return Result(
         lambda: {
             "schema_version": 1,

@@ -12,7 +12,6 @@ from __future__ import annotations
 import os
 import re
 from contextlib import ExitStack
-from shlex import quote
 from typing import TYPE_CHECKING, Final, cast
 
 from ...cli.options import ReadingOptions, RehearsedOptions, flag, remaining
@@ -20,6 +19,7 @@ from ...cli.results import Result
 from ...cli.session import Session
 from ...cli.terminal.secret_input import read_secret
 from ...errors import CanceledError, CorruptError, FactoryWagerError
+from ...model.shell import quote_argument
 from ...operations import checked
 from .. import current
 from ..demands import problem_of
@@ -148,7 +148,7 @@ class _Setup:
             destination = self._resolver.destination(outcome.declaration)
             if destination is not None:
                 ref = self._session.run(destination.other(outcome.declaration))
-                words = f"factorywager set --service {quote(ref.service)} {quote(ref.name)}"
+                words = f"factorywager set --service {quote_argument(ref.service)} {quote_argument(ref.name)}"
                 self._session.output.note(f"{outcome.name} has a value already; `{words}` stores a new one")
 
     def one(self, outcome: ValueOutcome, number: str) -> None:

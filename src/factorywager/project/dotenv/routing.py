@@ -76,14 +76,13 @@ class Routing:
         """Say how to get the settings in a fresh clone or work tree, which has none of the imported files."""
         if layout.imported or not layout.table.files:
             return
-        from shlex import join
-
+        from ...model.shell import format_copy
         from ..requirement import find_in_main_work_tree
 
         path = layout.locate(layout.table.files[0])
         missing = f"{os.path.relpath(path)} is missing, so the command gets the secrets but no settings"
         if (other := find_in_main_work_tree(path)) is not None and os.path.isfile(other):
-            self._advise(f"{missing}; copy it: `{join(['cp', other, os.path.relpath(path)])}`")
+            self._advise(f"{missing}; copy it: `{format_copy(other, os.path.relpath(path))}`")
         elif layout.examples:
             self._advise(f"{missing}; `fw setup` creates it from {_show(layout.examples[0])}")
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
-from shlex import quote
 from typing import TYPE_CHECKING, Any, cast
 
 from ...cli.results import Result, Table
@@ -14,6 +13,7 @@ from ...ledger.journal import Journal, Stage
 from ...matching.accesses import holds, secrets_in
 from ...matching.parts import parts
 from ...model.ref import typed
+from ...model.shell import quote_argument
 from ...project.team_changes import find_other_copies
 from ..rotated import Rotated, said
 from ..rotations import texts_of
@@ -29,7 +29,7 @@ def name_copies(session: Session, rotations: Rotations, task: Task) -> None:
     """Warn of the entries that would keep the old value: their users could no longer log in."""
     with suppress(FactoryWagerError):  # not every store can show all of its entries
         for ref, host in session.run(rotations.copies(task)):
-            also = f"--also {quote(ref.name)} changes both"
+            also = f"--also {quote_argument(ref.name)} changes both"
             if ref.service != task.ref.service:
                 session.output.warning(
                     f"{ref} also holds the old value, and keeps it: {_edit(session, ref)} changes it"

@@ -12,6 +12,7 @@ from typing import Final
 from ...errors import ArgumentValueError, ConflictError, PlatformError
 from ...flow import Deadline, Flow, Work
 from ...model import Secret
+from ...model.shell import redirect_input
 from ..driver import Facts, Means
 from ..key_pairs import new_ssh_key, public_ssh_key
 
@@ -138,7 +139,8 @@ class SshKey:
         if _RAN.encode() not in finished.output:
             raise ConflictError(
                 f"{self._words[-1]} runs a command of its own for this key, and nothing else",
-                hint="replace the key in that line by hand, then store the new one: `factorywager set NAME < FILE`",
+                hint="replace the key in that line by hand, then store the new one: "
+                f"`{redirect_input('factorywager set NAME')}`",
             )
         return True
 

@@ -244,7 +244,7 @@ def _translate_login_error(response: Mapping[str, Any]) -> FactoryWagerError:
 
 def _explained(error: Exception, profile: str) -> FactoryWagerError:
     """The error for one of botocore's, whose text can quote a configuration file: only its name is passed on."""
-    from shlex import quote
+    from ...model.shell import quote_argument
 
     name = type(error).__name__
     if name == "ProfileNotFound":
@@ -253,7 +253,7 @@ def _explained(error: Exception, profile: str) -> FactoryWagerError:
         command = "aws login" if name.startswith("Login") else "aws sso login"
         return AuthenticationError(
             "the login to AWS has ended, or not begun",
-            hint=f"run: {profile and f'AWS_PROFILE={quote(profile)} '}{command}",
+            hint=f"run: {command}{profile and f' --profile {quote_argument(profile)}'}",
             native=name if name == "UnauthorizedSSOTokenError" else None,  # the only one that is the server's answer
         )
     return AuthenticationError(

@@ -25,8 +25,8 @@ STORE: Final = "credential-manager"
 NOT_FOUND: Final = 1168  # ERROR_NOT_FOUND: there is no such credential, which is a result and not a failure
 
 SEALED_HINT: Final = (
-    "keep it in the vault, which has no such limit and can keep its key here: "
-    "`factorywager vault init --mode sealed`, then choose it (FACTORYWAGER_STORE=vault)"
+    "use the vault, which has no such limit: create it once with `factorywager vault init --mode sealed`, "
+    "then select it (FACTORYWAGER_STORE=vault)"
 )
 
 
@@ -49,7 +49,7 @@ _FULL: Final = _Meaning(
 _STOPPED: Final = _Meaning(
     UnavailableError,
     "the Credential Manager service does not answer",
-    "start the service VaultSvc (`sc start VaultSvc`), or use the vault (FACTORYWAGER_STORE=vault)",
+    "start the service VaultSvc (`net start VaultSvc`), or use the vault (FACTORYWAGER_STORE=vault)",
 )
 _MISSING: Final = _Meaning(
     UnavailableError,

@@ -152,6 +152,7 @@ class VaultAdmin:
     def _to_unlock(self, seconds: float, terms: Terms) -> Flow[Header]:
         if not seconds >= 1:
             raise ArgumentValueError("Expected 'seconds' to be at least 1")
+        kernel_keyring.require_linux()
         return (yield from self._passphrase_header(terms))
 
     def _passphrase_header(self, terms: Terms) -> Flow[Header]:

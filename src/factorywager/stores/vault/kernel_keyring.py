@@ -16,6 +16,7 @@ import ctypes
 import errno
 import os
 import struct
+import sys
 import time
 
 from ...errors import UnavailableError
@@ -61,6 +62,21 @@ def keep(header: Header, master: LockedBuffer, seconds: float) -> None:
     keyctl(_UNLINK, serial, _THREAD_KEYRING)
     if not linked:
         raise _unavailable(number)
+
+
+def require_linux() -> None:
+    """Fail before a passphrase is asked for in vain.
+
+    Raises:
+        UnavailableError: this system is not Linux.
+    """
+    if sys.platform != "linux":
+        raise UnavailableError(
+            "keeping the vault unlocked needs Linux's kernel keyring, which this system does not have",
+            hint="to avoid the passphrase prompt, keep the key in the system's keyring with `factorywager vault rekey "
+            "--mode sealed`, or set FACTORYWAGER_VAULT_PASSPHRASE_FILE",
+            store=STORE,
+        )
 
 
 def check() -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import sys
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from typing import TYPE_CHECKING, TypeAlias
@@ -277,9 +278,10 @@ class VaultKeys:
         if passphrase is None and self._ask is not None and terms.interactive:
             passphrase = self._ask()
         if passphrase is None:
+            step = "`factorywager vault unlock`" if sys.platform == "linux" else "this in a terminal, which asks for it"
             raise LockedError(
                 "the vault is locked with a passphrase",
-                hint="run `factorywager vault unlock`, or set FACTORYWAGER_VAULT_PASSPHRASE_FILE",
+                hint=f"run {step}, or set FACTORYWAGER_VAULT_PASSPHRASE_FILE",
                 store=STORE,
             )
         return passphrase

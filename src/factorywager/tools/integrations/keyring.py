@@ -6,12 +6,12 @@ Nothing is put in the place of another ``keyring``.
 from __future__ import annotations
 
 import re
-import shlex
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 from urllib.parse import unquote
 
 from ...model.reference import SCHEME
+from ...model.shell import quote_argument
 from .change import SHARED, Exists, directories, starter, taken
 
 PROGRAM: Final = "factorywager-keyring"
@@ -78,7 +78,7 @@ def without_passwords(
         said = line[: comment.start()] if comment else line
         if _REFERENCE.search(said):
             error = taken(path, "it has a reference in the place of a URL")
-            error.hint = f"run `factorywager migrate --undo {shlex.quote(path)}`, then this again"
+            error.hint = f"run `factorywager migrate --undo {quote_argument(path)}`, then this again"
             raise error
         for scheme, user, password, host, rest in _LOGIN.findall(said):
             found.setdefault((host, unquote(user)), {})[asked(f"{scheme}{host}{rest}")] = unquote(password)

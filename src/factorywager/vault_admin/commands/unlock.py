@@ -1,6 +1,6 @@
 """Asks for the vault's passphrase once, and keeps the vault open for a while.
 
-The kernel keeps the key until then.
+Linux only: the kernel keyring keeps the key until then.
 """
 
 from __future__ import annotations
