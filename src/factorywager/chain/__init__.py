@@ -301,7 +301,7 @@ class ChainedOperations:
         An error that comes back names its store and entry.
         """
         if verb in _CREATING and service is not None and max(map(len, (service, *names))) > LONGEST_NAME:
-            yield from self._reject_new_long_names(service, names)
+            yield from self.reject_new_long_names(service, names)
         operation = Operation(verb, service, names, self.caller)
         context = Context(self.store, self.timeout, self.interactive, act is _given, self._for_text)
         try:
@@ -319,8 +319,11 @@ class ChainedOperations:
             mark_change()
         return result
 
-    def _reject_new_long_names(self, service: str, names: Sequence[str]) -> Flow[None]:
-        """Earlier versions had no limit, so their entries can still be changed, and restored from a backup."""
+    def reject_new_long_names(self, service: str, names: Sequence[str]) -> Flow[None]:
+        """Earlier versions had no limit, so their entries can still be changed, and restored from a backup.
+
+        .. versionadded:: 1.4
+        """
         if self.caller.internal or self.caller.command == "vault restore":
             return
         for name in names:

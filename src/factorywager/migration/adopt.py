@@ -15,6 +15,7 @@ from ..flow.progress import OnProgress, Progress, ignore
 from ..model import Foreign, Ref, Secret
 from ..model.utf8 import is_utf8
 from ..operations import Operations, checked
+from ..operations.limits import PlannedEntry, require_fit
 
 
 class Adoption(NamedTuple):
@@ -109,6 +110,7 @@ def apply(
     Raises:
         ConflictError: entries hold other values, in which case nothing was written; or another program has changed one
             since the plan was made.
+        TooLongError, ArgumentValueError: the store cannot hold a name or value; nothing was written.
     """
     conflicts = {str(adoption.entry.ref) for adoption in adoptions if adoption.state == "conflict"}
     if conflicts:
@@ -119,6 +121,8 @@ def apply(
             "(writers=NAME)",
         )
     full = [adoption for adoption in adoptions if adoption.state not in ("empty", "nameless")]
+    new = [PlannedEntry(str(each.entry.ref), each.entry.ref, each.value) for each in full if each.state == "new"]
+    yield from require_fit(operations, new, lambda *_: "adopt the other entries by name: `factorywager adopt NAME`")
     for number, adoption in enumerate(full, 1):
         # when the plan was made the entry was absent, or had this value
         yield from checked.create(operations, adoption.entry.ref, adoption.value)

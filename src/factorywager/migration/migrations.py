@@ -108,6 +108,7 @@ class Migrations:
         tally.plan = plan
         if planned is not None:
             planned(plan)
+        yield from transaction.check_limits(self._operations, plan)
         transaction.check(plan, self._operations.name, force=job.force, proposed=job.proposed, advice=job.advice)
         self._superseded((yield from self.journals()), plan)
         yield from transaction.rehearse(self._context(ignore, tally), plan)
@@ -155,6 +156,7 @@ class Migrations:
             ConflictError: entries hold other values and ``job.force`` is false, or an earlier migration of these files
                 was interrupted, in which cases nothing was written; or another program created an entry, or changed a
                 file, since the plan was made.
+            TooLongError, ArgumentValueError: the store cannot hold a name or value; nothing was written.
             PlatformError: the store did not return what was written.
             DeadlineError: another process migrates, and did not end in time.
         """
@@ -165,6 +167,7 @@ class Migrations:
         tally.plan = plan
         if planned is not None:
             planned(plan)
+        yield from transaction.check_limits(self._operations, plan)
         transaction.check(plan, self._operations.name, force=job.force, proposed=job.proposed, advice=job.advice)
         if not plan.changes_something:
             return

@@ -29,7 +29,9 @@ from ..flow.progress import OnProgress, Progress
 from ..ledger.journal import Journal, Stage
 from ..ledger.ledger import Ledger
 from ..model import Ref, Secret
+from ..model.shell import quote_argument
 from ..operations import Operations, checked
+from ..operations.limits import PlannedEntry, require_fit
 from ..stores.abilities import CreatesMany, WritesEach
 from . import drafts, notes
 from .kept import encode_plan
@@ -119,6 +121,24 @@ def check(
             store=store,
             service=plan.service,
         )
+
+
+def check_limits(operations: Operations, plan: MigrationPlan) -> Flow[None]:
+    """Reject a plan with a name or value that the store cannot hold.
+
+    Raises:
+        TooLongError, ArgumentValueError: it has one.
+    """
+
+    def advise(variables: list[str], otherwise: str | None) -> str:
+        keep = f"keep it in the file (without={quote_argument(variables[0])})"
+        if len(variables) > 1:
+            keep = "keep them in the file by excluding each one (without=VARIABLE)"
+        return keep if otherwise is None else f"{keep}, or {otherwise}"
+
+    writes = [step for step in plan.steps if step.writes]
+    entries = [PlannedEntry(step.found.key, Ref(plan.service, step.name), step.value) for step in writes]
+    return require_fit(operations, entries, advise)
 
 
 def carry_out(context: MigrationContext, ledger: Ledger[FileNote], plan: MigrationPlan) -> Flow[Journal[FileNote]]:

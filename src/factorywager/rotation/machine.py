@@ -3,23 +3,21 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
-from ..errors import AccessDeniedError, ArgumentValueError, ConflictError, PlatformError, StoreError
-from ..flow import Deadline, Flow, Pause
+from ..errors import AccessDeniedError, ArgumentValueError, ConflictError, PlatformError, StoreError, TooLongError
+from ..flow import Flow
 from ..ledger.journal import Journal, Stage
 from ..matching.accesses import following
 from ..model import Secret
 from ..operations import Operations
+from .acceptance import check_new_values, wait_for_answer
 from .claims import Claims
 from .driver import Driver, Facts
 from .rotated import Rotated, RotationState
 
 if TYPE_CHECKING:
     from ..ledger.ledger import Ledger
-
-# Seconds until a target whose parts do not agree yet is asked again: not too often, because it may lock a user.
-_PAUSES: Final = (0.5, 1.0, 2.0, 4.0)
 
 
 class Machine:
@@ -286,9 +284,15 @@ class Machine:
 
         Raises:
             ConflictError: an entry holds a third value.
+            TooLongError: the store cannot hold a new value, and the rotation was undone.
         """
         try:
-            yield from self._changes(new, back=False)
+            changes = yield from self._changes(new, back=False)
+            if self.rotated.state is RotationState.MINTED and not self.facts.at_once:  # the old value is still valid
+                yield from check_new_values(self._operations, self.rotated.service, changes)
+        except TooLongError:
+            yield from self.backwards()
+            raise
         except ConflictError as error:
             if (yield from self._later(new)) is not None:
                 error.hint = f"`{self.rotated.command('--undo')}` keeps that value, and ends this rotation"
@@ -362,13 +366,7 @@ class Machine:
         return rotated.refused and rotated.touched and not (facts.overlap or facts.at_once)
 
     def _accepts(self, value: Secret, *, wanted: bool) -> Flow[bool]:
-        """Whether the target accepts a value; it is asked until it gives the ``wanted`` answer, or had time for it."""
-        if not self._driver.facts.answers:
-            return wanted
-        patience, pauses = Deadline(self._driver.facts.patience), iter(_PAUSES)
-        while (accepted := (yield from self._driver.verify(value))) is not wanted and not patience.passed:
-            yield Pause(next(pauses, _PAUSES[-1]))
-        return accepted
+        return wait_for_answer(self._driver, value, wanted=wanted)
 
     def _has_to_wait(self, old: Secret) -> Flow[bool]:
         """Whether the time of this state is not over, or the old value is in use and would end."""

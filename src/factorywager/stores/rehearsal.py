@@ -9,6 +9,7 @@ from ..errors import AmbiguousError, CorruptError
 from ..flow import Flow
 from ..model import Foreign, Ref, Secret
 from .abilities import KeepsVersions, KnowsWriters, no_version
+from .limits import check_limits
 from .store import Options, Store, Terms
 
 # what `check_options` and `check_value` ask a store for
@@ -69,6 +70,8 @@ class Unwritten:
         return self.set_many(ref.service, {ref.name: value}, terms, options)
 
     def set_many(self, service: str, values: Mapping[str, Secret], terms: Terms, options: Options) -> Flow[None]:
+        for name, value in values.items():
+            check_limits(self._store, Ref(service, name), value)
         if isinstance(self._store, Rehearses):
             yield from self._store.rehearse(service, values, terms)
         else:

@@ -114,8 +114,7 @@ class Execution:
                 kept[str(number)] = former
         journal = yield from self._ledger.begin(items, kept, now)
         for planned in _batches(todo):
-            # an old name stays if the new one could not be written
-            failed |= {change.name: failed[change.renamed or ""] for change in planned if change.renamed in failed}
+            failed |= _find_orphaned(planned, failed)
             some = [change for change in planned if change.name not in failed]
             ended, failure = yield from self._bring_all(some)
             in_step: dict[str, LastInStep | None] = {}
@@ -185,12 +184,39 @@ class Execution:
                     source.ref(change.name),
                     hint="try again",
                 )
+            if value is not None:
+                yield from target.check_limits(change.name, value)
             if change.action is Action.PUSH:
                 yield from target.own(change.name, self._pairing.identity)
             return (yield from target.change(change.name, value, before))
         finally:
             if value is not None:
                 value.wipe()
+
+
+def find_rejected(plan: Plan, here: Side, there: Side) -> Flow[dict[str, FactoryWagerError]]:
+    """The changes that would fail because their target cannot hold the name or value; nothing is written."""
+    rejected: dict[str, FactoryWagerError] = {}
+    for change in plan.changes:
+        if change.action not in (Action.PUSH, Action.PULL) or not change.goes:
+            continue
+        source, target = (here, there) if change.action.goes_there else (there, here)
+        if (value := (yield from source.get(change.name))) is None:
+            continue
+        try:
+            yield from target.check_limits(change.name, value)
+        except (TooLongError, ArgumentError) as error:
+            rejected[change.name] = error
+        finally:
+            value.wipe()
+    return rejected | _find_orphaned(plan.changes, rejected)
+
+
+def _find_orphaned(
+    changes: Sequence[EntryChange], failed: Mapping[str, FactoryWagerError]
+) -> dict[str, FactoryWagerError]:
+    """An old name stays if the new one could not be written."""
+    return {change.name: failed[change.renamed or ""] for change in changes if change.renamed in failed}
 
 
 def _batches(changes: Sequence[EntryChange]) -> Iterator[Sequence[EntryChange]]:

@@ -12,6 +12,7 @@ from ..ledger.fingerprints import Fingerprints
 from ..model import Ref, Secret
 from ..model.operation import Verb
 from ..operations import Operations
+from ..operations.limits import PlannedEntry, require_fit
 from ..stores.abilities import KnowsOwners, KnowsRights, Lists, Remote, Revises, revised
 from ..stores.provider import is_alone
 from ..stores.remote import LooksUp, each
@@ -103,6 +104,10 @@ class Side:
 
     def get(self, name: str) -> Flow[Secret | None]:
         return self.operations.get(self.ref(name))
+
+    def check_limits(self, name: str, value: Secret) -> Flow[None]:
+        """Raise the error for a name or value that its store cannot hold."""
+        return require_fit(self.operations, [PlannedEntry(name, self.ref(name), value)], _advise, outcome="")
 
     def change(self, name: str, value: Secret | None, state: SideState) -> Flow[SideState]:
         """Write a copy of a value, or delete the entry, if it is still in a known state.
@@ -269,3 +274,7 @@ def _since(state: SideState, revision: str | None, known: SideState | None) -> S
     if revision is None and known is not None and known.fingerprint == state.fingerprint:
         revision = known.revision
     return state if revision is None else state._replace(revision=revision)
+
+
+def _advise(*_: object) -> str:
+    return "move it out of the synced service with `factorywager rename NAME --to-service SERVICE`, or shorten it"

@@ -20,7 +20,7 @@ from ..rotation.rotated import ROOM as ROTATIONS
 from .applied import ROOM, Applied, SyncAttempt
 from .base import Base, check_number
 from .course import DOUBTFUL, Course
-from .execution import OF_ONE, Execution, Plan, SyncOutcome, known_of
+from .execution import OF_ONE, Execution, Plan, SyncOutcome, find_rejected, known_of
 from .merging import Action, Consent, EntryChange, LastInStep, decide_all, hold, merge, name_anew
 from .pairing import Pairing
 from .side import ABSENT, Side, SideState
@@ -82,6 +82,10 @@ class Syncs:
         prints = (yield from records.fingerprints()) or Fingerprints()
         plan, _ = yield from self._plan(prints, Base(records, self.pairing.key), consent)
         return plan
+
+    def rehearse(self, plan: Plan) -> Flow[dict[str, FactoryWagerError]]:
+        """The changes of a plan that would fail because of a store's limits, by name."""
+        return find_rejected(plan, *self._sides(Fingerprints()))
 
     def plan_to_keep(self, consent: Consent = _NONE) -> Flow[Plan]:
         """A plan whose seal `apply` knows again: the records get their key, if there is none yet."""

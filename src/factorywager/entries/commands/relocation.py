@@ -12,6 +12,7 @@ from ...migration.reference_warnings import warn_of_files
 from ...model import Ref
 from ...model.ref import entry_name, is_reserved
 from ...model.reference import Reference, is_reference, parse, written
+from ...operations.limits import PlannedEntry, require_fit
 from ...project.demands import declarations_of
 from ...project.leftovers import create_named_set
 from ...project.naming import is_variable
@@ -56,6 +57,7 @@ def relocated(session: Session, options: RelocationOptions, source: Ref, *, remo
         if removes:
             _require_lasting(session, new)
         there = session.run(original(old))
+        session.run(require_fit(new.operations, [PlannedEntry(str(new.ref), new.ref, there.value)], _advise_target))
         kept, lost = session.run(fitted(there, new.operations))
         runs = _runs(session, old) if removes else []
         _demand_leave(session, options, new, there, lost if removes else [])
@@ -98,6 +100,10 @@ def _target(session: Session, options: RelocationOptions, old: EntryLocation, *,
         ref = Ref.of(options.to_service or service, entry_name(text or "") if is_usual else text or old.ref.name)
     store = options.to_store or provider
     return EntryLocation(old.operations if store is None else session.another(store), ref)
+
+
+def _advise_target(*_: object) -> str:
+    return "choose another name, or a store without this limit, such as `--to-store vault`"
 
 
 def _require_lasting(session: Session, new: EntryLocation) -> None:

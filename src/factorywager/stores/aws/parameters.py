@@ -149,6 +149,21 @@ class ParameterStore(WrittenAgain):
         answer = yield from self._ask("GetParameter", {"Name": parameter_of(ref)}, terms)
         return _state(answer.body["Parameter"]) if answer.done else None
 
+    def check_limits(self, ref: Ref, value: Secret) -> None:
+        if not possible(parameter_of(ref)):
+            raise ArgumentValueError("service and name are too long, or have too many slashes, for the Parameter Store")
+        with value.bytes as view:
+            if len(view) > self.longest_value:
+                raise TooLongError(
+                    "a parameter has at most 4,096 bytes",
+                    hint="use AWS Secrets Manager, which takes 65,536 (FACTORYWAGER_STORE=aws)",
+                )
+        if refers(value.reveal()):
+            raise ArgumentValueError(
+                "a parameter's value cannot contain {{…}}, which stands for another parameter there",
+                hint="use AWS Secrets Manager (FACTORYWAGER_STORE=aws), or encode it, for example with base64",
+            )
+
     # --- the service --------------------------------------------------------------------------
 
     def _read(self, ref: Ref, selector: str, terms: Terms) -> Flow[Secret | None]:
@@ -167,20 +182,8 @@ class ParameterStore(WrittenAgain):
             AccessDeniedError: the key of the present value cannot be found out, and the new one would have another.
             TooLongError: its value cannot.
         """
+        self.check_limits(ref, value)
         name = parameter_of(ref)
-        if not possible(name):
-            raise ArgumentValueError("service and name are too long, or have too many slashes, for the Parameter Store")
-        with value.bytes as view:
-            if len(view) > self.longest_value:
-                raise TooLongError(
-                    "a parameter has at most 4,096 bytes",
-                    hint="AWS Secrets Manager takes 65,536 (FACTORYWAGER_STORE=aws)",
-                )
-        if refers(value.reveal()):
-            raise ArgumentValueError(
-                "a parameter's value cannot contain {{…}}, which stands for another parameter there",
-                hint="AWS Secrets Manager takes it (FACTORYWAGER_STORE=aws), or encode it, for example with base64",
-            )
         members = {"Name": name, "Value": value.reveal(), "Type": "SecureString", "Overwrite": replacing}
         if replacing and (past := (yield from self._past(name, terms))):
             last = max(past, key=lambda entry: int(entry["Version"]))

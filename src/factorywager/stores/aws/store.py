@@ -34,6 +34,8 @@ _BATCH: Final = 20  # secrets of one BatchGetSecretValue
 _PAGE: Final = 100  # secrets of one ListSecrets
 _TURNS: Final = 10  # in which a secret appears and vanishes while it is written
 
+_NAME_TOO_LONG: Final = f"service and name together may have {LONGEST} characters in AWS Secrets Manager"
+
 
 class AwsStore(OneByOne):
     """Secrets of one region of one account.
@@ -96,6 +98,11 @@ class AwsStore(OneByOne):
                 break
         self._latest.forget(ref)  # the version was replaced, or the secret deleted
         return answer
+
+    def check_limits(self, ref: Ref, value: Secret) -> None:
+        if min(map(len, names_of(ref))) > LONGEST:
+            raise ArgumentValueError(_NAME_TOO_LONG)
+        _check_length(value)
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
         members = _written(value)
@@ -255,7 +262,7 @@ class AwsStore(OneByOne):
         """
         secret = yield from self._known(ref, terms)
         if secret is None:
-            raise ArgumentValueError(f"service and name together may have {LONGEST} characters in AWS Secrets Manager")
+            raise ArgumentValueError(_NAME_TOO_LONG)
         return secret
 
     def _described(self, ref: Ref, secret: str, terms: Terms) -> Flow[dict[str, Any] | None]:
@@ -309,13 +316,8 @@ def _written(value: Secret) -> dict[str, str]:
     Raises:
         TooLongError: it is longer than a secret can be.
     """
+    _check_length(value)
     with value.bytes as view:
-        if len(view) > AwsStore.longest_value:
-            raise TooLongError(
-                "a secret has at most 65,536 bytes there",
-                hint="keep the value in a file, and its key here",
-                store=STORE,
-            )
         binary = None if is_text(value) else base64.b64encode(view).decode()
     member = {"SecretString": value.reveal()} if binary is None else {"SecretBinary": binary}
     return {**member, "ClientRequestToken": str(uuid.uuid4())}
@@ -329,3 +331,13 @@ def _current(entry: Mapping[str, Any]) -> str | None:
 
 def _moment(entry: Mapping[str, Any], member: str) -> datetime | None:
     return datetime.fromtimestamp(entry[member], UTC) if member in entry else None
+
+
+def _check_length(value: Secret) -> None:
+    with value.bytes as view:
+        if len(view) > AwsStore.longest_value:
+            raise TooLongError(
+                "a secret has at most 65,536 bytes there",
+                hint="keep the value in a file, and its key here",
+                store=STORE,
+            )

@@ -59,9 +59,8 @@ class AzureStore(RestStore, WrittenAgain, OneByOne):
             raise ConflictError("another entry uses the secret of this name", hint="choose another name", store=STORE)
         return Secret(value)
 
-    def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
-        secret, tags = secret_of(ref), tags_of(ref)
-        if tags is None:
+    def check_limits(self, ref: Ref, value: Secret) -> None:
+        if tags_of(ref) is None:
             raise ArgumentValueError("service and name may have 256 characters each in a Key Vault")
         with value.bytes as view:
             if len(view) > self.longest_value:
@@ -70,6 +69,11 @@ class AzureStore(RestStore, WrittenAgain, OneByOne):
                     hint="keep the value in a file, and its key here",
                     store=STORE,
                 )
+
+    def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
+        self.check_limits(ref, value)
+        secret, tags = secret_of(ref), tags_of(ref)
+        assert tags is not None  # checked above
         for turn in range(_TURNS):
             yield from pause(turn, terms.deadline, "a deleted secret of this name is being recovered")
             kept = yield from self._kept(ref, terms)

@@ -60,11 +60,10 @@ class CredentialManagerStore:
         persistence = _PERSISTENCE[PERSIST.of(options)]
 
         def act() -> None:
-            with value.bytes as view:
-                entry.check_length(view)
-                with _borrowed(ref, terms.deadline) as before:
-                    comment = "" if before is not None and before.comment else None
-                    advapi.write(entry.target(ref), ref.name, view, persistence, comment)
+            self.check_limits(ref, value)
+            with value.bytes as view, _borrowed(ref, terms.deadline) as before:
+                comment = "" if before is not None and before.comment else None
+                advapi.write(entry.target(ref), ref.name, view, persistence, comment)
 
         return _work(act, terms)
 
@@ -89,6 +88,11 @@ class CredentialManagerStore:
         return _work(act, terms)
 
     # --- abilities ----------------------------------------------------------------------------
+
+    def check_limits(self, ref: Ref, value: Secret) -> None:
+        with value.bytes as view:
+            entry.check_length(view)
+        entry.target(ref)
 
     def exists(self, ref: Ref, terms: Terms) -> Flow[bool]:
         def act() -> bool:
@@ -127,8 +131,7 @@ class CredentialManagerStore:
     def rehearse(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
         def act() -> None:
             for name, value in values.items():
-                with value.bytes as view:
-                    entry.check_length(view)
+                self.check_limits(Ref(service, name), value)
                 with _borrowed(Ref(service, name), terms.deadline):
                     pass
 

@@ -80,6 +80,10 @@ class GoogleStore(RestStore, WrittenAgain, OneByOne):
             raise CorruptError("the answer has no value", store=STORE)
         return Secret(base64.b64decode(data))
 
+    def check_limits(self, ref: Ref, value: Secret) -> None:
+        _named(ref)
+        _check_length(value)
+
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
         secret, payload = _named(ref), _written(value)
         for _ in range(_TURNS):  # others may delete it meanwhile
@@ -276,7 +280,7 @@ def _version(answer: Answer) -> _Numbered:
     return _Numbered(int(number) if number.isdecimal() else 0, str(answer.body.get("createTime")))
 
 
-def _written(value: Secret) -> dict[str, Any]:
+def _check_length(value: Secret) -> None:
     """
     Raises:
         TooLongError: it is longer than a secret can be.
@@ -288,6 +292,11 @@ def _written(value: Secret) -> dict[str, Any]:
                 hint="keep the value in a file, and its key here",
                 store=STORE,
             )
+
+
+def _written(value: Secret) -> dict[str, Any]:
+    _check_length(value)
+    with value.bytes as view:
         return {"payload": {"data": base64.b64encode(view).decode()}}
 
 

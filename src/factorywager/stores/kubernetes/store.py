@@ -12,7 +12,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 from urllib.parse import quote
 
-from ...errors import ArgumentValueError
+from ...errors import ArgumentValueError, TooLongError
 from ...flow import Flow, Lock
 from ...model import Info, Ref, Secret
 from ..abilities import revised
@@ -29,6 +29,8 @@ _KIND: Final = "Opaque"  # of objects that people make; the others belong to pro
 _BUSY: Final = frozenset({"Conflict", "AlreadyExists", "NotFound"})
 
 Values = dict[str, bytes]
+
+_LONGEST_SECRET: Final = 1 << 20  # bytes (MaxSecretSize of the core API)
 
 
 class KubernetesStore:
@@ -71,6 +73,16 @@ class KubernetesStore:
             return {name: Secret(value) for name, value in named if name is not None}
         keys = {name: key_of(name) for name in names}
         return {name: Secret(values[key]) for name, key in keys.items() if key in values}
+
+    def check_limits(self, ref: Ref, value: Secret) -> None:
+        """Only the cluster knows whether all values of a service fit together."""
+        object_of(ref.service)
+        key_of(ref.name)
+        with value.bytes as view:
+            if len(view) > _LONGEST_SECRET:
+                raise TooLongError(
+                    "a Secret holds at most 1 MiB", hint="keep the value in a file, and its key here", store=STORE
+                )
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
         yield from self.set_many(ref.service, {ref.name: value}, terms, options)

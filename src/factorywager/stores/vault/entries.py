@@ -302,14 +302,7 @@ class Entries:
     def _sealed(self, ref: Ref, revision: int, value: Secret) -> bytes:
         view = value.bytes
         try:
-            if len(view) > LONGEST_VALUE:
-                raise TooLongError(
-                    f"the value is longer than {LONGEST_VALUE >> 20} MiB",
-                    hint="encrypt it in a file, and keep the file's key here",
-                    store=STORE,
-                    service=ref.service,
-                    name=ref.name,
-                )
+            check_length(ref, view)
             sealed = self._sealer.seal(ref, revision, view)
         finally:
             view.release()
@@ -346,3 +339,15 @@ def moment(microseconds: int) -> datetime:
         return datetime(1970, 1, 1, tzinfo=UTC) + timedelta(microseconds=microseconds)
     except OverflowError:  # written before 1.4, which refuses such a time, or by a clock that was wrong
         return (datetime.max if microseconds > 0 else datetime.min).replace(tzinfo=UTC)
+
+
+def check_length(ref: Ref, view: memoryview) -> None:
+    """Raise `TooLongError` for a value above `LONGEST_VALUE`."""
+    if len(view) > LONGEST_VALUE:
+        raise TooLongError(
+            f"the value is longer than {LONGEST_VALUE >> 20} MiB",
+            hint="encrypt it in a file, and keep the file's key here",
+            store=STORE,
+            service=ref.service,
+            name=ref.name,
+        )

@@ -24,7 +24,7 @@ from ...flow import Deadline, Flow
 from ...model import Ref, Secret
 from ..store import Options, Store, Terms
 from .access import Moved, VaultAccess
-from .entries import Entries
+from .entries import Entries, check_length
 from .home import Home
 from .keys import Ask, VaultKeys
 from .translate import REPAIR
@@ -165,6 +165,10 @@ class VaultStore:
             yield from self.access.write(action, terms)
         except Moved:
             return
+
+    def check_limits(self, ref: Ref, value: Secret) -> None:
+        with value.bytes as view:
+            check_length(ref, view)
 
     def rehearse(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
         return self.rehearsal.write(terms, creates=bool(values))

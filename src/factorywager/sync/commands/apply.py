@@ -54,11 +54,13 @@ def run(session: Session, options: Options) -> Result[SyncPlanned]:
     with syncing(session, options.pairing) as syncs:
         if options.dry_run:
             plan = session.run(syncs.plan(consent))
-            count = sum(change.goes for change in plan.changes)
+            rejected = session.run(syncs.rehearse(plan))
+            count = sum(change.goes and change.name not in rejected for change in plan.changes)
             return Result(
-                lambda: document_of(session, syncs, plan, consent=consent),
-                table=table_of(plan, {}),
+                lambda: document_of(session, syncs, plan, failed=rejected, consent=consent),
+                table=table_of(plan, rejected),
                 note=(*of_age(plan), f"this would change {count}"),
+                failure=next(iter(rejected.values()), None),
             )
         outcome = session.run(syncs.apply(consent, seal, agree))
         done = {change.name for change in outcome.done}

@@ -1,0 +1,65 @@
+"""Check entries against their store's limits before a change of several steps begins."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from typing import TYPE_CHECKING, NamedTuple
+
+from ..errors import ArgumentValueError, FactoryWagerError, TooLongError
+from ..stores.limits import check_limits
+from ..stores.store import check_value
+
+if TYPE_CHECKING:
+    from ..flow import Flow
+    from ..model import Ref, Secret
+    from . import Operations
+
+
+class PlannedEntry(NamedTuple):
+    """An entry that is about to be written.
+
+    Attributes:
+        label: the name that the user knows, such as the variable's.
+    """
+
+    label: str
+    ref: Ref
+    value: Secret
+
+
+def require_fit(
+    operations: Operations,
+    entries: Iterable[PlannedEntry],
+    advise: Callable[[list[str], str | None], str] | None = None,
+    *,
+    outcome: str = "; nothing was changed",
+) -> Flow[None]:
+    """Reject the entries that the store cannot hold; nothing is written.
+
+    Args:
+        advise: makes the hint from the labels of the rejected entries and the store's own hint.
+        outcome: the end of the message.
+
+    Raises:
+        TooLongError, ArgumentValueError: the first entry's error, with the labels of all.
+
+    .. versionadded:: 1.4
+    """
+    store = yield from operations.serving(operations.terms())
+    rejected: dict[str, FactoryWagerError] = {}
+    for label, ref, value in entries:
+        yield from operations.reject_new_long_names(ref.service, [ref.name])
+        try:
+            check_value(store, value)
+            check_limits(store, ref, value)
+        except (TooLongError, ArgumentValueError) as error:
+            rejected.setdefault(label, error)
+    if not rejected:
+        return
+    by_reason: dict[str, list[str]] = {}
+    for label, each in rejected.items():
+        by_reason.setdefault(each.message, []).append(label)
+    reasons = "; ".join(f"cannot store {', '.join(labels)}: {reason}" for reason, labels in by_reason.items())
+    first = next(iter(rejected.values()))
+    hint = first.hint if advise is None else advise(list(rejected), first.hint)
+    raise operations.error(type(first), reasons + outcome, hint=hint)
