@@ -41,6 +41,7 @@ class Hidden(NamedTuple):
         is_word: whether it is hidden only where no letter, digit or underscore stands beside it.
         manner: the way to compare it with the data.
         separator: the text between the numbers of its bytes.
+        codec: for UTF-16, its name with the byte order.
     """
 
     text: bytes
@@ -49,6 +50,7 @@ class Hidden(NamedTuple):
     is_word: bool = False
     manner: Manner = Manner.EXACT
     separator: bytes = b""
+    codec: str = ""
 
     def anchors(self) -> Iterator[Anchor]:
         """Pieces that the engine looks for: wherever the form occurs, so does one of them."""
@@ -130,9 +132,8 @@ def _forms(name: str, value: bytes) -> Iterator[Hidden]:
     for kind, text, manner, separator in forms(value):
         if kind == LINE:
             continue  # see below
-        if manner is Manner.WIDE:
-            for codec in ("utf-16-le", "utf-16-be"):
-                yield Hidden(text.decode().encode(codec), name)
+        if kind == "utf-16":
+            yield from _list_utf_16_forms(name, value)
         elif manner is not Manner.TEXT:
             if len(text) >= (_SHORTEST_ANYWHERE if manner not in BASES else SHORTEST):
                 yield Hidden(text, name, 0, False, manner, separator)
@@ -146,6 +147,15 @@ def _forms(name: str, value: bytes) -> Iterator[Hidden]:
             for written in _written(text):
                 if len(written) >= _SHORTEST_ANYWHERE:
                     yield Hidden(written, name)
+
+
+def _list_utf_16_forms(name: str, value: bytes) -> Iterator[Hidden]:
+    """Also with the newlines of Windows, which PowerShell writes whatever the value has."""
+    text = value.strip().decode()
+    plain = text.replace("\r\n", "\n")
+    for written in dict.fromkeys((text, plain, plain.replace("\n", "\r\n"))):
+        for codec in ("utf-16-le", "utf-16-be"):
+            yield Hidden(written.encode(codec), name, codec=codec)
 
 
 def _text(name: str, text: bytes) -> Hidden:

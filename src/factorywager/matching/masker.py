@@ -110,6 +110,7 @@ class _Span(NamedTuple):
     begin: int
     minus_end: int
     name: str
+    codec: str = ""
 
     @property
     def end(self) -> int:
@@ -135,6 +136,7 @@ class Masker:
         forms: the forms to hide.
         finder: makes a `Finder` of their pieces.
         mask: returns the mask of a value, by its name.
+        keeps_utf_16: whether the mask of a value in UTF-16 is in UTF-16 too, so that the stream stays readable.
 
     Attributes:
         hidden: the number of times that a value of each name was hidden.
@@ -142,7 +144,15 @@ class Masker:
     .. versionadded:: 1.4
     """
 
-    def __init__(self, forms: Sequence[Hidden], finder: MakeFinder, mask: Callable[[str], bytes] = bracketed) -> None:
+    def __init__(
+        self,
+        forms: Sequence[Hidden],
+        finder: MakeFinder,
+        mask: Callable[[str], bytes] = bracketed,
+        *,
+        keeps_utf_16: bool = False,
+    ) -> None:
+        self._keeps_utf_16 = keeps_utf_16
         self.hidden: Counter[str] = Counter()
         self._mask = mask
         by_piece: dict[Piece, list[tuple[Hidden, Anchor]]] = {}
@@ -218,8 +228,11 @@ class Masker:
             if span.begin >= masked:
                 if span.begin > at:
                     out.append(view[at : span.begin])
-                out.append(self._mask(span.name))
+                mask = self._mask(span.name)
+                out.append(mask.decode(errors="replace").encode(span.codec) if span.codec else mask)
                 self.hidden[span.name] += 1
+            elif span.codec and span.end > masked and (span.end - masked) % 2:
+                out.append(b"\0")  # the other byte order matches one byte later; the rest must stay aligned
             masked = max(masked, span.end)
             at = max(at, masked)
         if at < upto:
@@ -239,7 +252,7 @@ class Masker:
                         continue
                     if form.is_word and not self._is_apart(data, place.begin, place.end, ended=ended):
                         continue
-                    spans.add(_Span(place.begin, -place.end, form.name))
+                    spans.add(_Span(place.begin, -place.end, form.name, form.codec if self._keeps_utf_16 else ""))
         return sorted(spans)
 
     def _is_apart(self, data: bytes, begin: int, end: int, *, ended: bool) -> bool:
