@@ -117,7 +117,7 @@ class Child:
             holds its output open; ``None`` if nothing came before the deadline.
         """
         output = self._output.fileno()
-        if self._watch is None:
+        if self._watch is None or sys.platform == "win32":
             return read_into(output, into, deadline)
         ready = readable([output, self._watch], deadline)
         if ready == [self._watch]:
@@ -174,10 +174,11 @@ class Child:
         Returns:
             Its size, or 0 if it stays as it was.
         """
-        with suppress(ImportError, AttributeError, OSError):  # not Linux, or beyond the user's limit
+        if sys.platform == "linux":
             import fcntl
 
-            return fcntl.fcntl(self._output.fileno(), fcntl.F_SETPIPE_SZ, size)
+            with suppress(OSError):  # beyond the user's limit
+                return fcntl.fcntl(self._output.fileno(), fcntl.F_SETPIPE_SZ, size)
         return 0
 
     def wait(self, deadline: Deadline) -> int:
@@ -227,7 +228,7 @@ class Child:
     def _kill_group(self) -> None:
         if self._job is not None:
             self._job.end()
-        else:
+        elif sys.platform != "win32":
             with suppress(ProcessLookupError, PermissionError):  # macOS: every member has ended
                 os.killpg(self._process.pid, signal.SIGKILL)
 
@@ -293,7 +294,7 @@ class Child:
 
 def _watch(pid: int) -> int | None:
     """A descriptor that becomes readable when the process ends, before it is collected; Linux from 5.3 on."""
-    try:
-        return os.pidfd_open(pid)
-    except (AttributeError, OSError):
-        return None
+    if sys.platform == "linux":
+        with suppress(AttributeError, OSError):
+            return os.pidfd_open(pid)
+    return None

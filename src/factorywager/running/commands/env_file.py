@@ -14,6 +14,7 @@ file, and refuses a path that git tracks.
 from __future__ import annotations
 
 import os
+import sys
 from typing import TYPE_CHECKING
 
 from ...cli.options import ScopedOptions, argument, flag, option, repeated
@@ -43,9 +44,11 @@ class Options(ScopedOptions):
 
 
 def run(session: Session, options: Options) -> Result[None]:
-    if os.name == "nt":
+    if sys.platform == "win32":
         raise PlatformError(
-            "Windows has no named pipes among its files", hint="`factorywager run` starts a program with its values"
+            "env-file is not supported on Windows, where a named pipe cannot be in a project's folder",
+            hint="start the program with `factorywager run -- COMMAND`; if it needs a file, "
+            'declare the value with `as = { file = "NAME" }`',
         )
     import signal
 
@@ -65,6 +68,8 @@ def run(session: Session, options: Options) -> Result[None]:
 
 def _link(session: Session, options: Options, awaited: Collection[int]) -> None:
     """Renew the file when values change."""
+    if sys.platform == "win32":
+        raise NotImplementedError
     import signal
 
     from ...transports.supervision.files import FileLink
@@ -107,6 +112,8 @@ def _link(session: Session, options: Options, awaited: Collection[int]) -> None:
 
 def _pipe(session: Session, options: Options, awaited: Collection[int]) -> None:
     """Answer each reader with the values of that moment."""
+    if sys.platform == "win32":
+        raise NotImplementedError
     import signal
     from threading import Event, Thread, get_ident
 

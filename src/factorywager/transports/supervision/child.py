@@ -59,6 +59,8 @@ class StartedProgram:
             streams: for a standard descriptor, the descriptor that it becomes.
             mask: the signals that were blocked before we blocked any.
         """
+        if sys.platform == "win32":
+            raise NotImplementedError
         try:
             for number, descriptor in streams.items():
                 os.dup2(descriptor, number)
@@ -82,6 +84,8 @@ def forked(child: Callable[[], NoReturn], *, bound: bool = True) -> int:
         bound: whether the child dies when this process does, whatever ends it.  Without us its output would be lost;
             and `kill -9` of a command, which we stand for, ends the command.
     """
+    if sys.platform == "win32":
+        raise NotImplementedError
     parent = os.getpid()
     pid = os.fork()
     if pid == 0:
@@ -109,6 +113,8 @@ def end_as(status: int) -> int:
     Args:
         status: as waitpid(2) has it.
     """
+    if sys.platform == "win32":
+        raise NotImplementedError
     if not os.WIFSIGNALED(status):
         return os.waitstatus_to_exitcode(status)
     import resource
@@ -137,6 +143,8 @@ def remove_at_end(remove: Callable[[], None]) -> int:
 
 def _watch(held: int, remove: Callable[[], None]) -> NoReturn:
     """Wait for the end, in a process of its own."""
+    if sys.platform == "win32":
+        raise NotImplementedError
     try:
         os.setsid()
         for number in range(1, signal.NSIG):
@@ -151,6 +159,8 @@ def _watch(held: int, remove: Callable[[], None]) -> NoReturn:
 
 def hold_only(descriptor: int) -> None:
     """Close what else a forked process has from us: somebody may wait for its end."""
+    if sys.platform == "win32":
+        raise NotImplementedError
     silence(0, 1, 2)
     try:
         numbers: Iterable[int] = map(int, os.listdir("/dev/fd"))

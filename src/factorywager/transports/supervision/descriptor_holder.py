@@ -9,12 +9,16 @@ from __future__ import annotations
 
 import os
 import socket
+import sys
 import threading
 from typing import Final
 
 from ...errors import PlatformError
 from ..processes import Command, python
 from ..start import start
+
+if sys.platform == "win32":
+    raise ImportError("this module is for Unix")
 
 _PATIENCE: Final = 30.0  # seconds; it does not answer if somebody has stopped it
 

@@ -27,6 +27,9 @@ from .named_pipe import taken
 if TYPE_CHECKING:
     from .descriptor_holder import DescriptorHolder
 
+if sys.platform == "win32":
+    raise ImportError("this module is for Unix")
+
 _PREFIX: Final = "factorywager-run-"
 _SHARED: Final = "/dev/shm"  # noqa: S108 - a tmpfs for everyone: what is made there is private
 _IN_MEMORY: Final = (b"tmpfs", b"ramfs")
@@ -148,7 +151,7 @@ class FolderFiles:
     """Files in a private folder in memory.
 
     Args:
-        base: the place of the folder, for files without secrets.
+        base: another place for the folder, which may be on a disk.
 
     Raises:
         PlatformError: there is no place in memory for it.

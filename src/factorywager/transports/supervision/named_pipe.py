@@ -12,6 +12,7 @@ import os
 import signal
 import socket
 import stat
+import sys
 import time
 from contextlib import suppress
 from typing import Final, NoReturn
@@ -19,6 +20,9 @@ from typing import Final, NoReturn
 from ...errors import ConflictError, PlatformError
 from ..files.descriptor import PLAIN
 from .child import forked, remove_at_end
+
+if sys.platform == "win32":
+    raise ImportError("this module is for Unix")
 
 _TRIES: Final = 10
 _LAST_READERS: Final = 0.2  # seconds in which a reader that has found the path, and not opened it yet, is released

@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import fcntl
 import os
+import sys
 import termios
 from collections.abc import Iterator
 from contextlib import suppress
@@ -13,6 +14,9 @@ from typing import Final
 
 from ...model.named_tuple import NamedTuple
 from ..files.descriptor import may_write
+
+if sys.platform == "win32":
+    raise ImportError("this module is for Unix")
 
 _PIPE_SIZE: Final = 1 << 20  # bytes; a user may have so much (/proc/sys/fs/pipe-max-size)
 _SIZE_BYTES: Final = 8  # struct winsize

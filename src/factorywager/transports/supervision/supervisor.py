@@ -26,6 +26,9 @@ from .streams import ProgramStream, copy_size, is_foreground, streams
 from .terminal import TerminalSession
 from .witness import Witness, let_wait
 
+if sys.platform == "win32":
+    raise ImportError("this module is for Unix")
+
 _BY_PROCESS: Final = (0, -1, -6)  # si_code SI_USER, SI_QUEUE, SI_TKILL (sigaction(2))
 
 _FORWARDED: Final = frozenset(

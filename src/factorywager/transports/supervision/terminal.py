@@ -16,6 +16,7 @@ import fcntl
 import os
 import signal
 import struct
+import sys
 import termios
 import threading
 import tty
@@ -27,6 +28,9 @@ from ..files.descriptor import poller, silence
 from ..launch import Program
 from .child import StartedProgram, end_as, forked
 from .streams import copy_size, is_foreground
+
+if sys.platform == "win32":
+    raise ImportError("this module is for Unix")
 
 _INPUT: Final = 0
 _RETRY: Final = 0.2  # seconds until a terminal that is another job's is looked at again

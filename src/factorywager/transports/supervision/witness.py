@@ -14,12 +14,16 @@ import select
 import signal
 import socket
 import struct
+import sys
 import time
 from collections.abc import Iterable
 from contextlib import suppress
 from typing import Final, NoReturn, Self
 
 from .child import forked, hold_only
+
+if sys.platform == "win32":
+    raise ImportError("this module is for Unix")
 
 _WORD: Final = struct.Struct("=i")  # the number of a signal; or that of the program, negative
 _PATIENCE: Final = 1.0  # seconds; it does not answer if somebody has stopped it
