@@ -55,6 +55,9 @@ class WindowsProject:
             done = self.fw("set", name, "--yes", stdin=value.encode())
             assert done.status == 0, done
 
+    def list_temporary_files(self) -> list[Path]:
+        return list(self.local.glob("factorywager/temp/**/*"))
+
     def fw(self, *words: str, stdin: bytes = b"", **env: str) -> Done:
         return self.wine.factorywager(*words, stdin=stdin, env={**self.env, **env})
 

@@ -149,6 +149,7 @@ def test_doctor_shows_where_each_value_comes_from_and_nothing_confidential() -> 
         "reason": (None, "default"),
         "history": (None, "default"),
         "offline": (None, "default"),
+        "allow_disk": (None, "default"),
         "ready": (None, "default"),
         "debug": ("0", "default"),
     }

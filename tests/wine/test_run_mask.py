@@ -98,6 +98,12 @@ def test_a_value_in_the_code_page_of_cmd_is_masked(project: WindowsProject) -> N
     assert project.fw("run", "--mask", "--", r".\show.cmd").out.strip() == b"is " + MASK
 
 
+def test_utf_16_is_masked_and_stays_readable(project: WindowsProject) -> None:
+    code = "os.write(1, f'is {value}, twice {value}\\r\\n'.encode('utf-16'))"  # as Windows PowerShell and wmic write
+    done = project.fw("run", "--mask", "--", *project.script(PRELUDE + code))
+    assert done.out.decode("utf-16") == f"is {MASK.decode()}, twice {MASK.decode()}\r\n"
+
+
 def test_at_a_console_text_is_readable_and_ctrl_c_is_the_commands(project: WindowsProject) -> None:
     code = (
         "import ctypes\n"

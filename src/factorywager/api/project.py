@@ -273,7 +273,7 @@ def _load_imported(
         variables = yield from load_variables(resolver, delivery, values, environment, override=override)
         for name in delivery.unset:
             environment.pop(name, None)
-        environment.update(variables)
+        _update(environment, variables)
         for name in given.keys() - values.keys():
             _set(environment, name, given[name])
         return bool(variables or given)
@@ -325,11 +325,19 @@ def _there(resolver: Resolver, names: Sequence[str], environment: Mapping[str, s
     return found
 
 
+def _update(environment: MutableMapping[str, str], variables: Mapping[str, str]) -> None:
+    environment.update(variables)
+    if sys.platform == "win32" and environment is os.environ:
+        from ..transports.windows_environment import keep_case
+
+        keep_case(variables)
+
+
 def _set(environment: MutableMapping[str, str], name: str, outcome: ValueOutcome) -> None:
     assert outcome.value is not None
     file = outcome.declaration.file
     if file is None:
-        environment[name] = outcome.value.reveal()
+        _update(environment, {name: outcome.value.reveal()})
     elif sys.platform == "linux":
         environment[file.variable] = _in_memory(file.name, file.mode, outcome.value)
     else:
@@ -338,6 +346,8 @@ def _set(environment: MutableMapping[str, str], name: str, outcome: ValueOutcome
 
 def _in_memory(name: str, mode: int, value: Secret) -> str:
     """The path of a file in this process's memory, which ends with it (memfd_create(2)); children can read it."""
+    if sys.platform != "linux":
+        raise NotImplementedError
     descriptor = os.memfd_create(name)
     with value.bytes as view, open(descriptor, "wb", buffering=0, closefd=False) as file:
         file.write(view)

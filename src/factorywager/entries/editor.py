@@ -1,4 +1,4 @@
-"""`Editor`: the user's editor on a file that is in memory only, with all that the editor writes beside it.
+"""`Editor`: the user's editor on a file in a private folder, with all that the editor writes beside it.
 
 Sources: vim's starting.txt (`-n`, `-i`); nano(1); emacs' manual, "Reliable Saving"; VS Code's command line options.
 Editors that are not known here get nothing but the folder, which is also their `TMPDIR`.
@@ -9,13 +9,17 @@ from __future__ import annotations
 import os
 import re
 import shlex
+import sys
+from codecs import BOM_UTF16_BE, BOM_UTF16_LE
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from typing import Final
 
 from ..errors import ArgumentValueError, PlatformError, TooLongError
 from ..transports.files.descriptor import as_written, written
 from ..transports.files.reading import read_found
 from ..transports.launch import NotStartedError, Program
+from ..transports.supervision.private_folder import open_private_folder
 
 _LONGEST: Final = 1 << 20  # bytes, as on standard input
 _MOST_AROUND: Final = 5  # bytes: a byte-order mark, and the line end of Windows
@@ -45,26 +49,31 @@ _OPTIONS: Final[Mapping[str, Callable[[str], Sequence[str]]]] = {
 class Editor:
     """An editor, and the file that it opens; `close` removes both the file and its folder, and so does our end.
 
+    Args:
+        confirm_disk: see `open_private_folder`.
+
     Raises:
         PlatformError: this system has no folder in memory.
         ArgumentValueError: EDITOR cannot be read.
     """
 
-    def __init__(self, name: str, environment: Mapping[str, str]) -> None:
-        if os.name == "nt":
-            raise _nowhere()
-        from ..transports.supervision.files import FolderFiles
-
+    def __init__(
+        self, name: str, environment: Mapping[str, str], confirm_disk: Callable[[PlatformError], None] | None = None
+    ) -> None:
+        line = environment.get("VISUAL") or environment.get("EDITOR") or ""
         try:
-            self._words = shlex.split(environment.get("VISUAL") or environment.get("EDITOR") or "") or ["vi"]
+            self._words = (_split_on_windows(line) or ["notepad"]) if os.name == "nt" else (shlex.split(line) or ["vi"])
         except ValueError:
             raise ArgumentValueError("EDITOR has a quote that does not end") from None
         self._environment = environment
-        try:
-            self._files = FolderFiles(environment)
-        except PlatformError:
-            raise _nowhere() from None
         self._name = re.sub(r"[^\w.]+", "-", name)[-100:].lstrip("-.") or "value"
+        if sys.platform == "win32":
+            from ..transports.supervision.windows_folder import delete_leftovers
+
+            delete_leftovers()
+            # no reserved name such as `aux`; and without an extension, Notepad would save under another name
+            self._name = f"edit-{self._name}" + ("" if re.search(r"\.\w+$", self._name) else ".txt")
+        self._files = open_private_folder(environment, confirm_disk)
 
     def close(self) -> None:
         self._files.close()
@@ -76,18 +85,10 @@ class Editor:
             PlatformError: the editor cannot be started, or reports a failure, or has removed the file.
             TooLongError: the text is too long.
         """
-        from ..transports.supervision.supervisor import Supervisor
-
         path = self._files.put(self._name, as_written(value), 0o600)
         folder = os.path.dirname(path)
-        argv = [*self._words, *self._options(folder), path]
-        environment = {**self._environment, "TMPDIR": folder}
-        program = Program(
-            [os.fsencode(word) for word in argv],
-            {os.fsencode(name): os.fsencode(text) for name, text in environment.items()},
-        )
         try:
-            status = Supervisor(program).run()
+            status = _run_editor([*self._words, *self._options(folder), path], self._environment, folder)
         except NotStartedError as error:
             raise PlatformError(str(error), hint="name your editor in VISUAL or EDITOR") from None
         if status:
@@ -96,8 +97,8 @@ class Editor:
             text = read_found(path, _LONGEST + _MOST_AROUND + 1)
         except OSError:
             raise PlatformError(f"{self._words[0]} has not left the file where it was: nothing was changed") from None
-        text = text[slice(*written(text, len(text)))]
-        if len(text) > _LONGEST:
+        is_cut, text = len(text) > _LONGEST + _MOST_AROUND, _extract_value(text, value)
+        if is_cut or len(text) > _LONGEST:
             raise TooLongError(f"the text has more than {_LONGEST:,} bytes: nothing was changed")
         return text
 
@@ -105,14 +106,44 @@ class Editor:
         from shutil import which
 
         program = which(self._words[0], path=self._environment.get("PATH")) or self._words[0]
-        names = [os.path.basename(each) for each in (program, os.path.realpath(program))]
+        names = [os.path.normcase(os.path.basename(each)) for each in (program, os.path.realpath(program))]
         known = (make for name in names for begin, make in _OPTIONS.items() if name.startswith(begin))
         make = next(known, None)
         return () if make is None else make(folder)
 
 
-def _nowhere() -> PlatformError:
-    return PlatformError(
-        "this system has no folder in memory, and the value must not be written to a disk",
-        hint="`factorywager set NAME` takes a new value at a prompt, also several pasted lines",
-    )
+def _split_on_windows(line: str) -> list[str]:
+    """Split EDITOR, where a backslash is no escape.  Git's documentation puts paths in single quotes."""
+    if os.path.isabs(line) and os.path.isfile(line):  # a path with spaces, whose quotes the shell has removed
+        return [line]
+    words = shlex.shlex(line, posix=True)
+    words.whitespace_split, words.commenters, words.escape = True, "", ""
+    words.quotes = "'\"" if re.search(r"(^|\s)'", line) else '"'  # C:\Users\O'Brien
+    return list(words)
+
+
+def _run_editor(argv: Sequence[str], environment: Mapping[str, str], folder: str) -> int:
+    if sys.platform == "win32":
+        from ..transports.supervision.windows_supervisor import WindowsSupervisor as Supervisor
+        from ..transports.windows_environment import restore_case
+
+        environment = restore_case({**environment, "TEMP": folder, "TMP": folder})
+    else:
+        from ..transports.supervision.supervisor import Supervisor
+
+    variables = {os.fsencode(name): os.fsencode(text) for name, text in {**environment, "TMPDIR": folder}.items()}
+    return Supervisor(Program([os.fsencode(word) for word in argv], variables)).run()
+
+
+def _extract_value(saved: bytes, before: bytes) -> bytes:
+    """The value in a saved file, without the encoding and the newlines that a Windows editor has chosen."""
+    if os.name == "nt" and saved.startswith((BOM_UTF16_LE, BOM_UTF16_BE)):
+        with suppress(UnicodeError):  # then it is rejected as a value
+            saved = saved.decode("utf-16").encode()
+    text = saved[slice(*written(saved, len(saved)))]
+    if os.name != "nt":
+        return text
+    plain = text.replace(b"\r\n", b"\n")
+    if plain == before.replace(b"\r\n", b"\n"):
+        return before
+    return text if b"\r\n" in before else plain

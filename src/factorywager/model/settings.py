@@ -83,6 +83,9 @@ OFFLINE: Final = Setting(
     "offline",
     "how long a value that was read from a server may be used again if the server cannot be reached, such as `8h`",
 )
+ALLOW_DISK: Final = Setting(
+    "allow_disk", "`1`: like `--allow-disk` for every `run` and `edit`; `0`: fail instead of asking"
+)
 READY: Final = Setting(  # `ready/client.c` reads it
     "ready", "`0`: start Python for each command, and no process that is ready for the next"
 )
@@ -107,6 +110,7 @@ SETTINGS: Final = (
     REASON,
     HISTORY,
     OFFLINE,
+    ALLOW_DISK,
     READY,
     DEBUG,
 )
@@ -239,6 +243,11 @@ class Settings:
     def history(self) -> bool | None:
         """Whether former values are kept for stores that keep none; ``None`` if that is not set."""
         return self._switch(HISTORY)
+
+    @property
+    def allow_disk(self) -> bool | None:
+        """Whether a value may be in a temporary file on disk; ``None`` if that is not set."""
+        return self._switch(ALLOW_DISK)
 
     @property
     def offline(self) -> int | None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import sys
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -118,4 +119,9 @@ def parsed(raw: bytes, given: str, environment: Mapping[str, str]) -> ValueFile:
 
 def from_environment() -> ValueFile:
     """The variables of this process."""
-    return ValueFile(None, None, None, b"", [Found(key, value) for key, value in os.environ.items()])
+    variables: Mapping[str, str] = os.environ
+    if sys.platform == "win32":
+        from ..transports.windows_environment import restore_case
+
+        variables = restore_case(variables)
+    return ValueFile(None, None, None, b"", [Found(key, value) for key, value in variables.items()])

@@ -6,6 +6,7 @@ import os
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
+from ..errors import ConflictError
 from ..flow import Flow
 from ..model.named_tuple import NamedTuple
 from ..project.delivery import visible, withheld
@@ -31,6 +32,7 @@ class DeclaredValues(NamedTuple):
         overriding: the values that override a dotenv file, because no ``[dotenv]`` table governs them.
         is_imported: whether a ``[dotenv]`` table governs any, so that the files' values count too.
         settings: those of its dotenv files, if the project has no loader that reads them.
+        spellings: the names as the project has them; see `respell_names`.
     """
 
     values: Mapping[bytes, bytes]
@@ -41,9 +43,19 @@ class DeclaredValues(NamedTuple):
     overriding: Mapping[bytes, bytes] = {}
     is_imported: bool = False
     settings: Mapping[bytes, bytes] = {}
+    spellings: Sequence[str] = ()
 
     def __repr__(self) -> str:
         return f"Declared({len(self.values)} values, {len(self.files)} files, {len(self.withheld)} withheld)"
+
+
+def match_declared(names: Sequence[str], manifest: Manifest) -> Sequence[str]:
+    """Names that the user typed; on Windows, in the case that the manifest has."""
+    if os.name != "nt":
+        return names
+    every = manifest.declarations
+    known = dict.fromkeys([*every, *(each.file.variable for each in every.values() if each.file)])
+    return [match for name in names for match in [each for each in known if spelled(each) == spelled(name)] or [name]]
 
 
 def chosen(
@@ -96,7 +108,8 @@ def declared(
     callers_first = imported is not None and imported.callers_first
     outcomes = yield from resolver.resolve_all(names, mint=True, ask=ask, callers_first=callers_first)
     outcomes = {name: shown(outcome) for name, outcome in outcomes.items()}
-    values, files, secret = {}, [], {}
+    values: dict[bytes, bytes] = {}
+    files, secret, spellings = [], {}, list[str]()
     known = {spelled(name) for name in names}
     try:
         resolver.require(outcomes if delivery is None else delivery.excuse(outcomes))
@@ -107,19 +120,26 @@ def declared(
                 text = bytes(view)
             variable, file = spelled(name), outcome.declaration.file
             if file is None:
-                values[variable] = text
+                if values.setdefault(variable, text) != text:
+                    other = next(each for each in spellings if spelled(each) == variable)
+                    raise ConflictError(
+                        f"{other} and {name} have different values, but are the same variable on Windows",
+                        hint="rename one of them in factorywager.toml",
+                    )
             else:
                 files.append((file, text + end_in_file(text)))
                 known.add(spelled(file.variable))
+            spellings += [name] if file is None else [name, file.variable]
             if outcome.declaration.secret:
                 secret[variable] = text
     finally:
         wipe(outcomes)
     hidden = [spelled(name) for name in withheld(manifest, names)]
     if delivery is None:
-        return DeclaredValues(values, files, secret, hidden, known, values)
+        return DeclaredValues(values, files, secret, hidden, known, values, spellings=spellings)
     texts = {name: os.fsdecode(values[spelled(name)]) for name in outcomes if spelled(name) in values}
     yield from delivery.arrange(texts)
+    settings = delivery.read_settings(texts)
     return DeclaredValues(
         _encode(delivery.variables),
         files,
@@ -128,7 +148,8 @@ def declared(
         {*known, *map(spelled, delivery.known)},
         {spelled(name): values[spelled(name)] for name in texts if name not in resolver.dotenv.by_name},
         is_imported=bool(resolver.dotenv.by_name),
-        settings=_encode(delivery.read_settings(texts)),
+        settings=_encode(settings),
+        spellings=[*settings, *spellings, *delivery.variables],
     )
 
 

@@ -8,6 +8,7 @@ leaves out, and no copy of such a value that another tool keeps for itself.
 from __future__ import annotations
 
 import os
+import sys
 from collections.abc import Collection, Mapping
 from typing import Final
 
@@ -39,15 +40,27 @@ _PUBLIC: Final = frozenset([BROKER.encode(), *(setting.variable.encode() for set
 
 
 def inherited() -> Mapping[bytes, bytes]:
-    """The environment of this process."""
-    if os.name == "nt":
+    """The environment of this process, with the names as `spelled` has them."""
+    if sys.platform == "win32":
         return {os.fsencode(name): os.fsencode(value) for name, value in os.environ.items()}
-    return os.environb
+    else:
+        return os.environb
 
 
 def spelled(name: str) -> bytes:
-    """A variable's name as it is compared: Windows knows no small letters in it, and Python shows it in capitals."""
+    """A variable's name as it is compared: on Windows in capitals, which `respell_names` undoes."""
     return os.fsencode(name.upper()) if os.name == "nt" else name.encode("utf-8", "surrogateescape")
+
+
+def respell_names(variables: dict[bytes, bytes], spellings: Collection[str]) -> dict[bytes, bytes]:
+    """The variables as a program gets them: on Windows, spelled as in ``spellings`` or else in our own environment."""
+    if sys.platform == "win32":
+        from ..transports.windows_environment import restore_case
+
+        names = restore_case({os.fsdecode(name): os.fsdecode(name) for name in variables}, spellings)
+        return {os.fsencode(name): variables[os.fsencode(key)] for name, key in names.items()}
+    else:
+        return variables
 
 
 def environment(
@@ -95,7 +108,10 @@ def _is_plain(name: bytes) -> bool:
 def _holds(stash: bytes, names: Collection[bytes], values: Collection[bytes]) -> bool:
     """Whether a stash mentions a variable or a value; one that cannot be read may."""
     text = _unpacked(stash)
-    return text is None or any(each in text for each in (*names, *values))
+    if text is None or any(each in text for each in values):
+        return True
+    text = text.upper() if os.name == "nt" else text
+    return any(each in text for each in names)
 
 
 def _unpacked(stash: bytes) -> bytes | None:

@@ -11,7 +11,7 @@ from typing import Any, Final
 from ..matching.anchors import Piece
 from ..matching.hidden import SHORTEST, Hidden, hidden
 from ..matching.masker import Finder, Masker, Plain, bracketed
-from .environment import is_secret
+from .environment import is_secret, respell_names
 from .preparation import Prepared
 
 _CALL: Final = 100  # bytes that could be searched for a text in the time that it takes to begin
@@ -39,7 +39,8 @@ class Masking:
             **{name: value for name, value in prepared.written.items() if is_secret(name, value)},
             **prepared.secret,
         }
-        self._values = {name.decode(errors="backslashreplace"): value for name, value in values.items()}
+        named = respell_names(values, prepared.spellings)
+        self._values = {name.decode(errors="backslashreplace"): value for name, value in named.items()}
         self._mask: Callable[[str], bytes] = bracketed
         if mask is not None:
             text = mask.encode("utf-8", "surrogateescape")
@@ -64,7 +65,7 @@ class Masking:
 
     def masker(self, stream: str) -> Masker:
         """The masker for the stream of this name.  Make it when there is output: fifty values have 2,000 forms."""
-        made = Masker(list_forms(self._values), finder(), self._mask)
+        made = Masker(list_forms(self._values), finder(), self._mask, keeps_utf_16=True)
         self._maskers.append((stream, made))
         return made
 

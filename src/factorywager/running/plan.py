@@ -152,11 +152,12 @@ def _find_declared(
     project = command.project
     if project is None:
         return None
-    from .declared import chosen, declared
+    from .declared import chosen, declared, match_declared
 
     session, request, broker = resources.session, resources.request, resources.broker
     manifest = project.manifest
-    names = chosen(manifest, command.scope, request.only, request.besides, "run" if broker is None else "broker")
+    only, besides = match_declared(request.only, manifest), match_declared(request.besides, manifest)
+    names = chosen(manifest, command.scope, only, besides, "run" if broker is None else "broker")
     if broker is not None:
         names = broker.admitted(project, names)
     resources.open_for(manifest, names)
@@ -164,12 +165,12 @@ def _find_declared(
     if manifest.dotenvs or manifest.members:
         from ..project.dotenv.delivery import Request, limit_names
 
-        admits = limit_names(manifest, names, request.only, request.besides, is_scoped=command.scope is not None)
+        admits = limit_names(manifest, names, only, besides, is_scoped=command.scope is not None)
         imported = Request(
             os.environ,
             warnings.append,
             command.argv,
-            named=request.only,
+            named=only,
             admits=admits if broker is None else lambda name: name in broker.given and admits(name),
             callers_first=not request.no_inherit,
             advise=advice.append,
@@ -180,6 +181,8 @@ def _find_declared(
         may_ask = resources.has_answers or (session.at_terminal and manifest.may_prompt)
         find = declared if broker is None else broker.declared
         found = session.run(find(resolver, names, ask=may_ask, imported=imported))
+        if found.files:
+            resources.open_folder([file.variable for file, _ in found.files])
         return found if command.scope is None else found._replace(settings={})
     finally:
         if imported is not None:

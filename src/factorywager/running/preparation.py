@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
@@ -45,12 +46,14 @@ class Prepared(NamedTuple):
         secret: the values that are secrets, by the variables that hold them.
         written: the variables that a file of variables holds as they are.
         left: the variables whose references were not followed (`Wish.given`).
+        spellings: the names as the files and the manifest have them; see `respell_names`.
     """
 
     environment: dict[bytes, bytes]
     secret: Mapping[bytes, bytes]
     written: Mapping[bytes, bytes]
     left: Sequence[bytes] = ()
+    spellings: Sequence[str] = ()
 
     def __repr__(self) -> str:
         return f"Prepared({len(self.environment)} variables, {len(self.secret)} of them secret)"
@@ -72,8 +75,11 @@ def prepare(
     """
     written = {} if project is None else dict(project.settings)
     ambient = {**parent, **project.values} if project is not None and project.is_imported else parent
+    spellings: list[str] = []
     for path in wish.files:
-        written.update((yield from _variables(path, ambient, Deadline(operations.timeout))))
+        variables = yield from _variables(path, ambient, Deadline(operations.timeout))
+        written.update({spelled(name): value.encode("utf-8", "surrogateescape") for name, value in variables.items()})
+        spellings += variables
     own = {} if project is None else {**dict.fromkeys(project.withheld, b""), **project.values}
     if ignored := sorted(
         name for name in own.keys() & written.keys() if ambient is parent or own[name] != written[name]
@@ -86,10 +92,13 @@ def prepare(
     wanted |= references(written, "the file")
     known = () if project is None else project.known
     hidden = _withheld(wish, {*wanted, *written, *own, *known}, parent)
-    left = [] if wish.given is None else sorted(wanted.keys() - {*map(spelled, wish.given)} - hidden)
+    left = []
+    if wish.given is not None:
+        admitted = {*map(spelled, wish.given)}
+        left = sorted(name for name in wanted.keys() - hidden if spelled(os.fsdecode(name)) not in admitted)
     hidden |= {*left}
     found = yield from resolved(operations, {name: ref for name, ref in wanted.items() if name not in hidden})
-    if any(name.startswith(OF_NPM) for name in found):
+    if any(name.lower().startswith(OF_NPM) for name in found):
         from .tool_files import check
 
         check(found)
@@ -100,11 +109,12 @@ def prepare(
         secret.update(project.secret)
         hidden -= project.values.keys()
         hidden |= set(project.withheld)
+        spellings += project.spellings
     made = environment(parent, given, hidden, inherit=wish.inherit)
-    return Prepared(made, secret, {name: value for name, value in given.items() if name in written}, left)
+    return Prepared(made, secret, {name: value for name, value in given.items() if name in written}, left, spellings)
 
 
-def _variables(path: str, parent: Mapping[bytes, bytes], deadline: Deadline) -> Flow[dict[bytes, bytes]]:
+def _variables(path: str, parent: Mapping[bytes, bytes], deadline: Deadline) -> Flow[Mapping[str, str]]:
     """The variables of a .env file.
 
     Raises:
@@ -124,8 +134,12 @@ def _variables(path: str, parent: Mapping[bytes, bytes], deadline: Deadline) -> 
         name.decode("utf-8", "surrogateescape"): value.decode("utf-8", "surrogateescape")
         for name, value in parent.items()
     }
-    values = read_values(raw, path, ambient)
-    return {spelled(name): value.encode("utf-8", "surrogateescape") for name, value in values.items()}
+    if os.name == "nt":  # ${Path} is PATH
+        import re
+
+        asked = re.findall(r"\$\{([^}:]*)", raw.decode(errors="replace"))
+        ambient |= {name: ambient[name.upper()] for name in asked if name.upper() in ambient}
+    return read_values(raw, path, ambient)
 
 
 def _withheld(wish: Wish, given: Collection[bytes], parent: Mapping[bytes, bytes]) -> frozenset[bytes]:

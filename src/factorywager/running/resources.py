@@ -5,9 +5,10 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Protocol
 
-from ..errors import ArgumentValueError, PlatformError
+from ..errors import ArgumentValueError, ConflictError, FactoryWagerError, PlatformError
 from ..model.named_tuple import NamedTuple
 from ..transports.launch import Program
+from .environment import respell_names, spelled
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -16,10 +17,11 @@ if TYPE_CHECKING:
     from ..flow import Flow
     from ..model import Secret
     from ..project.dotenv.delivery import Request
-    from ..project.manifest.compiled import Declaration, Manifest
+    from ..project.manifest.compiled import Declaration, File, Manifest
     from ..project.project import Project
     from ..project.resolver import Resolver
-    from ..transports.supervision.files import FolderFiles, MemoryFiles
+    from ..transports.supervision.files import MemoryFiles
+    from ..transports.supervision.private_folder import ValueFiles
     from .declared import DeclaredValues
     from .lease_renewal import LeaseRenewal
     from .plan import CommandInput, RunPlan
@@ -42,6 +44,7 @@ class RunRequest(NamedTuple):
     mask_report: bool
     contain: bool
     files: str
+    allow_disk: bool
 
 
 class Broker(Protocol):
@@ -81,20 +84,11 @@ class RunResources:
         self.broker = broker
         self.watch: RunWatch[CommandInput] | None = None
         self.leases: LeaseRenewal | None = None
-        self.holder: MemoryFiles | FolderFiles | None = None
+        self.holder: ValueFiles | None = None
         self.of_npm: MemoryFiles | None = None
         self.watched: list[str] = []
         self._plan = plan
         self._answers: dict[str, Secret] = {}
-
-    @staticmethod
-    def require_posix(what: str) -> None:
-        """Raise `PlatformError` on Windows."""
-        if os.name == "nt":
-            raise PlatformError(
-                f"{what} need signals and pseudo-terminals, which Windows does not have",
-                hint="leave them out here, or use them in WSL",
-            )
 
     @property
     def is_lasting(self) -> bool:
@@ -150,12 +144,14 @@ class RunResources:
 
     def open_for(self, manifest: Manifest, names: Sequence[str]) -> None:
         """Open what these declarations need, before their values are read."""
-        if self.holder is None and any(manifest.declarations[name].file for name in names):
-            self.require_posix("values as files")
-            from ..transports.supervision.files import FolderFiles, MemoryFiles
+        variables = [file.variable for name in names if (file := manifest.declarations[name].file)]
+        if self.holder is None and variables and os.name != "nt":  # Unix forks, which must precede the values
+            if self.request.files == "folder" or self.request.contain or not hasattr(os, "memfd_create"):
+                self.open_folder(variables)
+            else:
+                from ..transports.supervision.files import MemoryFiles
 
-            in_folder = self.request.files == "folder" or self.request.contain or not hasattr(os, "memfd_create")
-            self.holder = FolderFiles() if in_folder else MemoryFiles()  # its watcher is forked before a value is here
+                self.holder = MemoryFiles()
         if self.leases is None and any(said["kind"] == "lease" for said in manifest.sources.values()):
             from ..leases.leases import Leases
             from .lease_renewal import LeaseRenewal
@@ -166,20 +162,51 @@ class RunResources:
             else:
                 self.leases = LeaseRenewal(leases, None if self.broker is None else lambda: self._plan(self))
 
+    def open_folder(self, variables: Sequence[str]) -> None:
+        """Open a folder for the files of these variables, unless they have a place."""
+        if self.holder is not None:
+            return
+        from ..transports.supervision.private_folder import open_private_folder
+
+        def confirm(reason: PlatformError) -> None:
+            from ..cli.disk_consent import confirm_disk
+
+            confirm_disk(self.session, ", ".join(variables), reason, is_allowed=self.request.allow_disk)
+
+        self.holder = open_private_folder(os.environ, confirm)
+
     def make_program(self, given: CommandInput, *, becomes_it: bool = False) -> Program:
         """Write the command's files, and return the program that names them."""
-        environment = dict(given.prepared.environment)
-        for file, value in given.files:
-            assert self.holder is not None
-            environment[file.variable.encode()] = os.fsencode(self.holder.put(file.name, value, file.mode))
+        paths = self._write_files(given.files)
+        environment = {**given.prepared.environment, **paths}
         if given.of_npm is not None:
             from .tool_files import name_global_file
 
             self.of_npm = name_global_file(given.argv[0], environment, given.of_npm, self.of_npm, inherited=becomes_it)
+        environment = respell_names(environment, given.prepared.spellings)
         program = Program([os.fsencode(word) for word in given.argv], environment)
         if self.broker is None:
             return program
-        return self.broker.contained(program, [environment[file.variable.encode()] for file, _ in given.files])
+        return self.broker.contained(program, [*paths.values()])
+
+    def _write_files(self, files: Sequence[tuple[File, bytes]]) -> dict[bytes, bytes]:
+        """Returns the variables with their paths."""
+        paths: dict[bytes, bytes] = {}
+        written: dict[str, tuple[str, bytes]] = {}
+        for file, value in files:
+            assert self.holder is not None
+            try:
+                path = self.holder.put(file.name, value, file.mode)
+            except FactoryWagerError as error:
+                raise type(error)(f"{file.variable}: {error.message}", hint=error.hint) from None
+            other, others_value = written.setdefault(os.path.normcase(path), (file.variable, value))
+            if others_value != value:
+                raise ConflictError(
+                    f"{other} and {file.variable} would both be written to the file {file.name}",
+                    hint='give one of them another name in factorywager.toml: `as = { file = "NAME" }`',
+                )
+            paths[spelled(file.variable)] = os.fsencode(path)
+        return paths
 
     def close_files(self) -> None:
         """Remove the files that hold values."""

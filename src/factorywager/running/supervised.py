@@ -42,7 +42,11 @@ class SupervisedCommand:
         earlier: tuple[Program, CommandInput] | None = None
         while True:
             masking = self._masking(given.prepared) if self._masks else None
-            supervisor = Supervisor(program, None if masking is None else masking.masker, self._watch)
+            make = None if masking is None else masking.masker
+            if sys.platform == "win32":
+                supervisor = Supervisor(program, make, self._watch, _show_at_console)
+            else:
+                supervisor = Supervisor(program, make, self._watch)
             try:
                 status = supervisor.run()
             except NotStartedError as error:
@@ -90,3 +94,10 @@ class SupervisedCommand:
             self._output.note(f"masked {name} {count} time{'' if count == 1 else 's'} in {stream}")
         if not self._hidden:
             self._output.note("nothing was masked")
+
+
+def _show_at_console(descriptor: int, text: str) -> None:
+    from ..cli.terminal.windows_console import enable_escapes, write_utf8
+
+    with enable_escapes(descriptor):
+        write_utf8(descriptor, memoryview(text.encode()))

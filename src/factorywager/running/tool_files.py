@@ -54,7 +54,7 @@ def check(found: Mapping[bytes, bytes]) -> None:
         CorruptError: one of them has several.
     """
     for name, value in found.items():
-        if name.startswith(OF_NPM) and len(value.splitlines()) > 1:
+        if name.lower().startswith(OF_NPM) and len(value.splitlines()) > 1:
             raise CorruptError(
                 f"{name.decode(errors='backslashreplace')}: the value has several lines, which npm cannot take",
                 hint="store a value of one line under this name",

@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import IO, Final
 
+from ..errors import PlatformError
 from ..flow.request import Deadline
 from .processes import Command
 from .start import start
@@ -85,6 +86,22 @@ def leave_running(
         raise Deadline(patience).error("the program that keeps the clipboard did not answer")
     process.returncode = 0  # it is not waited for, and Python would warn of that
     return answer
+
+
+def start_until_our_end(command: Command) -> IO[bytes]:
+    """Start a program on Windows whose standard input ends when this process does, or closes the returned stream.
+
+    Raises:
+        PlatformError: it cannot be started.
+    """
+    hidden, breakaway = (getattr(subprocess, name, 0) for name in ("CREATE_NO_WINDOW", "CREATE_BREAKAWAY_FROM_JOB"))
+    try:
+        process = start(command, subprocess.PIPE, subprocess.DEVNULL, subprocess.DEVNULL, flags=hidden | breakaway)
+    except PlatformError:  # our caller's job object lets nothing leave
+        process = start(command, subprocess.PIPE, subprocess.DEVNULL, subprocess.DEVNULL, flags=hidden)
+    process.returncode = 0  # it is not waited for, and Python would warn of that
+    assert process.stdin is not None
+    return process.stdin
 
 
 def _give(stream: IO[bytes], given: Sequence[bytes | memoryview]) -> None:

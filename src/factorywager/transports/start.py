@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import subprocess
+import sys
 from collections.abc import Sequence
 from typing import IO, TYPE_CHECKING, Final, TypeAlias
 from weakref import ref
@@ -34,13 +35,15 @@ def start(
     argv: Sequence[str] | str = list(command.argv)
     program, environment = command.argv[0], dict(command.environment)
     name, executable = os.path.basename(program), None
-    if os.name == "nt":
+    if sys.platform == "win32":
+        from .windows_environment import restore_case
         from .windows_programs import application, command_line, located
 
         program = located(program, environment, [os.curdir]) or program  # a path may lack its ending
         argv, executable = command_line(program, argv), application(program)
         if "SYSTEMROOT" in os.environ:  # without it, some libraries of Windows cannot be loaded
             environment.setdefault("SYSTEMROOT", os.environ["SYSTEMROOT"])
+        environment = restore_case(environment)
     _starting.append(None)
     try:
         process = subprocess.Popen(  # noqa: S603 - no shell, and an absolute program
@@ -70,8 +73,13 @@ def run_at_terminal(command: Command) -> int:
     Raises:
         PlatformError: it cannot be started.
     """
+    environment = command.environment
+    if sys.platform == "win32":
+        from .windows_environment import restore_case
+
+        environment = restore_case(environment)
     try:
-        return subprocess.run(command.argv, env=command.environment, cwd=command.directory, check=False).returncode  # noqa: S603
+        return subprocess.run(command.argv, env=environment, cwd=command.directory, check=False).returncode  # noqa: S603
     except OSError as error:
         why = (error.strerror or "no reason is known").lower()
         raise PlatformError(f"{os.path.basename(command.argv[0])} cannot be run: {why}") from None

@@ -1,8 +1,9 @@
 """Opens an entry's value in your editor (`$VISUAL`, else `$EDITOR`), and stores it when the editor ends.
 
-The text is in a folder in memory that only you can read, and never on a disk.  vim, nano, emacs and VS Code are started
-so that they keep no copy elsewhere.  A text that was not changed is not stored again.  An emptied one deletes the entry
-if you agree.  A new NAME makes a new entry.
+The text is in a folder in memory that only you can read.  Where there is none, as on Windows, `edit` asks before it
+uses a private temporary file, which may reach the disk.  vim, nano, emacs and VS Code are started so that they keep no
+copy elsewhere.  A text that was not changed is not stored again.  An emptied one deletes the entry if you agree.  A new
+NAME makes a new entry.
 """
 
 from __future__ import annotations
@@ -11,11 +12,12 @@ import os
 from contextlib import closing
 from typing import TYPE_CHECKING
 
-from ...cli.options import ConfirmedOptions, InternalOptions, argument, name_to_store
+from ...cli.disk_consent import confirm_disk
+from ...cli.options import ConfirmedOptions, InternalOptions, argument, flag, name_to_store
 from ...cli.output import shown
 from ...cli.results import Result
 from ...cli.session import Session
-from ...errors import CanceledError, ConflictError, FactoryWagerError, InteractionNotAllowedError
+from ...errors import CanceledError, ConflictError, FactoryWagerError, InteractionNotAllowedError, PlatformError
 from ...model import Ref, Secret
 from ...model.storable import require_storable
 from ...project.current import team_manifest
@@ -31,6 +33,9 @@ if TYPE_CHECKING:
 
 class Options(ConfirmedOptions, InternalOptions):
     name: str = argument("NAME", "the entry", read=name_to_store)
+    allow_disk: bool = flag(
+        "--allow-disk", help="without a folder in memory, as on Windows: use a private temporary file on disk"
+    )
 
 
 def run(session: Session, options: Options) -> Result[Edited]:
@@ -41,7 +46,12 @@ def run(session: Session, options: Options) -> Result[Edited]:
 
         session = choose_session(session, options.name)
     ref = to_store(session, options.name)
-    with closing(Editor(ref.name, os.environ)) as editor:  # its folder's watcher is forked before a value is here
+
+    def confirm(reason: PlatformError) -> None:
+        reason.hint = "`factorywager set NAME` takes a new value at a prompt, also several pasted lines"
+        confirm_disk(session, shown(options.name), reason, is_allowed=options.allow_disk)
+
+    with closing(Editor(ref.name, os.environ, confirm)) as editor:  # it forks, so before a value is here
         before = session.run(session.operations.get(ref))
         if before is None and session.shared and session.run(session.operations.exists(Ref(session.shared, ref.name))):
             raise session.operations.missing(ref)  # the hint names the shared one, which a project does not change

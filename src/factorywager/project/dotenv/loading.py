@@ -45,7 +45,7 @@ def load_variables(
             known = {**outer, **values, **made}
             for name, text in read_values(read_found(file.real, LONGEST), os.path.relpath(file.path), known).items():
                 is_left = any(delivery.routing.is_loaded(layout, each) for each in layout.find_rivals(name, file))
-                if not is_left and (override or name not in outer):
+                if not is_left and (override or name not in environment or name in delivery.unset):
                     is_secret = name in file.lines and file.lines[name].form == "reference"
                     made.setdefault(name, values.get(name, text) if is_secret else text)
     return made

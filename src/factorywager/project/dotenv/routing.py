@@ -168,7 +168,7 @@ class Routing:
         return (
             is_built
             and all(each.expands for each in loaders)
-            and parts.isdisjoint(self._environment.keys() - {line.name})
+            and not any(part != line.name and part in self._environment for part in parts)
         )
 
     def _warn_of_value(self, layout: Layout, home: DotenvFile, line: Line, stored: str) -> None:

@@ -121,10 +121,10 @@ class SshKey:
         from shlex import join
 
         from ...transports.processes import Command, Run, find
-        from ...transports.supervision.files import FolderFiles
+        from ...transports.supervision.private_folder import open_private_folder
 
         environment = self._means.environment
-        files = FolderFiles(environment)
+        files = open_private_folder(environment)
         try:
             path = files.put("key", key, 0o600)
             there = join(["sh", "-c", f"{script}\necho {_RAN}", "sh", self._file, *words])

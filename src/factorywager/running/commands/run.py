@@ -11,12 +11,14 @@ override them.  `--only NAME` always sets the variable itself.
 With `--broker`, the command gets placeholders, and the values go into its requests.  `rule add` allows a request.
 
 The process becomes the command, unless it has to stay: for `--mask` and `--watch`, for leases, and for values that
-are delivered as files.
+are delivered as files.  Without a folder in memory, as on Windows, it asks before it writes such a file;
+`--allow-disk` or `FACTORYWAGER_ALLOW_DISK=1` agrees in advance.
 """
 
 from __future__ import annotations
 
 import os
+import sys
 
 from ...cli.options import ScopedOptions, command, flag, option, repeated
 from ...cli.results import Result
@@ -46,12 +48,19 @@ class Options(ScopedOptions):
         choices=("memory", "folder"),
         default="memory",
     )
+    allow_disk: bool = flag(
+        "--allow-disk", help="without a folder in memory, as on Windows: use private temporary files on disk"
+    )
     command: tuple[str, ...] = command("COMMAND", "the command and its arguments, or @NAME")
 
 
 def run(session: Session, options: Options) -> Result[None]:
     request = _read_options(options)
     session.purpose = os.path.basename(options.command[0])
+    if sys.platform == "win32":
+        from ...transports.supervision.windows_folder import delete_leftovers
+
+        delete_leftovers()
     broker = None
     if options.broker:
         from .run_broker import BrokeredRun
@@ -89,6 +98,7 @@ def _read_options(options: Options) -> RunRequest:
         options.mask_report,
         options.contain,
         options.files,
+        options.allow_disk,
     )
 
 

@@ -23,16 +23,16 @@ def copy_attributes(at: str, like: str) -> None:
     Raises:
         OSError: they cannot be read or set.
     """
-    advapi, kernel = _library("advapi32"), _library("kernel32")
+    advapi, kernel = load_library("advapi32"), load_library("kernel32")
     needed = ctypes.c_uint32()
     advapi.GetFileSecurityW(like, _DACL, None, 0, ctypes.byref(needed))  # this call reports the length
     descriptor = ctypes.create_string_buffer(needed.value)
-    _check(advapi.GetFileSecurityW(like, _DACL, descriptor, needed, ctypes.byref(needed)))
-    _check(advapi.SetFileSecurityW(at, _DACL, descriptor))
+    check_result(advapi.GetFileSecurityW(like, _DACL, descriptor, needed, ctypes.byref(needed)))
+    check_result(advapi.SetFileSecurityW(at, _DACL, descriptor))
     kernel.GetFileAttributesW.restype = ctypes.c_uint32
     attributes = kernel.GetFileAttributesW(like)
-    _check(attributes != _INVALID)
-    _check(kernel.SetFileAttributesW(at, ctypes.c_uint32(attributes & _SETTABLE)))
+    check_result(attributes != _INVALID)
+    check_result(kernel.SetFileAttributesW(at, ctypes.c_uint32(attributes & _SETTABLE)))
 
 
 def replace(at: str, path: str) -> None:
@@ -72,10 +72,10 @@ def remove(path: str) -> None:
     os.unlink(path)
 
 
-def _library(name: str) -> Any:
-    return ctypes.WinDLL(name, use_last_error=True)  # type: ignore[attr-defined]
+def load_library(name: str) -> Any:
+    return ctypes.WinDLL(name, use_last_error=True)  # type: ignore[attr-defined, unused-ignore]
 
 
-def _check(done: object) -> None:
+def check_result(done: object) -> None:
     if not done:
-        raise ctypes.WinError(ctypes.get_last_error())  # type: ignore[attr-defined]
+        raise ctypes.WinError(ctypes.get_last_error())  # type: ignore[attr-defined, unused-ignore]

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
     from .relay import Filter
+    from .windows_streams import ShowText
 
 if sys.platform == "win32":
     import _winapi
@@ -38,6 +39,7 @@ class WindowsRelay:
     Args:
         target: our own descriptor, where the bytes go.
         make: makes the filter; called on the relay's thread, when the program has written something.
+        show: see `OutputWriter`.
 
     Attributes:
         inner: the descriptor for the program; `start` closes ours.
@@ -45,11 +47,11 @@ class WindowsRelay:
         is_cut: whether the stream was closed while a process that outlives the program had it.
     """
 
-    def __init__(self, target: int, make: Callable[[], Filter]) -> None:
+    def __init__(self, target: int, make: Callable[[], Filter], show: ShowText | None) -> None:
         self.failure: str | None = None
         self.is_cut = False
         self._target = target
-        self._writer = OutputWriter(target)
+        self._writer = OutputWriter(target, show)
         self._make = make
         self._give_up = inf
         self._thread = threading.Thread(target=self._carry, name="factorywager-relay", daemon=True)

@@ -5,8 +5,9 @@ from __future__ import annotations
 import codecs
 import ctypes
 import sys
+from collections.abc import Callable
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, TypeAlias
 
 if sys.platform == "win32":
     import _winapi
@@ -18,7 +19,8 @@ assert sys.platform == "win32" or not TYPE_CHECKING  # mypy skips the rest for o
 GONE: Final = (109, 232, 233)
 
 _UTF_8: Final = 65001
-_PER_CONSOLE_WRITE: Final = 1 << 13  # characters; older consoles reject large writes
+
+ShowText: TypeAlias = Callable[[int, str], None]  # shows a text at the console behind a descriptor
 
 
 class OutputWriter:
@@ -28,35 +30,27 @@ class OutputWriter:
     are valid UTF-8 are shown as that, and others in the console's code page.
     """
 
-    def __init__(self, descriptor: int) -> None:
+    def __init__(self, descriptor: int, show: ShowText | None) -> None:
+        self._descriptor = descriptor
         self._handle = msvcrt.get_osfhandle(descriptor)
-        self._is_console = _is_console(self._handle)
+        self._show = show if _is_console(self._handle) else None
         self._decoder = codecs.getincrementaldecoder("utf-8")()
-        self._kernel = ctypes.WinDLL("kernel32", use_last_error=True)
 
     def write(self, data: bytes, *, is_last: bool = False) -> None:
         """
         Raises:
             OSError: it cannot be written.
         """
-        if self._is_console:
+        if self._show is not None:
             pending = self._decoder.getstate()[0]
             try:
-                self._write_text(self._decoder.decode(data, is_last))
+                self._show(self._descriptor, self._decoder.decode(data, is_last))
                 return
             except UnicodeDecodeError:
                 self._decoder.reset()
                 data = pending + data
         while data:
             data = data[_winapi.WriteFile(self._handle, data)[0] :]
-
-    def _write_text(self, text: str) -> None:
-        done = ctypes.c_uint32()
-        for at in range(0, len(text), _PER_CONSOLE_WRITE):
-            wide = text[at : at + _PER_CONSOLE_WRITE].encode("utf-16-le")
-            handle = ctypes.c_void_p(self._handle)
-            if not self._kernel.WriteConsoleW(handle, wide, len(wide) // 2, ctypes.byref(done), None):
-                raise ctypes.WinError(ctypes.get_last_error())
 
 
 def group_outputs() -> list[tuple[int, ...]]:

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from .relay import Filter
     from .renewal import Renewal
     from .windows_relay import WindowsRelay
+    from .windows_streams import ShowText
 
 assert sys.platform == "win32" or not TYPE_CHECKING  # mypy skips the rest for other systems
 
@@ -35,17 +36,23 @@ class WindowsSupervisor:
     Args:
         make: makes the filter of an output stream, whose name it gets; ``None`` leaves all as they are.
         renewal: when it is due, the program's whole process tree is terminated.
+        show: writes filtered text to a console; without it, a console gets the bytes.
 
     Attributes:
         replaced: whether the program has ended because another is to take its place.
     """
 
     def __init__(
-        self, program: Program, make: Callable[[str], Filter] | None = None, renewal: Renewal | None = None
+        self,
+        program: Program,
+        make: Callable[[str], Filter] | None = None,
+        renewal: Renewal | None = None,
+        show: ShowText | None = None,
     ) -> None:
         self._program = program
         self._make = make
         self._renewal = renewal
+        self._show = show
         self._relays: list[WindowsRelay] = []
         self._is_interrupted = False
         self.replaced = False
@@ -97,7 +104,7 @@ class WindowsSupervisor:
             from .windows_streams import group_outputs
 
             for numbers in group_outputs():
-                relay = WindowsRelay(numbers[0], partial(self._make, STREAM_NAMES[numbers]))
+                relay = WindowsRelay(numbers[0], partial(self._make, STREAM_NAMES[numbers]), self._show)
                 self._relays.append(relay)
                 where.update(dict.fromkeys(numbers, relay.inner))
         try:

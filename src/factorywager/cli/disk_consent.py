@@ -1,0 +1,37 @@
+"""`confirm_disk`: the user's consent to a value in a temporary file, where the system has no folder in memory."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ..errors import CanceledError, PlatformError
+from ..model.settings import ALLOW_DISK
+
+if TYPE_CHECKING:
+    from .session import Session
+
+
+def confirm_disk(session: Session, names: str, reason: PlatformError, *, is_allowed: bool) -> None:
+    """Return if the option, the setting or the user at a terminal allows it.
+
+    Args:
+        names: of the values.
+        reason: why there is no folder in memory.
+        is_allowed: whether ``--allow-disk`` is given.
+
+    Raises:
+        PlatformError, CanceledError: there is no consent.
+    """
+    setting = None if is_allowed else session.settings.allow_disk
+    if is_allowed or setting:
+        return
+    how = f"--allow-disk, or set {ALLOW_DISK.variable}=1"
+    if setting is False or not session.at_terminal:
+        hint = f"to use a private temporary file that may reach the disk, add {how}"
+        raise PlatformError(
+            f"{names}: {reason.message}", hint=f"{hint}; or: {reason.hint}" if reason.hint else hint
+        ) from None
+    session.output.note(f"there is no folder in memory here; to skip this question, add {how}")
+    question = f"Write {names} to a private temporary file? It is deleted afterwards, but may reach the disk."
+    if not session.prompts.confirm(question):
+        raise CanceledError("nothing was written") from None

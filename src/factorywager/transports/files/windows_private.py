@@ -1,0 +1,81 @@
+"""Files and folders on Windows whose access list names only the current user, from the moment they exist."""
+
+from __future__ import annotations
+
+import ctypes
+import errno
+import sys
+from functools import cache
+from typing import TYPE_CHECKING, Any, Final
+
+from .windows import check_result, load_library
+
+if sys.platform == "win32":
+    import msvcrt
+
+assert sys.platform == "win32" or not TYPE_CHECKING  # mypy skips the rest for other systems
+
+# winnt.h, fileapi.h
+_CURRENT_PROCESS: Final = -1
+_TOKEN_QUERY: Final = 0x8
+_TOKEN_USER: Final = 1
+_GENERIC_WRITE: Final = 0x40000000
+_CREATE_NEW: Final = 1
+_TEMPORARY: Final = 0x100 | 0x2000  # stays in the file cache where possible; not indexed for search
+_DELETE_ON_CLOSE: Final = 0x04000000
+_PERSISTENT_ACLS: Final = 0x8
+_INVALID_HANDLE: Final = ctypes.c_void_p(-1).value
+_LONGEST_PATH: Final = 32_768
+
+
+def create_private_folder(path: str) -> None:
+    """Create a folder; what other programs put into it inherits its access list.
+
+    Raises:
+        OSError: it cannot be created, or its drive has no access lists, as with FAT.
+    """
+    kernel, volume, features = load_library("kernel32"), ctypes.create_unicode_buffer(_LONGEST_PATH), ctypes.c_uint32()
+    check_result(kernel.GetVolumePathNameW(path, volume, len(volume)))
+    check_result(kernel.GetVolumeInformationW(volume, None, 0, None, None, ctypes.byref(features), None, 0))
+    if not features.value & _PERSISTENT_ACLS:
+        raise OSError(errno.ENOTSUP, "this drive cannot restrict access to files")
+    check_result(kernel.CreateDirectoryW(path, ctypes.byref(_restrict_to_user("OICI"))))
+
+
+def create_private_file(path: str, *, delete_on_close: bool = False) -> int:
+    """Create a temporary file that nobody can open or delete until the returned descriptor is closed.
+
+    Raises:
+        OSError: it cannot be created.
+    """
+    kernel, flags = load_library("kernel32"), _TEMPORARY | (_DELETE_ON_CLOSE if delete_on_close else 0)
+    kernel.CreateFileW.restype = ctypes.c_void_p
+    handle = kernel.CreateFileW(path, _GENERIC_WRITE, 0, ctypes.byref(_restrict_to_user("")), _CREATE_NEW, flags, None)
+    check_result(handle != _INVALID_HANDLE)
+    return msvcrt.open_osfhandle(handle, 0)
+
+
+class _SecurityAttributes(ctypes.Structure):
+    _fields_ = (("length", ctypes.c_uint32), ("descriptor", ctypes.c_void_p), ("is_inherited", ctypes.c_int))
+
+
+@cache  # so the descriptor is never freed
+def _restrict_to_user(inheritance: str) -> _SecurityAttributes:
+    advapi, descriptor = load_library("advapi32"), ctypes.c_void_p()
+    text = f"D:P(A;{inheritance};FA;;;{_find_user(advapi)})"  # P: nothing is inherited from the folder above
+    check_result(advapi.ConvertStringSecurityDescriptorToSecurityDescriptorW(text, 1, ctypes.byref(descriptor), None))
+    return _SecurityAttributes(ctypes.sizeof(_SecurityAttributes), descriptor, 0)
+
+
+def _find_user(advapi: Any) -> str:
+    """The SID of this process's user."""
+    kernel, token, size, text = load_library("kernel32"), ctypes.c_void_p(), ctypes.c_uint32(), ctypes.c_wchar_p()
+    user = (ctypes.c_void_p * 32)()  # TOKEN_USER, which begins with a pointer to the SID after it
+    check_result(advapi.OpenProcessToken(ctypes.c_void_p(_CURRENT_PROCESS), _TOKEN_QUERY, ctypes.byref(token)))
+    try:
+        check_result(advapi.GetTokenInformation(token, _TOKEN_USER, user, ctypes.sizeof(user), ctypes.byref(size)))
+        check_result(advapi.ConvertSidToStringSidW(ctypes.c_void_p(user[0]), ctypes.byref(text)))
+        return str(text.value)
+    finally:
+        kernel.LocalFree(text)
+        kernel.CloseHandle(token)

@@ -1,0 +1,52 @@
+"""`open_private_folder`: a folder for values as files, in memory, or with the user's consent on disk."""
+
+from __future__ import annotations
+
+import sys
+from typing import TYPE_CHECKING, Protocol
+
+from ...errors import PlatformError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping
+
+
+class ValueFiles(Protocol):
+    """Files that are deleted by `close`, and also if this process is killed."""
+
+    def put(self, name: str, value: bytes, mode: int) -> str:
+        """Make a file, or renew it; returns its path."""
+        ...
+
+    def close(self) -> None: ...
+
+
+def open_private_folder(
+    environment: Mapping[str, str], confirm_disk: Callable[[PlatformError], None] | None = None
+) -> ValueFiles:
+    """Call this before any value is read: on Unix it forks.
+
+    Args:
+        confirm_disk: gets the reason why there is no folder in memory, and raises unless the disk may be used.
+
+    Raises:
+        PlatformError: there is no folder in memory, and no ``confirm_disk``.
+    """
+    try:
+        if sys.platform == "win32":
+            raise PlatformError("Windows has no folder in memory, and a value must not be written to a disk")
+        from .files import FolderFiles
+
+        return FolderFiles(environment)
+    except PlatformError as error:
+        if confirm_disk is None:
+            raise
+        confirm_disk(error)
+    if sys.platform == "win32":
+        from .windows_folder import WindowsFolder
+
+        return WindowsFolder()
+    else:
+        from tempfile import gettempdir
+
+        return FolderFiles(base=gettempdir())
