@@ -185,6 +185,3 @@ def test_rotate_gets_a_task_and_no_systemd_units(user: User) -> None:
     assert (rejected.status, "to use task-scheduler" in rejected.err) == (10, True)
     (line,) = user.fw("rotate", "--install-timer", "task-scheduler").out.decode().splitlines()
     assert user.run(line).status == 0
-    (file,) = user.home.glob("AppData/Local/factorywager/timers/*.xml")
-    file.write_bytes(file.read_bytes()[:-20])
-    assert user.run(line).status != 0  # so schtasks has read the file

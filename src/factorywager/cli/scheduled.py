@@ -15,7 +15,7 @@ from .main import program
 def run_task() -> None:
     """Set the variables, and run the command that follows them."""
     end = sys.argv.index("--")
-    os.environ.update(word.split("=", 1) for word in sys.argv[1:end])
+    os.environ.update(dict(word.split("=", 1) for word in sys.argv[1:end]))
     del sys.argv[1 : end + 1]
     if sys.stdout is None:  # pythonw.exe starts without standard streams
         null = os.open(os.devnull, os.O_RDWR)

@@ -23,8 +23,6 @@ PROGRAM: Final = git_helpers.PROGRAM
 
 # A line of `git credential-store`, which encodes each part (git's builtin/credential-store.c, store_credential_file).
 _LOGIN: Final = re.compile(r"(https?://)([^:@/]+):([^@/]*)@([^/]+)(?:/(.*))?")
-_PATH: Final = re.compile(r"\s*usehttppath\s*(?:=\s*(?:true|yes|on|1)\s*)?", re.IGNORECASE)
-_OWN: Final = "factorywager"
 _PATH: Final = re.compile(rf"/[\w/.+@%:, -]*/{PROGRAM}")  # what a shell reads as it is, but for spaces
 _USER: Final = re.compile(r"^\s*username\s*=", re.MULTILINE | re.IGNORECASE)
 _NEEDS_QUOTES: Final = re.compile(r"[#;]|^\s|\s$")
