@@ -126,7 +126,7 @@ def test_a_value_that_a_form_cannot_hold_is_refused_by_name(form: str, name: str
 
 
 def test_powershell_is_given_printable_ascii_only() -> None:
-    """It does not run here.  It reads a program's output in the console's code page, line by line
+    """It reads a program's output in the console's code page, line by line
     (about_Character_Encoding)."""
     for line, value in zip(EXPORTS["powershell"].write(VALUES).splitlines(), VALUES.values(), strict=True):
         assert line.isascii()

@@ -10,7 +10,6 @@ from pathlib import Path
 from typing import Final
 
 from .parts import require
-from .process import PATIENCE
 from .shell import PROMPT, SIZE, Question, Shell, Shown
 from .terminal import Terminal
 from .windows_python import kept, run
@@ -71,7 +70,7 @@ def run_powershell(script: str, env: Mapping[str, str], directory: Path) -> subp
         stdin=subprocess.DEVNULL,
         capture_output=True,
         encoding="utf-8",
-        timeout=PATIENCE,
+        timeout=120,
         check=False,
     )
 

@@ -93,6 +93,7 @@ DEBUG: Final = Setting("debug", "`1`: show the traceback of an unexpected error"
 
 # The memory of the shell's hook, which sets it; it is not a setting.
 HOOK_STATE: Final = "FACTORYWAGER_HOOK"
+POWERSHELL_PID: Final = "FACTORYWAGER_POWERSHELL"  # the PowerShell whose alias `fw` the hook has removed
 
 # `run --broker` sets it for its command, to the broker's address; it is not a setting.
 BROKER: Final = "FACTORYWAGER_BROKER"
@@ -158,7 +159,7 @@ class Settings:
 
     def unknown(self) -> list[str]:
         """Variables that begin as ours do and are not settings; probably misspelt."""
-        known = {HOOK_STATE, BROKER, *(setting.variable for setting in SETTINGS)}
+        known = {HOOK_STATE, POWERSHELL_PID, BROKER, *(setting.variable for setting in SETTINGS)}
         environment = self._layers.get("environment", {})
         return sorted(name for name in environment if name.startswith(PREFIX) and name not in known)
 

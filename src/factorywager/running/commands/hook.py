@@ -5,20 +5,23 @@ eval "$(factorywager hook zsh)"                                                 
 factorywager hook fish | source                                                 in ~/.config/fish/config.fish
 factorywager hook powershell | Out-String | Invoke-Expression                   in $PROFILE
 factorywager hook direnv > ~/.config/direnv/lib/factorywager.sh                  once; then `use factorywager` in .envrc
-factorywager hook nushell | save -f ($nu.user-autoload-dirs.0 | path join factorywager.nu)      once
+mkdir $nu.user-autoload-dirs.0                                                  once, in Nushell; then:
+factorywager hook nushell | save -f ($nu.user-autoload-dirs.0 | path join factorywager.nu)
 
 It loads only variables that the project's file declares with `deliver = "shell"`, and only after you have run
 `factorywager allow`.  When you leave the directory, each variable gets its former value back, also in a shell that you
 started within it.
+
+In PowerShell it also removes the built-in alias `fw` (Format-Wide), which hides this program.
 """
 
 from __future__ import annotations
 
 import os
-import sys
 from typing import TYPE_CHECKING, Literal, get_args
 
 from ...cli.options import CommonOptions, argument, flag
+from ...cli.program_path import locate_program
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import FactoryWagerError, NotFoundError
@@ -46,19 +49,10 @@ def run(session: Session, options: Options) -> Result[HookScript]:
         text, notes = _update(session, options.shell, loads=not options.unload)
         text += HOOKS[options.shell].end
     else:
-        text, notes = script(options.shell, _program()), []
+        text, notes = script(options.shell, locate_program()), []
     return Result(
         lambda: {"shell": options.shell, "script": text}, text=text.removesuffix("\n") if text else None, note=notes
     )
-
-
-def _program() -> str:
-    """The command with which the shell starts this program again: its path, which ``PATH`` cannot change."""
-    name = sys.argv[0]
-    if os.path.basename(name) == "__main__.py":  # `python -m factorywager`
-        name = os.path.join(os.path.dirname(sys.executable), "factorywager")
-        return name if os.access(name, os.X_OK) else "factorywager"
-    return os.path.abspath(name) if os.sep in name else "factorywager"
 
 
 def _update(session: Session, shell: str, *, loads: bool) -> tuple[str, list[str]]:
@@ -130,7 +124,9 @@ def _watched(session: Session, since: str, notes: list[str]) -> Watched:
             notes.append(_said(error))
         paths = [os.path.join(here(), name) for name in (NAME, PYPROJECT)]
     there = [path for path in paths if path is not None and os.path.lexists(path)]
-    return Watched(since, there, [path for path in paths if path is not None and path not in there])
+    absent = [path for path in paths if path is not None and path not in there]
+    # PowerShell and Nushell read a link's own time
+    return Watched(since, [*there, *(os.path.realpath(path) for path in there if os.path.islink(path))], absent)
 
 
 def _list_sources(session: Session, project: Project) -> list[str]:

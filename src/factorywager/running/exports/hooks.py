@@ -12,17 +12,20 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Final
 
 from ...model.named_tuple import NamedTuple
+from ...model.powershell import powershell_quoted
 from ...model.settings import HOOK_STATE
-from .quoting import fish_quoted, lines, nushell_quoted, powershell_quoted, sh_quoted
+from .powershell_hook import POWERSHELL_SCRIPT
+from .quoting import fish_quoted, lines, nushell_quoted, sh_quoted
 
+# Before bash 4.4, `set -u` rejects an empty array.
 _POSIX: Final = """\
 _factorywager_changed() {
   [[ $PWD == "$_factorywager_at" ]] || return 0
   local file
-  for file in "${_factorywager_files[@]}"; do
+  for file in ${_factorywager_files[@]+"${_factorywager_files[@]}"}; do
     [[ -e $file && ! $file -nt $_factorywager_stamp ]] || return 0
   done
-  for file in "${_factorywager_absent[@]}"; do
+  for file in ${_factorywager_absent[@]+"${_factorywager_absent[@]}"}; do
     [[ ! -e $file ]] || return 0
   done
   return 1
@@ -37,15 +40,16 @@ _factorywager_hook() {
     eval "$(PROGRAM hook SHELL --update)"
     _factorywager_asks=
   fi
-  return $status_before
+  return STATUS
 }
 _factorywager_asks= _factorywager_at= _factorywager_stamp= _factorywager_files=() _factorywager_absent=()
 """
 
-# a program's shell may have an exported PROMPT_COMMAND without the function
+# A program's shell may have an exported PROMPT_COMMAND without the function. `&& :` passes the user's exit status on to
+# the rest of the prompt without triggering `set -e` or an ERR trap; zsh restores the status itself.
 _BASH: Final = """\
-if [[ ";${PROMPT_COMMAND[*]-};" != *";\\${_factorywager_prompt-};"* ]]; then
-  PROMPT_COMMAND="\\${_factorywager_prompt-}${PROMPT_COMMAND:+;$PROMPT_COMMAND}"
+if [[ ${PROMPT_COMMAND[*]-} != *'${_factorywager_prompt-}'* ]]; then
+  PROMPT_COMMAND="\\${_factorywager_prompt-} && :${PROMPT_COMMAND:+;$PROMPT_COMMAND}"
 fi
 _factorywager_prompt=_factorywager_hook
 """
@@ -128,41 +132,6 @@ def --env _factorywager_hook [] {
 }
 $env._factorywager = {asks: false, at: "", since: 1970-01-01, files: [], absent: [], before: {}}
 $env.config.hooks.pre_prompt = ($env.config.hooks.pre_prompt? | default [] | append {|| _factorywager_hook })
-"""
-
-_POWERSHELL: Final = """\
-function global:_factorywager_changed {
-  if ($PWD.Path -cne $global:_factorywager_at) { return $true }
-  foreach ($file in $global:_factorywager_files) {
-    $found = Get-Item -LiteralPath $file -Force -ErrorAction SilentlyContinue
-    if ($null -eq $found -or $found.LastWriteTimeUtc -gt $global:_factorywager_since) { return $true }
-  }
-  foreach ($file in $global:_factorywager_absent) {
-    if (Test-Path -LiteralPath $file) { return $true }
-  }
-  return $false
-}
-function global:_factorywager_hook {
-  $how = if ($global:_factorywager_asks) { '--unload' } else { '--update' }
-  if ($how -eq '--update' -and -not (_factorywager_changed)) { return }
-  $status = $global:LASTEXITCODE
-  $global:_factorywager_at = $PWD.Path
-  $global:_factorywager_asks = $true
-  $text = (& PROGRAM hook powershell $how) -join "`n"
-  if ($text) { Invoke-Expression $text }
-  $global:_factorywager_asks = $false
-  $global:LASTEXITCODE = $status
-}
-$global:_factorywager_asks = $false
-$global:_factorywager_at = ''
-$global:_factorywager_since = [DateTime]::MinValue
-$global:_factorywager_files = @()
-$global:_factorywager_absent = @()
-$global:_factorywager_before = @{}
-if ($null -eq $global:_factorywager_prompt) {
-  $global:_factorywager_prompt = $function:prompt
-  function global:prompt { _factorywager_hook; & $global:_factorywager_prompt }
-}
 """
 
 # For direnv's library (direnv-stdlib(1)): `use factorywager` in an .envrc.  direnv itself restores former values.
@@ -281,8 +250,11 @@ _POWERSHELL_TEXTS: Final = _Texts(
     unload="$env:%(name)s = $global:_factorywager_before['%(name)s']; $global:_factorywager_before.Remove('%(name)s')",
     restore="if ($null -eq $env:%(name)s) { $env:%(name)s = %(value)s }",
     withdraw="",  # every variable of the environment is exported
+    # the stamp is named after the parent process, which on Windows is a new launcher each time
     watch="""\
-$global:_factorywager_since = (Get-Item -LiteralPath %(stamp)s).LastWriteTimeUtc
+$_factorywager_stamp = Get-Item -LiteralPath ('FileSystem::' + %(stamp)s) -Force
+$global:_factorywager_since = $_factorywager_stamp.LastWriteTimeUtc
+$_factorywager_stamp | Remove-Item -Force -WhatIf:$false -Confirm:$false -ErrorAction Ignore
 $global:_factorywager_files = @(%(files)s)
 $global:_factorywager_absent = @(%(absent)s)
 """,
@@ -327,10 +299,10 @@ def _step(name: str, value: object) -> str:
 
 
 HOOKS: Final[Mapping[str, Hook]] = {
-    "bash": _evaluated(_POSIX.replace("SHELL", "bash") + _BASH, _BASH_TEXTS),
-    "zsh": _evaluated(_POSIX.replace("SHELL", "zsh") + _ZSH, _ZSH_TEXTS),
+    "bash": _evaluated(_POSIX.replace("SHELL", "bash").replace("STATUS", "$status_before") + _BASH, _BASH_TEXTS),
+    "zsh": _evaluated(_POSIX.replace("SHELL", "zsh").replace("STATUS", "0") + _ZSH, _ZSH_TEXTS),
     "fish": _evaluated(_FISH, _FISH_TEXTS),
-    "powershell": _evaluated(_POWERSHELL, _POWERSHELL_TEXTS),
+    "powershell": _evaluated(POWERSHELL_SCRIPT, _POWERSHELL_TEXTS),
     "direnv": Hook(
         _DIRENV,
         sh_quoted,

@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Final
 
+from ...model.powershell import powershell_quoted
 from .export import Export
 from .kept_names import OF_ZSH
-from .quoting import fish_quoted, lines, nushell_quoted, powershell_quoted, sh_quoted
+from .quoting import fish_quoted, lines, nushell_quoted, sh_quoted
 
 
 def _sh(values: Mapping[str, str]) -> str:
@@ -41,7 +42,7 @@ EXPORTS: Final = (
         "powershell",
         "PowerShell",
         _powershell,
-        lambda names: lines(f"Remove-Item -ErrorAction SilentlyContinue env:{name}" for name in names),
+        lambda names: lines(f"$env:{name} = $null" for name in names),
         lambda value: None if value else "PowerShell before 7.5 removes a variable that is set to an empty text",
     ),
     Export("nushell", "Nushell", _nushell, lambda names: lines(f"hide-env --ignore-errors {name}" for name in names)),
