@@ -6,6 +6,7 @@ It never prompts, and gives up after two seconds, because a person is waiting.
 from __future__ import annotations
 
 import os
+import sys
 import warnings
 from argparse import ArgumentParser, Namespace
 from typing import Any, Final
@@ -27,6 +28,12 @@ def complete() -> None:
     import argcomplete
 
     warnings.simplefilter("ignore")  # stderr is the terminal on which the user is typing
+    if request := os.environ.get("_ARGCOMPLETE_WORDS"):
+        from .powershell_completion import answer_request
+
+        sys.stdout.write(answer_request(full_parser(), request))
+        sys.stdout.flush()
+        os._exit(0)
     argcomplete.autocomplete(full_parser(), always_complete_options=False)  # options only after a `-`
 
 

@@ -3,6 +3,7 @@
 eval "$(factorywager completion bash)"                                          in ~/.bashrc
 eval "$(factorywager completion zsh)"                                           in ~/.zshrc, after compinit
 factorywager completion fish | source                                           in ~/.config/fish/config.fish
+factorywager completion powershell | Out-String | Invoke-Expression             in $PROFILE
 """
 
 from __future__ import annotations
@@ -16,15 +17,21 @@ from ..session import Session
 if TYPE_CHECKING:
     from ...health.commands.documents import Completion
 
-Shell = Literal["bash", "zsh", "fish"]
+Shell = Literal["bash", "zsh", "fish", "powershell"]
 
 
 class Options(CommonOptions):
-    shell: Shell = argument("SHELL", "bash, zsh or fish", choices=get_args(Shell))
+    shell: Shell = argument("SHELL", "bash, zsh, fish or powershell", choices=get_args(Shell))
 
 
 def run(session: Session, options: Options) -> Result[Completion]:
     from argcomplete.shell_integration import shellcode
 
-    script = shellcode(["factorywager", "fw"], shell=options.shell)
+    if options.shell == "powershell":
+        from ..powershell_completion import build_script
+        from ..program_path import locate_program
+
+        script = build_script(locate_program())
+    else:
+        script = shellcode(["factorywager", "fw"], shell=options.shell)
     return Result(lambda: {"shell": options.shell, "script": script}, text=script.rstrip("\n"))

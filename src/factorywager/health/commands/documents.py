@@ -86,7 +86,7 @@ class Benchmark(TypedDict):
 
 
 class Completion(TypedDict):
-    shell: Literal["bash", "zsh", "fish"]
+    shell: Literal["bash", "zsh", "fish", "powershell"]
     script: str
 
 
