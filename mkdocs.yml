@@ -54,6 +54,7 @@ nav:  # docs/site.py adds the pages that are not named here
       - Declare what a project needs: guides/projects.md
       - Use secrets every day: guides/daily.md
       - Run programs with their secrets: guides/run.md
+      - Use PowerShell: guides/powershell.md
       - Run agents without your secrets: guides/agents.md
       - Use the library: guides/library.md
       - Use it in frameworks: guides/frameworks.md

@@ -254,7 +254,7 @@ class _Reader:
             if field.required and not given:
                 missing.append(str(field.metavar))
         if missing:
-            self._fail(f"{' and '.join(missing)} {'is' if len(missing) == 1 else 'are'} missing")
+            self._fail(f"{' and '.join(missing)} {'is' if len(missing) == 1 else 'are'} missing", self._advise_quotes())
         if list(left):
             takes = f"at most {_count(len(self._places))}" if self._places else "no arguments"
             self._fail(f"this command takes {takes}, not {len(arguments)}")
@@ -304,7 +304,7 @@ class _Reader:
         if near := near or get_close_matches(name, flags, n=1, cutoff=_NEAR):
             self._fail(f"there is no such option; did you mean --{near[0]}?")
         if self._is_harmless(word):
-            self._fail(f"there is no such option: {word}")
+            self._fail(f"there is no such option: {word}", self._advise_quotes())
         place = f"word {number}"
         if number > self._before:
             place = f"word {number - self._before} after `{self._program.partition(' ')[2] or self._program}`"
@@ -318,6 +318,13 @@ class _Reader:
             return False
         takes_secrets = any(field.name in _SECRETS for field in self._places)
         return len(name) == 1 or (word.startswith("--") and not takes_secrets)
+
+    def _advise_quotes(self) -> str:
+        """PowerShell expands an unquoted ``@dev`` to nothing, so the command is missing or its options are ours."""
+        from ..model.powershell import may_be_powershell
+
+        takes_command = any(field.verbatim for field in self._places)
+        return "; in PowerShell, quote @NAME: `run '@dev'`" if takes_command and may_be_powershell() else ""
 
     def _fail(self, message: str, advice: str = "") -> NoReturn:
         raise ArgumentValueError(message, hint=f"`{self._program} --help` shows what it takes{advice}")

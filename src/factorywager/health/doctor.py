@@ -23,6 +23,7 @@ from ..stores.provider import AUTO, is_native, works_here
 from ..stores.registry import PROVIDERS, Registry, opened
 from ..stores.store import Store, Terms
 from ..stores.surroundings import here
+from .powershell import check_powershell
 
 if TYPE_CHECKING:
     from ..offline import Offline
@@ -277,6 +278,7 @@ def _system(operations: Operations) -> list[Diagnosis]:
         if operations.interactive
         else Diagnosis("ok", "prompts", "are never shown (no terminal or display, or switched off)"),
         _ready(),
+        *check_powershell(),
     ]
 
 
