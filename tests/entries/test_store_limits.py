@@ -11,7 +11,8 @@ import pytest
 from backup.workshop import Computer
 from factorywager.errors import ArgumentValueError, TooLongError
 from factorywager.flow.blocking import run
-from factorywager.model import Ref, Secret
+from factorywager.migration import adopt
+from factorywager.model import Foreign, Ref, Secret
 from factorywager.operations import Operations
 from factorywager.operations.limits import PlannedEntry, require_fit
 from factorywager.operations.rehearsal import Rehearsal
@@ -30,7 +31,7 @@ from factorywager.stores.vault import entries
 from factorywager.stores.vault.store import VaultStore
 from rotation.campaign import rotations, store, stored
 from rotation.test_machine import Door
-from sync.machines import Machine, fill, held
+from sync.machines import SERVICE, Machine, fill, held
 
 
 class SmallStore(MemoryStore):
@@ -122,3 +123,16 @@ def test_the_vault_checks_its_limit(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(entries, "LONGEST_VALUE", 8)
     with pytest.raises(TooLongError):
         check_limits(VaultStore(os.environ["FACTORYWAGER_HOME"]), Ref("service", "name"), Secret("made-up-value"))
+
+
+def test_adopt_writes_nothing_if_one_value_does_not_fit() -> None:
+    small = SmallStore()
+    adoptions = [
+        adopt.Adoption(
+            Foreign(service=SERVICE, name=name, store="small", writer="keytar", handle=name), Secret(value), "new"
+        )
+        for name, value in {"short": "fits", "long": "made-up-value"}.items()
+    ]
+    with pytest.raises(TooLongError, match=f"cannot store {SERVICE}/long"):
+        run(adopt.apply(Operations(small), adoptions, {}, remove=False))
+    assert held(small) == {}
