@@ -9,6 +9,7 @@ from __future__ import annotations
 import os
 import sys
 
+from ..transports.files.descriptor import silence
 from .main import program
 
 
@@ -18,10 +19,8 @@ def run_task() -> None:
     os.environ.update(dict(word.split("=", 1) for word in sys.argv[1:end]))
     del sys.argv[1 : end + 1]
     if sys.stdout is None:  # pythonw.exe starts without standard streams
-        null = os.open(os.devnull, os.O_RDWR)
-        for descriptor in {0, 1, 2} - {null}:
-            os.dup2(null, descriptor)
-        sys.stdin = sys.stdout = sys.stderr = os.fdopen(null, "r+", encoding="utf-8")
+        silence(0, 1, 2)
+        sys.stdin, sys.stdout, sys.stderr = os.fdopen(0), os.fdopen(1, "w"), os.fdopen(2, "w", errors="replace")
     program()
 
 
