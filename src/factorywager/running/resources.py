@@ -44,7 +44,6 @@ class RunRequest(NamedTuple):
     mask_report: bool
     contain: bool
     files: str
-    allow_disk: bool
 
 
 class Broker(Protocol):
@@ -71,13 +70,22 @@ class RunResources:
 
     Args:
         plan: builds the plan again after a change.
+        confirm_disk: raises unless these variables' files may be on disk; gets the reason why that is needed.
+        show_text: shows masked output at the Windows console behind a descriptor.
 
     Attributes:
         watched: the files that the last plan was made from.
     """
 
     def __init__(
-        self, session: Session, request: RunRequest, broker: Broker | None, plan: Callable[[RunResources], RunPlan]
+        self,
+        session: Session,
+        request: RunRequest,
+        broker: Broker | None,
+        plan: Callable[[RunResources], RunPlan],
+        *,
+        confirm_disk: Callable[[str, PlatformError], None],
+        show_text: Callable[[int, str], None],
     ) -> None:
         self.session = session
         self.request = request
@@ -87,6 +95,8 @@ class RunResources:
         self.holder: ValueFiles | None = None
         self.of_npm: MemoryFiles | None = None
         self.watched: list[str] = []
+        self.show_text = show_text
+        self._confirm_disk = confirm_disk
         self._plan = plan
         self._answers: dict[str, Secret] = {}
 
@@ -168,12 +178,7 @@ class RunResources:
             return
         from ..transports.supervision.private_folder import open_private_folder
 
-        def confirm(reason: PlatformError) -> None:
-            from ..cli.disk_consent import confirm_disk
-
-            confirm_disk(self.session, ", ".join(variables), reason, is_allowed=self.request.allow_disk)
-
-        self.holder = open_private_folder(os.environ, confirm)
+        self.holder = open_private_folder(os.environ, lambda reason: self._confirm_disk(", ".join(variables), reason))
 
     def make_program(self, given: CommandInput, *, becomes_it: bool = False) -> Program:
         """Write the command's files, and return the program that names them."""

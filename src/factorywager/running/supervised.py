@@ -34,6 +34,7 @@ class SupervisedCommand:
         self._options = resources.request
         self._program = resources.make_program
         self._watch = resources.watch
+        self._show = resources.show_text
         self._masks = masks
         self._hidden: Counter[tuple[str, str]] = Counter()
 
@@ -44,7 +45,7 @@ class SupervisedCommand:
             masking = self._masking(given.prepared) if self._masks else None
             make = None if masking is None else masking.masker
             if sys.platform == "win32":
-                supervisor = Supervisor(program, make, self._watch, _show_at_console)
+                supervisor = Supervisor(program, make, self._watch, self._show)
             else:
                 supervisor = Supervisor(program, make, self._watch)
             try:
@@ -94,10 +95,3 @@ class SupervisedCommand:
             self._output.note(f"masked {name} {count} time{'' if count == 1 else 's'} in {stream}")
         if not self._hidden:
             self._output.note("nothing was masked")
-
-
-def _show_at_console(descriptor: int, text: str) -> None:
-    from ..cli.terminal.windows_console import enable_escapes, write_utf8
-
-    with enable_escapes(descriptor):
-        write_utf8(descriptor, memoryview(text.encode()))

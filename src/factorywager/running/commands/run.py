@@ -23,7 +23,7 @@ import sys
 from ...cli.options import ScopedOptions, command, flag, option, repeated
 from ...cli.results import Result
 from ...cli.session import Session
-from ...errors import ArgumentValueError
+from ...errors import ArgumentValueError, PlatformError
 from ..execution import carry_out
 from ..plan import RunPlan, build_plan
 from ..resources import RunRequest, RunResources
@@ -66,7 +66,14 @@ def run(session: Session, options: Options) -> Result[None]:
         from .run_broker import BrokeredRun
 
         broker = BrokeredRun(session, options)
-    resources = RunResources(session, request, broker, build_plan)
+    resources = RunResources(
+        session,
+        request,
+        broker,
+        build_plan,
+        confirm_disk=lambda names, reason: _confirm_disk(session, options, names, reason),
+        show_text=_show_at_console,
+    )
     try:
         if options.watch:
             resources.start_watch("restart", "SIGTERM")
@@ -98,7 +105,6 @@ def _read_options(options: Options) -> RunRequest:
         options.mask_report,
         options.contain,
         options.files,
-        options.allow_disk,
     )
 
 
@@ -118,3 +124,16 @@ def _advise(session: Session, plan: RunPlan) -> None:
         from .run_notes import warn_of_other_values
 
         warn_of_other_values(session.output, plan.overriding)
+
+
+def _confirm_disk(session: Session, options: Options, names: str, reason: PlatformError) -> None:
+    from ...cli.disk_consent import confirm_disk
+
+    confirm_disk(session, names, reason, is_allowed=options.allow_disk)
+
+
+def _show_at_console(descriptor: int, text: str) -> None:
+    from ...cli.terminal.windows_console import enable_escapes, write_utf8
+
+    with enable_escapes(descriptor):
+        write_utf8(descriptor, memoryview(text.encode()))

@@ -13,7 +13,8 @@ from math import inf
 from typing import TYPE_CHECKING, Final
 
 from .relay import PAUSE
-from .windows_streams import GONE, OutputWriter
+
+assert sys.platform == "win32" or not TYPE_CHECKING  # mypy skips the rest for other systems
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -25,7 +26,7 @@ if sys.platform == "win32":
     import _winapi
     import msvcrt
 
-assert sys.platform == "win32" or not TYPE_CHECKING  # mypy skips the rest for other systems
+    from .windows_streams import GONE, OutputWriter
 
 _SIZE: Final = 1 << 16  # bytes in the pipe, and in one read
 _REJECT_REMOTE_CLIENTS: Final = 0x8

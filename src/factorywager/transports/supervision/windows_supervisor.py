@@ -14,6 +14,8 @@ from typing import TYPE_CHECKING, Final
 from ..launch_windows import start_program, wait_for_exit
 from ..windows_jobs import SUSPENDED, Job
 
+assert sys.platform == "win32" or not TYPE_CHECKING  # mypy skips the rest for other systems
+
 if TYPE_CHECKING:
     from collections.abc import Callable
 
@@ -23,8 +25,6 @@ if TYPE_CHECKING:
     from .renewal import Renewal
     from .windows_relay import WindowsRelay
     from .windows_streams import ShowText
-
-assert sys.platform == "win32" or not TYPE_CHECKING  # mypy skips the rest for other systems
 
 _POLL: Final = 0.1  # seconds between two checks for changed values
 _PATIENCE: Final = 10.0  # seconds for terminated processes to be gone
