@@ -134,6 +134,13 @@ def test_the_store_helper_is_named_if_a_login_stays_in_its_file(place: Place) ->
     assert "git no longer asks store" in done_by(place, "git")
 
 
+def test_the_store_helper_is_named_if_it_answered_before_a_host_s_helper(place: Place) -> None:
+    place.write("gitconfig", '[credential]\n\thelper = store\n[credential "https://example.com"]\n\thelper = manager\n')
+    Path(place.helpers.env["HOME"], ".git-credentials").write_text("https://alice:made-up@example.com\n")
+    assert _fill(place) == "made-up"
+    assert "git no longer asks store" in done_by(place, "git")
+
+
 @pytest.mark.long
 def test_the_suggested_command_copies_a_login(place: Place, tmp_path: Path) -> None:
     (tmp_path / "server").mkdir()

@@ -97,7 +97,10 @@ def change(
     left = [_without_logins(each, urls, stay, values, _asks_by_path(known)) for each in kept]
     if not _USER.search(text) and not any(each.key == "credential.username" for each in known.general):
         text = _with_first_users(text, values)
-    if not _has_logins(left, urls, stay):
+    unused = [
+        url for url in stay if not any(is_default_store(each, paths) for each in list_helpers(known.general, url))
+    ]
+    if not _has_logins(left, urls, unused):
         disabled = [each for each in disabled if not is_default_store(each, paths)]
     advice = git_helpers.describe_disabled(disabled) if disabled else None
     warnings = [f"{warning}; to change that, {fix}" for warning, fix in git_helpers.find_overrides(known, added)]
