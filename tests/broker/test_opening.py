@@ -26,7 +26,7 @@ import socket, sys
 from factorywager.broker.process_main import FolderFiles, Opening
 
 folder = FolderFiles(base=sys.argv[1])
-opening = Opening(lambda pem: folder.put("authorities.pem", pem, 0o444), socket.create_server(("127.0.0.1", 0)))
+opening = Opening(folder, socket.create_server(("127.0.0.1", 0)))
 folder.close()
 print(*sys.modules)
 """

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
@@ -35,17 +36,12 @@ class WindowsShop(WindowsProject):
 
     Attributes:
         host: the server's address and port.
-        temporary: the directory for temporary files.
     """
 
     def __init__(self, wine: Wine, directory: Path, monkeypatch: pytest.MonkeyPatch, services: Services) -> None:
         super().__init__(wine, directory, monkeypatch)
         self.services = services
         self.host = f"127.0.0.1:{services.answer_as('127.0.0.1')}"
-        self.temporary = directory / "temporary files ü"
-        self.temporary.mkdir()
-        with (directory / "sitecustomize.py").open("a") as file:  # Wine sets TEMP, and uses TMPDIR itself
-            file.write(f"import os; os.environ['TMPDIR'] = {wine.path(self.temporary)!a}\n")
         self.env.update(SSL_CERT_FILE=wine.path(services.authority.file), API=f"https://{self.host}")
         self.declare(_TABLES.format(host=self.host))
         self.drive(_SET_UP, TOKEN, DATABASE)
@@ -60,3 +56,8 @@ class WindowsShop(WindowsProject):
     def behind(self, code: str, *options: str, **env: str) -> Done:
         """Run Python code behind the broker."""
         return self.fw("run", "--broker", *options, "--", *self.script(code), **env)
+
+
+def drop_wine_notices(text: str) -> str:
+    """Output without the lines that Wine itself writes to standard error."""
+    return re.sub(r"(?m)^wine: .*\n", "", text)

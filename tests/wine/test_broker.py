@@ -14,7 +14,7 @@ from harness.brokered import DATABASE, TOKEN, Services
 from harness.ports import free_ports
 from harness.postgres import Postgres
 from harness.web_server import WebServer
-from harness.windows_broker import WindowsShop
+from harness.windows_broker import WindowsShop, drop_wine_notices
 from harness.wine import Wine
 
 pytestmark = pytest.mark.long  # Windows starts slowly
@@ -39,7 +39,7 @@ def shop(wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterato
     try:
         shop = WindowsShop(wine, tmp_path, monkeypatch, services)
         yield shop
-        assert list(shop.temporary.iterdir()) == []
+        assert shop.list_temporary_files() == []
     finally:
         services.stop()
 
@@ -67,7 +67,7 @@ def test_clients_use_a_token_that_they_do_not_have(shop: WindowsShop) -> None:
     assert shop.services.seen == [("GET", shop.host, "/user")] * 2
     assert environment["GITHUB_TOKEN"].startswith("ghp_")
     assert [value for value in (TOKEN, DATABASE) if value in done.out.decode() + done.err] == []
-    first, _, last = done.err.splitlines()
+    first, _, last = drop_wine_notices(done.err).splitlines()
     assert first == "python.exe gets placeholders for GITHUB_TOKEN and STRIPE_KEY"
     assert last == "python.exe can still ask the store"
     rules = shop.fw("rule", "list").out.decode()
@@ -147,7 +147,7 @@ def test_variables_are_replaced_whatever_their_case(shop: WindowsShop) -> None:
 
 def test_it_works_with_mask_and_watch(shop: WindowsShop) -> None:
     code = "say(get(f'{API}/user'), os.environ['DATABASE_URL'])"
-    assert _said(shop, code, "--mask", "--watch", "--give", "DATABASE_URL") == [ADA, "[masked:DATABASE_URL]"]
+    assert _said(shop, code, "--mask", "--watch", "--give", "database_url") == [ADA, "[masked:DATABASE_URL]"]
 
 
 def test_clients_that_reset_do_not_stop_the_broker_or_show_in_the_output(shop: WindowsShop) -> None:
@@ -161,21 +161,19 @@ def test_clients_that_reset_do_not_stop_the_broker_or_show_in_the_output(shop: W
         "say(get(f'{API}/user'))\n"
     )
     done = shop.behind(CLIENT + code, "--quiet")
-    assert (done.status, json.loads(done.out), done.err) == (0, [ADA], "")
+    assert (done.status, json.loads(done.out), drop_wine_notices(done.err)) == (0, [ADA], "")
 
 
-def test_the_bundle_of_a_killed_run_is_removed_by_the_next_and_that_of_a_live_one_is_not(shop: WindowsShop) -> None:
-    program = "import os, sys; print(ascii(os.environ['SSL_CERT_FILE']), flush=True); sys.stdin.read()"
+def test_the_bundle_is_removed_when_run_is_killed(shop: WindowsShop) -> None:
+    program = "import os, sys; print(os.environ['SSL_CERT_FILE'], flush=True); sys.stdin.read()"
     code = (
-        "live, killed = (start(stdin=PIPE, stdout=PIPE) for _ in range(2))\n"
-        "paths = [eval(each.stdout.readline()) for each in (live, killed)]\n"
-        "killed.kill(); killed.wait()\n"
-        "print(*map(os.path.exists, paths))\n"
-        "start(stdin=PIPE, stdout=PIPE).communicate()\n"
-        "print(*map(os.path.exists, paths))\n"
-        "live.communicate()\n"
+        "run = start(stdin=PIPE, stdout=PIPE)\n"
+        "path = run.stdout.readline().decode().strip()\n"
+        "print(os.path.exists(path))\n"
+        "run.kill()\n"
+        "print(eventually(lambda: not os.path.exists(os.path.dirname(path))))\n"
     )
-    assert shop.drive(code, "run", "--broker", "--", *shop.script(program)).split() == ["True", "True", "True", "False"]
+    assert shop.drive(code, "run", "--broker", "--", *shop.script(program)).split() == ["True", "True"]
 
 
 def test_failures_before_the_command_starts_leave_no_file(shop: WindowsShop) -> None:

@@ -13,6 +13,7 @@ import datetime
 import os
 import secrets
 import ssl
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import cached_property
@@ -131,7 +132,7 @@ def _name(host: str) -> x509.GeneralName:
 
 @contextmanager
 def _path_of(data: bytes) -> Iterator[str]:
-    if hasattr(os, "memfd_create"):
+    if sys.platform == "linux" and hasattr(os, "memfd_create"):
         with os.fdopen(os.memfd_create("certificate", os.MFD_CLOEXEC), "wb") as file:
             file.write(data)
             file.flush()

@@ -86,6 +86,9 @@ class Containment:
         PlatformError: this system has no bubblewrap, or does not let it work.
     """
 
+    network: PrivateNetwork
+    _bubblewrap: str
+
     def __init__(self) -> None:
         if sys.platform != "linux":
             raise PlatformError(

@@ -5,20 +5,23 @@ from __future__ import annotations
 import json
 import os
 import socket
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from importlib.util import find_spec
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from ..errors import UnavailableError
 from ..transports.http_network import named_proxy, parsed
 from .certificates import Authority
 from .environment import authorities
 
+if TYPE_CHECKING:
+    from ..transports.supervision.private_folder import ValueFiles
+
 
 class Opening:
     """
     Args:
-        save_bundle: writes the CA bundle to a file that lasts as long as the broker, and returns its path.
+        folder: a place for the CA bundle, which lasts as long as the broker.
         listener: where the broker waits for its clients.
 
     Attributes:
@@ -33,7 +36,7 @@ class Opening:
         StorageFullError, PlatformError: the file cannot be written.
     """
 
-    def __init__(self, save_bundle: Callable[[bytes], str], listener: socket.socket) -> None:
+    def __init__(self, folder: ValueFiles, listener: socket.socket) -> None:
         if find_spec("h11") is None:
             from ..model.installation import with_extra
 
@@ -48,7 +51,7 @@ class Opening:
         self.trusted = of_caller.pem.decode()
         self.answer: Mapping[str, Any] = {
             "proxy": f"http://fw:{self.password}@127.0.0.1:{listener.getsockname()[1]}",
-            "file": save_bundle(of_caller.pem + self.authority.pem.encode()),
+            "file": folder.put("authorities.pem", of_caller.pem + self.authority.pem.encode(), 0o444),
             "warnings": of_caller.warnings,
             "replaced": of_caller.paths,
         }

@@ -42,10 +42,9 @@ def _work(places: Mapping[str, int] | None) -> NoReturn:
         silence(0, 1)
         alive, *listeners = socket.recv_fds(channel, 1, 2)[1]
         folder = FolderFiles(base=gettempdir())  # it forks, so before any thread or value is here
-        put = folder.put
         try:
             listener = socket.socket(fileno=listeners[0]) if listeners else socket.create_server(("127.0.0.1", 0))
-            opening = Opening(lambda pem: put("authorities.pem", pem, 0o444), listener)
+            opening = Opening(folder, listener)
         except FactoryWagerError as error:
             send(channel, {"error": error.message, "hint": error.hint})
         else:

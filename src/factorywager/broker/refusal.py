@@ -86,7 +86,10 @@ def no_rule(credential: Credential, method: str, host: str, port: int, path: str
 
 
 def spell_rule_command(name: str, rule: str) -> str:
-    """The command that adds a rule, for this system's shells; empty if one of them would run or expand a part of it."""
+    """The command that adds a rule; empty if a shell of this system would run or expand a part of it.
+
+    The user pastes it into another terminal, so `quote_argument`, which looks at this process's shell, does not fit.
+    """
     if os.name != "nt":
         return f"factorywager rule add {name} {quote(rule)}"
     return "" if _SPECIAL_ON_WINDOWS.search(rule) else f'factorywager rule add {name} "{rule}"'

@@ -8,13 +8,15 @@ import sys
 import threading
 from collections.abc import Mapping
 from concurrent.futures import Future, InvalidStateError
-from contextlib import ExitStack, suppress
-from typing import Any, Final
+from contextlib import ExitStack, closing, suppress
+from typing import TYPE_CHECKING, Any, Final
 
 from ..errors import PlatformError
-from .bundle_file import hold_bundle
+from ..transports.supervision import windows_folder
 from .opening import Opening
 from .process import BrokerAnswer
+
+assert sys.platform == "win32" or not TYPE_CHECKING  # mypy skips the rest for other systems
 
 _LAST_WAIT: Final = 10.0  # seconds for the last records; a DNS lookup or a store that hangs is not waited for longer
 
@@ -36,7 +38,8 @@ class BrokerThread:
         self._over: Future[None] = Future()
         with ExitStack() as opened:
             listener = opened.enter_context(_listen())
-            self._opening = Opening(lambda pem: opened.enter_context(hold_bundle(pem)), listener)
+            folder = opened.enter_context(closing(windows_folder.WindowsFolder()))  # no secret goes there
+            self._opening = Opening(folder, listener)
             from .session import BrokerSession  # after `Opening` has checked for the packages
 
             self._session = BrokerSession(self._opening)
@@ -78,8 +81,7 @@ def _listen() -> socket.socket:
     try:
         with ExitStack() as opened:
             listener = opened.enter_context(socket.socket())
-            if sys.platform == "win32":
-                listener.setsockopt(socket.SOL_SOCKET, socket.SO_EXCLUSIVEADDRUSE, 1)
+            listener.setsockopt(socket.SOL_SOCKET, socket.SO_EXCLUSIVEADDRUSE, 1)
             listener.bind(("127.0.0.1", 0))
             listener.listen(socket.SOMAXCONN)
             opened.pop_all()

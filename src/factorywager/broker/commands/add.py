@@ -15,12 +15,12 @@ from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ArgumentValueError, CanceledError, InteractionNotAllowedError
 from ...model.fields import InvalidError
+from ...model.shell import quote_argument
 from ...project import current
 from ...project.delivery import check_declared
 from ...project.manifest.requests import AllowedRequest, parse
 from ...project.trust import Trust
 from ..database import Database, database_of
-from ..refusal import spell_rule_command
 from ..rule_change import planned
 
 if TYPE_CHECKING:
@@ -66,10 +66,9 @@ def run(session: Session, options: Options) -> Result[RuleAdded]:
         notes = [*change.difference, "this would add the rule"]
         return _result(options, rule, path, Trust().is_allowed(project), notes, added=False)
     if not session.at_terminal:
-        command = spell_rule_command(options.name, str(rule))
         raise InteractionNotAllowedError(
             "a person has to read a rule before it counts, and there is no terminal to ask at",
-            hint=f"run this in a terminal: {command}" if command else "run this in a terminal",
+            hint=f"run this in a terminal: factorywager rule add {options.name} {quote_argument(str(rule))}",
         )
     for line in change.difference:  # a part of the question, so `--quiet` does not hide it
         say(shown(line))

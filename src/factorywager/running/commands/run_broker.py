@@ -13,14 +13,13 @@ from ...model import Secret
 from ...model.settings import BROKER
 from ...project.location import here
 from ...project.outcome import ValueOutcome, ValueStatus
-from ..declared import DeclaredValues, declared
+from ..declared import DeclaredValues, declared, match_declared
 from ..environment import is_secret, spelled
 from .run_notes import is_typed, warn_once
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ...broker.thread import BrokerThread
     from ...cli.session import Session
     from ...flow import Flow
     from ...project.dotenv.delivery import Request
@@ -42,6 +41,8 @@ class BrokeredRun:
         PlatformError: the broker cannot be started here, or the command not be contained.
     """
 
+    _held: int  # the descriptor that keeps the broker's process alive
+
     def __init__(self, session: Session, options: Options) -> None:
         if BROKER in os.environ:
             raise ArgumentValueError(
@@ -60,20 +61,21 @@ class BrokeredRun:
             from ...broker.containment import Containment
 
             self._containment = Containment()
-        listener = None if self._containment is None else self._containment.network.listener
-        self._broker: BrokerProcess | BrokerThread
-        if os.name == "nt":
-            from ...broker import thread
+        if sys.platform == "win32":
+            from ...broker.thread import BrokerThread
 
-            self._broker = thread.BrokerThread(debug=session.settings.debug)
+            self._broker = BrokerThread(debug=session.settings.debug)
         else:
+            listener = None if self._containment is None else self._containment.network.listener
             self._broker = BrokerProcess(os.environ, debug=session.settings.debug, listener=listener)
 
     @property
     def given(self) -> frozenset[str]:
         """The variables whose values the command may hold."""
-        said = () if self._project is None else self._project.manifest.agents.get("give", ())
-        return frozenset([*self._options.give, *said])
+        if self._project is None:
+            return frozenset(self._options.give)
+        manifest = self._project.manifest
+        return frozenset([*match_declared(self._options.give, manifest), *manifest.agents.get("give", ())])
 
     def admitted(self, project: Project, names: Sequence[str]) -> list[str]:
         """Those of these declared variables whose values are read: for requests, or for the command itself.
@@ -165,7 +167,7 @@ class BrokeredRun:
         document = {**self._document(program), "tls_variables": tls_variables}
         answer = self._broker.hand_over(document)  # last, because the broker takes a while to start
         self._authorities = answer.file
-        if isinstance(self._broker, BrokerProcess):
+        if sys.platform != "win32":
             self._held = self._broker.leave()
         rules = [rule for name in self._placeholders for rule in declarations[name].requests]
         environment = through(environment, answer.proxy, answer.file, answer.replaced, rules)
