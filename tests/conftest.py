@@ -29,7 +29,6 @@ from harness.keepassxc import KeePassXC
 from harness.keychain import KeychainDouble, compile_double
 from harness.kwallet import KWallet
 from harness.prompter import Prompter
-from harness.wakeful import WakefulPolicy
 
 # Stores take milliseconds and machines are shared: how long one example takes says nothing about it.
 settings.register_profile(
@@ -38,6 +37,8 @@ settings.register_profile(
 settings.load_profile("house")
 
 if os.environ.get("WINEPREFIX") and sys.platform == "win32":
+    from harness.wakeful import WakefulPolicy  # Python 3.14 deprecates policies
+
     asyncio.set_event_loop_policy(WakefulPolicy())
 
 # Images for containers set it: each of thousands of processes would compile what it imports.

@@ -32,6 +32,7 @@ from typing import IO
 import factorywager
 from factorywager.stores.vault import keys
 from factorywager.stores.vault.wire import Argon2Cost, Header, Mode
+from factorywager.transports.libc import call
 
 PROGRAM = str(Path(factorywager.__file__).with_name("__main__.py"))
 
@@ -168,6 +169,8 @@ _IMPORTED = (
     "tomllib",
 )
 
+_PIDFD_OPEN = 434  # on every architecture; conda-forge builds Python without `os.pidfd_open`
+
 # --- in the warm interpreter --------------------------------------------------------------------
 
 
@@ -198,7 +201,7 @@ def _serve(requests: socket.socket) -> None:
             _report(report, pid)
             for descriptor in descriptors:
                 os.close(descriptor)
-            waiting.register(os.pidfd_open(pid), selectors.EVENT_READ, (pid, report))
+            waiting.register(call("syscall", _PIDFD_OPEN, pid, 0), selectors.EVENT_READ, (pid, report))
 
 
 def _report(into: int, number: int) -> None:

@@ -53,6 +53,9 @@ def test_a_lock_has_all_that_is_needed_as_it_is_allowed(lock: str, texts: list[s
     """`.ci/lock` writes them."""
     pinned = _pinned(lock)
     for wanted in _wanted(*texts):
+        if wanted.marker and "platform_machine" in str(wanted.marker):  # a cap for one platform
+            assert any(map(wanted.specifier.contains, pinned[wanted.name])), wanted
+            continue
         versions = pinned[canonicalize_name(wanted.name)]
         assert all(wanted.specifier.contains(version) for version in versions), wanted
 
@@ -60,7 +63,7 @@ def test_a_lock_has_all_that_is_needed_as_it_is_allowed(lock: str, texts: list[s
 def test_the_lowest_versions_are_the_bounds() -> None:
     """A bound between two releases would be tested as the release above it."""
     pinned = _pinned("lowest")
-    for wanted in _wanted(*USED):
+    for wanted in (wanted for wanted in _wanted(*USED) if not wanted.marker):
         (bound,) = wanted.specifier
         assert bound.operator == ">="
         (version,) = pinned[canonicalize_name(wanted.name)]

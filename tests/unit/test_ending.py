@@ -77,7 +77,8 @@ try:
 except ImportError:
     import _xxsubinterpreters as interpreters
 secrets.get(SERVICE, "token")
-interpreters.run_string(interpreters.create(), f'''
+second = interpreters.create()
+interpreters.run_string(second, f'''
 import os
 from factorywager.blocking import HybridConfig, Secrets
 from factorywager.errors import UnavailableError, UnreadableWarning
@@ -90,6 +91,7 @@ try:
 except UnavailableError as error:
     print(error.hint)
 ''')
+interpreters.destroy(second)
 """,
         tmp_path / "vault",
     )

@@ -11,7 +11,9 @@ The rows are data; `detection.tokens` makes kinds of them.
 
 from __future__ import annotations
 
-from typing import Final, NamedTuple
+from typing import Final
+
+from ..model.named_tuple import NamedTuple
 
 
 class Pattern(NamedTuple):

@@ -9,8 +9,9 @@ from __future__ import annotations
 import re
 from functools import cache
 from types import MappingProxyType
-from typing import Final, NamedTuple
+from typing import Final
 
+from ..model.named_tuple import NamedTuple
 from .credential_patterns import PATTERNS
 from .spelling import is_spelled
 

@@ -10,9 +10,10 @@ import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from io import StringIO
-from typing import Any, Final, NamedTuple, NoReturn
+from typing import Any, Final, NoReturn
 
 from ..errors import CorruptError
+from ..model.named_tuple import NamedTuple
 from ..model.reference import SCHEME, parse
 from .document import Document, bounded, by_key, cannot_hold, repeated, verified
 from .found import Found, ValueOrigin

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from typing import NamedTuple, Protocol
+from typing import Protocol
+
+from ..model.named_tuple import NamedTuple
 
 
 class Slot(NamedTuple):

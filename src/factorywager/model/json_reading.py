@@ -32,5 +32,5 @@ class _Context:
     """The options of the scanner, with the defaults of `json.JSONDecoder`."""
 
     strict = True
-    object_hook = object_pairs_hook = None
+    object_hook = object_pairs_hook = array_hook = None  # the last from Python 3.15 on
     parse_int, parse_float, parse_constant = int, float, float  # constants are Infinity, -Infinity and NaN
