@@ -80,6 +80,7 @@ nav:  # docs/site.py adds the pages that are not named here
       - File formats: reference/formats.md
       - Forms of a value: reference/forms.md
       - Limits: reference/limits.md
+      - Platforms: reference/platforms.md
       - Compatibility: reference/compatibility.md
       - Nouns: concepts.md
       - Security: SECURITY.md

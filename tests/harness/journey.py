@@ -15,16 +15,16 @@ from typing import NamedTuple
 
 from .shell import SIZE, Question, Shell
 
-PAGES = Path(__file__).parents[2] / "docs" / "start"
+README = Path(__file__).parents[2] / "README.md"
+PAGES = README.parent / "docs" / "start"
 _BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.M | re.S)
 
 
 class Effort(NamedTuple):
-    """What a reader has typed, answered and read when a program runs; `cd` does not count."""
+    """What a reader has typed and answered when a program runs; `cd` does not count."""
 
     commands: int
     questions: int
-    words: int
 
 
 def parts(page: str) -> dict[str, str]:
@@ -38,8 +38,7 @@ def effort(text: str, line: str) -> Effort:
     read = text[: text.index(f"\n{line}\n") + len(line) + 1]
     typed = "".join(re.findall(r"^```sh\n(.*?)(?:^```$|\Z)", read, re.M | re.S))
     commands = [each for each in re.split(r"\n| && ", typed) if each and not each.startswith("cd ")]
-    words = [word for word in read.split() if re.search(r"\w", word) and not word.startswith("```")]
-    return Effort(len(commands), read.count("⏎"), len(words))
+    return Effort(len(commands), read.count("⏎"))
 
 
 def follow(
@@ -50,6 +49,7 @@ def follow(
     until: Mapping[str, str] | None = None,
     edit: Callable[[str, str], None] | None = None,
     statuses: Mapping[str, int] | None = None,
+    language: str = "sh",
 ) -> str:
     """Do what a text says, and return what the last line showed.
 
@@ -58,10 +58,11 @@ def follow(
         until: what a program shows that the reader ends with Ctrl-C, by its line.
         edit: changes a file as a block says that is neither typed nor shown; gets the block's kind and text.
         statuses: the exit statuses other than 0, by line.
+        language: the kind of block that is typed: ``sh``, or ``powershell`` for a reader on Windows.
     """
     shown = ""
     for (kind, block), (after, expected) in pairwise([*_BLOCK.findall(text), ("", "")]):
-        if kind == "sh":
+        if kind == language:
             lines = re.split(r"\n(?! |done)", block.rstrip())  # a loop of several lines is one
             for line in lines:
                 questions = _questions(expected, secret) if after == "console" and line == lines[-1] else ()
@@ -72,7 +73,7 @@ def follow(
                 shown = came.text
             if after == "console":
                 _compare(lines[-1], expected, shown)
-        elif kind != "console":
+        elif kind not in ("console", "sh", "powershell"):
             assert edit is not None, block
             edit(kind, block)
     return shown

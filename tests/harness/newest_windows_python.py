@@ -1,19 +1,25 @@
-"""A recent CPython for Windows, from conda-forge: `windows_python` has only the version that runs the tests."""
+"""The newest CPython for Windows that conda-forge has: `windows_python` has only the version that runs the tests."""
 
 from __future__ import annotations
 
 import importlib.metadata
+import io
 import os
 import shutil
 import sys
+import zipfile
 from pathlib import Path
 
 from .parts import require
 from .windows_python import kept, run
 
-VERSION = "3.13"
+VERSION = "3.14"
 
-_PACKAGES = ("cryptography", "apsw-sqlite3mc", "python-dotenv")
+PLATFORM = ("--only-binary=:all:", "--platform=win_amd64", "--implementation=cp", f"--python-version={VERSION}")
+"""The options that make pip choose wheels for it."""
+
+_PACKAGES = ("cryptography", "apsw-sqlite3mc", "python-dotenv", "argcomplete", "scramp")
+_PACKAGES += ("hyperscan", "zstandard", "pyrage", "django")  # for the start pages
 _BREAK_WINE = ("api-ms-win-*", "ucrtbase.dll", "_wmi.pyd")  # Wine has its own C library, and its WMI crashes
 
 
@@ -34,6 +40,16 @@ def _install(directory: Path, recipe: list[str]) -> None:
         for file in [*home.glob(pattern), *home.glob(f"DLLs/{pattern}")]:
             file.unlink()
     (home / "Lib/sitecustomize.py").write_text("import _winapi; del _winapi.CopyFile2  # Wine 8 lacks it\n")
-    platform = ["--only-binary=:all:", "--platform=win_amd64", "--implementation=cp", f"--python-version={VERSION}"]
     target = ["--target", str(home / "Lib/site-packages")]
-    run([sys.executable, "-m", "pip", "install", "-q", "--no-compile", *target, *platform, *recipe[1:]])
+    run([sys.executable, "-m", "pip", "install", "-q", "--no-compile", *target, *PLATFORM, *recipe[1:]])
+
+
+def write_launchers(folder: Path, python: str) -> None:
+    """Write ``fw.exe`` and the package's other programs as pip does: its launcher, a ``#!`` line and a zip file."""
+    launcher = importlib.metadata.distribution("pip").locate_file("pip/_vendor/distlib/t64.exe").read_bytes()
+    for script in importlib.metadata.distribution("factorywager").entry_points.select(group="console_scripts"):
+        archive = io.BytesIO()
+        with zipfile.ZipFile(archive, "w") as file:
+            imports = f"import sys\nfrom {script.module} import {script.attr}"
+            file.writestr("__main__.py", f"{imports}\nsys.exit({script.attr}())\n")
+        (folder / f"{script.name}.exe").write_bytes(launcher + f"#!{python}\n".encode() + archive.getvalue())

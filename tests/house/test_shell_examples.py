@@ -56,7 +56,7 @@ _UNTYPED: Final = {
     "python3 -m venv .venv && .venv/bin/pip install -q . && .venv/bin/factorywager --store vault demo": "installs from "
     "an index; test_package.py installs the wheel, and tests/demo runs the demo",
     "python3 -m venv .venv && .venv/bin/pip install -q -e '.[test]' && .venv/bin/python -m pytest": "this is that run",
-    "pipx install '.[ui]'": "installs from an index",
+    'pipx install ".[ui]"': "installs from an index",
     ".ci/prepare python3": "installs what the benchmarks measure, as do the next ones",
     ".venv/bin/uv pip install --python .venv --group peers": "the same",
     "sudo apt install golang-docker-credential-helpers": "the same",
@@ -141,7 +141,7 @@ def test_every_block_says_what_it_is() -> None:
     for page in PAGES:
         text = page.read_text()
         kinds = re.findall(r"^ *```(.*)\n(?:.*\n)*?^ *```$", text, re.M)
-        known = {"python", "sh", "console", "toml", "yaml", "json", "ini", "hcl", "js"}
+        known = {"python", "sh", "powershell", "console", "toml", "yaml", "json", "ini", "hcl", "js"}
         assert set(kinds) <= known, page
         outside = re.sub(r"^ *```.*\n(?:.*\n)*?^ *```$", "", text, flags=re.M)
         indented = re.findall(r"\n\n((?:    \S.*\n)+)", outside)

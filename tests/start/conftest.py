@@ -1,8 +1,9 @@
-"""Machines of people who have installed the program, and nothing else."""
+"""Machines of people who have installed the program and nothing else, in four settings."""
 
 from __future__ import annotations
 
 import os
+import re
 import sys
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -11,7 +12,10 @@ from tempfile import TemporaryDirectory
 import pytest
 
 from harness.issuers import GitHub
+from harness.journey import README
+from harness.powershell import PowerShell, locate_profile
 from harness.shell import Shell
+from harness.windows_shell import WindowsShell
 
 _GIT = """\
 [user]
@@ -23,6 +27,21 @@ defaultBranch = main
 insteadOf = https://git.example.com/
 """
 
+_OTHER_SETTINGS = ("powershell", "darwin", "windows")
+
+
+def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
+    """Run each journey in every setting, or in those of its ``settings`` mark.
+
+    Outside bash on Linux, a journey is left to ``.ci/full`` unless it has the ``smoke`` mark.
+    """
+    if "setting" not in metafunc.fixturenames:
+        return
+    chosen = metafunc.definition.get_closest_marker("settings")
+    slow = [pytest.mark.long] + ([] if metafunc.definition.get_closest_marker("smoke") else [pytest.mark.release])
+    names = chosen.args if chosen else ("bash", *_OTHER_SETTINGS)
+    metafunc.parametrize("setting", [pytest.param(name, marks=slow if name != "bash" else ()) for name in names])
+
 
 @pytest.fixture
 def tmp_path() -> Iterator[Path]:
@@ -32,12 +51,30 @@ def tmp_path() -> Iterator[Path]:
 
 
 @pytest.fixture
-def machine(tmp_path: Path) -> Iterator[Callable[[str], Shell]]:
+def machine(
+    setting: str, tmp_path: Path, tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest
+) -> Iterator[Callable[..., Shell]]:
     """Opens a shell in a new home: ``machine("nina")``.  All have the same git server, whose repositories are in
-    ``tmp_path / "remotes"``."""
+    ``tmp_path / "remotes"``.
+
+    The store is the vault on Linux, the Keychain's mock on ``darwin``, and Wine's Credential Manager on ``windows``.
+    PowerShell's profile has the README's line for the hook, unless ``has_hook`` is false.
+    """
     shells: list[Shell] = []
 
-    def make(name: str, folder: str = "") -> Shell:
+    def open_shell(environment: dict[str, str], directory: Path, has_hook: bool) -> Shell:
+        if setting == "darwin":
+            return request.getfixturevalue("darwin_like").open_shell(environment, directory)
+        if setting == "windows":
+            return WindowsShell(environment, directory, tmp_path_factory.mktemp("windows"))
+        environment["FACTORYWAGER_STORE"] = "vault"
+        if setting == "bash":
+            return Shell(environment, directory)
+        if has_hook:
+            locate_profile(environment).write_text(re.search(r"^factorywager hook .*", README.read_text(), re.M)[0])
+        return PowerShell(environment, directory)
+
+    def make(name: str, folder: str = "", *, has_hook: bool = True, **variables: str) -> Shell:
         home = tmp_path / name
         (home / folder).mkdir(parents=True, exist_ok=True)
         (home / ".gitconfig").write_text(_GIT.format(remotes=tmp_path / "remotes"))
@@ -45,11 +82,11 @@ def machine(tmp_path: Path) -> Iterator[Callable[[str], Shell]]:
             "HOME": str(home),
             "PATH": f"{home}/bin:{Path(sys.executable).parent}:{os.environ['PATH']}",
             "LANG": "C.UTF-8",
-            "FACTORYWAGER_STORE": "vault",
             "npm_config_update_notifier": "false",
             **{name: os.environ[name] for name in ("PYTHONPATH", "COVERAGE_PROCESS_START") if name in os.environ},
+            **variables,
         }
-        shells.append(Shell(environment, home / folder))
+        shells.append(open_shell(environment, home / folder, has_hook))
         return shells[-1]
 
     yield make

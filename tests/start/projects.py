@@ -116,6 +116,12 @@ def repository(folder: Path, remote: Path) -> None:
         )
 
 
+def write_program(home: Path, name: str, line: str) -> None:
+    """Put a mock of a program on the PATH of this home's machine, for Unix and for Windows."""
+    _write(home / "bin", {name: f"#!/bin/sh\n{line}\n", f"{name}.cmd": f"@{line}\r\n"})
+    (home / "bin" / name).chmod(0o755)
+
+
 def _write(folder: Path, files: dict[str, str]) -> None:
     for name, text in files.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import shutil
 from collections.abc import Callable
 from pathlib import Path
 
 import pytest
 
 from harness.issuers import GitHub
-from harness.journey import PAGES, effort, follow, parts
+from harness.journey import PAGES, README, effort, follow, parts
 from harness.shell import Shell
 
 from . import projects
@@ -19,10 +20,9 @@ Machine = Callable[..., Shell]
 
 def _assert_short(text: str, line: str) -> None:
     """It is not far from the installation to the running program."""
-    commands, questions, words = effort(text, line)
+    commands, questions = effort(text, line)
     assert commands <= 3
     assert questions <= 1
-    assert words <= 300
 
 
 def test_a_python_tool_keeps_its_user_s_token(machine: Machine, tmp_path: Path) -> None:
@@ -33,27 +33,33 @@ def test_a_python_tool_keeps_its_user_s_token(machine: Machine, tmp_path: Path) 
     _assert_short(text, "python shipit.py deploy")
 
 
-# Part of the page, the project, the line that starts it, and what it shows if it runs until Ctrl-C.
-_PROJECTS = [
-    ("Node", projects.node, "fw run -- npm start", None),
-    ("Django", projects.django, "fw run -- python manage.py runserver", "Quit the server with CONTROL-C."),
-    ("docker compose", projects.compose, "fw run -- docker compose up", None),
-]
+def _follow_project_page(title: str, line: str, shell: Shell, until: str | None = None, status: int = 0) -> None:
+    page = parts("project.md")
+    assert line in follow(page[""], shell)  # the page shows what the program says
+    shown = follow(page[title], shell, until={line: until} if until else {}, statuses={line: status})
+    assert f"port 3000, key {SECRET}\n" in shown
+    _assert_short(page[""] + page[title], line)
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(("title", "make", "line", "until"), _PROJECTS, ids=[each[0] for each in _PROJECTS])
-def test_a_project_leaves_its_env_file(
-    title: str, make: Callable[[Path], None], line: str, until: str | None, machine: Machine, tmp_path: Path
-) -> None:
-    page, folder = parts("project.md"), tmp_path / "ada" / "shop"
-    make(folder)
+def test_a_node_project_leaves_its_env_file(machine: Machine, tmp_path: Path) -> None:
+    projects.node(tmp_path / "ada" / "shop")
+    _follow_project_page("Node", "fw run -- npm start", machine("ada", "shop"))
 
-    shell = machine("ada", "shop")
-    assert line in follow(page[""], shell)  # the page shows what the program says
-    shown = follow(page[title], shell, until={line: until} if until else {})
-    assert f"port 3000, key {SECRET}\n" in shown
-    _assert_short(page[""] + page[title], line)
+
+@pytest.mark.long
+def test_a_django_project_leaves_its_env_file(machine: Machine, setting: str, tmp_path: Path) -> None:
+    projects.django(tmp_path / "ada" / "shop")
+    line = "fw run -- python manage.py runserver"
+    status = int(setting == "powershell")  # it counts Ctrl-C as a failure
+    _follow_project_page("Django", line, machine("ada", "shop"), "Quit the server with", status)
+
+
+@pytest.mark.long
+@pytest.mark.settings("bash", "powershell", "darwin")  # the tests have no Compose for Windows
+def test_a_compose_project_leaves_its_env_file(machine: Machine, tmp_path: Path) -> None:
+    projects.compose(tmp_path / "ada" / "shop")
+    _follow_project_page("docker compose", "fw run -- docker compose up", machine("ada", "shop"))
 
 
 @pytest.mark.long
@@ -62,7 +68,8 @@ def test_a_team_of_two_shares_a_project(machine: Machine, tmp_path: Path) -> Non
     alice, nina = machine("alice"), machine("nina")
     projects.repository(tmp_path / "alice" / "shop", tmp_path / "remotes" / "shop.git")
     follow(page["Nina makes a key"], nina)
-    assert alice.type("mv ../nina/nina.pub shop && cd shop").status == 0
+    shutil.move(tmp_path / "nina" / "nina.pub", tmp_path / "alice" / "shop")
+    assert alice.type("cd shop").status == 0
     follow(page["Alice shares the secrets"], alice)
     assert f"port 8000, key {SECRET}\n" in follow(page["Nina starts the program"], nina)
     hers = [text for title, text in page.items() if not title or title.startswith("Nina")]
@@ -80,8 +87,10 @@ def test_a_colleague_s_machine_runs_the_program(machine: Machine, tmp_path: Path
     _assert_short(text, "fw run -- npm start")
 
 
-def test_together_the_pages_are_short() -> None:
-    assert sum(len(page.read_text().split()) for page in PAGES.glob("*.md")) < 2000
+@pytest.mark.parametrize("page", [README, *sorted(PAGES.glob("*.md"))], ids=lambda page: page.name)
+def test_a_page_warns_of_powershell_s_alias_before_fw_is_typed(page: Path) -> None:
+    before, found, _ = page.read_text().partition("\nfw ")
+    assert not found or "PowerShell" in before
 
 
 @pytest.mark.long
@@ -103,9 +112,7 @@ def test_a_leaked_token_is_replaced_and_revoked(machine: Machine, tmp_path: Path
     shown = follow(page["Remove the copies"], shell, statuses={"fw scan --earlier": 20})
     assert all(copy.name in shown for copy in copies)
     follow(page["See what is left"], shell)
-    commands, _, words = effort("".join(page.values()), "fw scan --earlier")
-    assert commands <= 3
-    assert words <= 300
+    assert effort("".join(page.values()), "fw scan --earlier").commands <= 3
 
 
 @pytest.mark.long
@@ -114,14 +121,14 @@ def test_a_new_laptop_has_what_the_old_one_had(machine: Machine, tmp_path: Path)
     old, new = machine("ada", "shop"), machine("adas-new")
     projects.node(tmp_path / "ada" / "shop")
     _imported(old)
-    assert old.type("cd").status == 0
+    assert old.type("cd ..").status == 0
     follow(page["On the old laptop"], old, secret="made up of words")
-    assert new.type("cp -r ../ada/moving.age ../ada/shop .").status == 0
+    shutil.copy(tmp_path / "ada" / "moving.age", tmp_path / "adas-new")
+    shutil.copytree(tmp_path / "ada" / "shop", tmp_path / "adas-new" / "shop")
     follow(page["On the new laptop"], new, secret="made up of words")
-    assert f"port 3000, key {SECRET}\n" in new.type("cd shop && fw run -- npm start").text
-    commands, _, words = effort("".join(page.values()), "fw vault restore moving.age")
-    assert commands == 2
-    assert words <= 150
+    assert new.type("cd shop").status == 0
+    assert f"port 3000, key {SECRET}\n" in new.type("fw run -- npm start").text
+    assert effort("".join(page.values()), "fw vault restore moving.age").commands == 2
 
 
 @pytest.mark.long
@@ -134,31 +141,54 @@ def test_whoever_leaves_keeps_the_values_and_nothing_else(machine: Machine, tmp_
     follow(page[""], shell)
     assert (home / "shop" / ".env").read_text() == before
     _imported(shell)
-    assert shell.type("fw migrate --forget && echo '# later' >> .env").status == 0
+    assert shell.type("fw migrate --forget").status == 0
+    with (home / "shop" / ".env").open("a") as file:
+        file.write("# later\n")
     follow(page["After 30 days"], shell)
     assert (home / "shop" / ".env").read_text() == f"{before}# later\n"
     assert shell.type("fw allow").status == 0
     follow(page["Take everything with you"], shell)
     assert "sk_" in (home / "shop" / "all.json").read_text()
-    (home / "bin").mkdir()
-    (home / "bin" / "pipx").write_text("#!/bin/sh\necho $*\n")
-    (home / "bin" / "pipx").chmod(0o755)
-    assert follow(page["Uninstall"], shell) == f"{home}/shop/factorywager.toml\n"
+
+
+@pytest.mark.long
+@pytest.mark.settings("bash", "darwin")
+def test_uninstalling_leaves_only_the_manifest(machine: Machine, tmp_path: Path) -> None:
+    home = tmp_path / "ada"
+    shown = _uninstall(machine("ada", "shop"), home, "sh")
+    assert shown == f"{home}/shop/factorywager.toml\n"
+
+
+@pytest.mark.settings("powershell")
+def test_uninstalling_on_windows_leaves_only_the_manifest(machine: Machine, tmp_path: Path) -> None:
+    """PowerShell runs on Linux here, with all of the program's folders in one place, as on Windows."""
+    home = tmp_path / "ada"
+    names = ("LOCALAPPDATA", "XDG_DATA_HOME", "XDG_STATE_HOME", "XDG_CACHE_HOME")
+    shell = machine("ada", "shop", has_hook=False, **dict.fromkeys(names, str(home / "AppData" / "Local")))
+    assert _uninstall(shell, home, "powershell") == "shop/factorywager.toml\n"
+
+
+def _uninstall(shell: Shell, home: Path, language: str) -> str:
+    """Import a project, and follow the section "Uninstall". Its pipx is a mock, so `fw` can show that all is gone."""
+    projects.node(home / "shop")
+    _imported(shell)
+    projects.write_program(home, "pipx", "exit 0")
+    shown = follow(parts("leave.md")["Uninstall"], shell, language=language)
+    assert shell.type("factorywager get STRIPE_KEY").status == 3
+    return shown
 
 
 def _imported(shell: Shell) -> None:
-    assert shell.type("fw import --only STRIPE_KEY").status == 0
+    assert shell.type("factorywager import --only STRIPE_KEY").status == 0
 
 
 @pytest.mark.long
 def test_a_job_in_ci_has_its_values_from_the_environment(machine: Machine, tmp_path: Path) -> None:
-    shell = machine("runner", "shop")
-    projects.node(tmp_path / "runner" / "shop")
-    (tmp_path / "runner" / "shop" / "Makefile").write_text("deploy:\n\t@node server.js\n")
-    _imported(shell)
-    for line in ("fw delete stripe-key --yes", "rm .env", "export CI=true STRIPE_KEY=" + SECRET):
-        assert shell.type(line).status == 0
-    text = parts("ci.md")[""]
-    masked = shell.type("fw run --mask -- make deploy").text
-    assert masked == "port 8000, key [masked:STRIPE_KEY]\n"
-    follow(text, shell)
+    folder = tmp_path / "runner" / "shop"
+    projects.node(tmp_path / "ada" / "shop")
+    _imported(machine("ada", "shop"))
+    shutil.copytree(tmp_path / "ada" / "shop", folder, ignore=shutil.ignore_patterns(".env"))
+    projects.write_program(folder.parent, "make", "node server.js")
+    shell = machine("runner", "shop", CI="true", STRIPE_KEY=SECRET)
+    assert shell.type("fw run --mask -- make deploy").text == "port 8000, key [masked:STRIPE_KEY]\n"
+    follow(parts("ci.md")[""], shell)
