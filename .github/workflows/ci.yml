@@ -1,5 +1,6 @@
 # Linux runs everything, through the same script as anybody's own machine.  macOS and Windows run what a Linux machine
-# cannot: the real Keychain and the real Credential Manager, and the library's own parts on those systems.
+# cannot: the README's commands with the real Keychain and the real Credential Manager, and the library's own parts on
+# those systems.  tests/house/test_workflow.py checks that the commands are the README's.
 name: CI
 
 on:
@@ -31,10 +32,11 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        python: ["3.11", "3.13"]
+        python: ["3.11", "3.15"]
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1  # v7.0.1
       - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97  # v7.0.0
+        id: python
         with:
           python-version: ${{ matrix.python }}
       - run: python -m pip install --require-hashes -r requirements/ci.txt
@@ -47,6 +49,24 @@ jobs:
           security list-keychains -d user -s factorywager.keychain
           security default-keychain -d user -s factorywager.keychain
       - run: python -m factorywager doctor --store keychain
+      # The README's commands install only from these wheels, whose hashes are checked.  pipx also needs one of pip.
+      - run: python -m pip download --require-hashes -r requirements/ci.txt -r requirements/pip.txt -d wheels
+      - name: Follow the README
+        env:
+          PIP_NO_INDEX: "1"
+          PIP_FIND_LINKS: ${{ github.workspace }}/wheels
+          PIPX_DEFAULT_PYTHON: ${{ steps.python.outputs.python-path }}
+        run: |
+          python3 -m venv .venv && .venv/bin/pip install -q . && .venv/bin/factorywager --store vault demo
+          pipx install ".[ui]"
+          export PATH="$(pipx environment --value PIPX_BIN_DIR):$PATH"
+          cp -R .github/project ~/project
+          cd ~/project
+          cp example.env .env
+          fw import
+          fw run -- npm start
+          fw import --undo
+          cmp example.env .env
       - run: python -m pytest tests/unit tests/conformance tests/keychain
 
   windows:
@@ -55,13 +75,37 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        python: ["3.11", "3.13"]
+        python: ["3.11", "3.15"]
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1  # v7.0.1
       - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97  # v7.0.0
+        id: python
         with:
           python-version: ${{ matrix.python }}
       - run: python -m pip install --require-hashes -r requirements/ci.txt
       - run: python -m pip install --no-index --no-build-isolation -e ".[test]"
       - run: python -m factorywager doctor --store credential-manager
+      # The README's commands install only from these wheels, whose hashes are checked.  pipx also needs one of pip.
+      - run: python -m pip download --require-hashes -r requirements/ci.txt -r requirements/pip.txt -d wheels
+      - name: Follow the README
+        shell: pwsh
+        env:
+          PIP_NO_INDEX: "1"
+          PIP_FIND_LINKS: ${{ github.workspace }}/wheels
+          PIPX_DEFAULT_PYTHON: ${{ steps.python.outputs.python-path }}
+        run: |
+          $PSNativeCommandUseErrorActionPreference = $true
+          python -m venv .venv
+          .venv\Scripts\pip install -q .
+          .venv\Scripts\factorywager --store vault demo
+          pipx install ".[ui]"
+          $env:PATH = "$(pipx environment --value PIPX_BIN_DIR)$([IO.Path]::PathSeparator)$env:PATH"
+          factorywager hook powershell | Out-String | Invoke-Expression
+          Copy-Item -Recurse .github/project ~/project
+          cd ~/project
+          Copy-Item example.env .env
+          fw import
+          fw run -- npm start
+          fw import --undo
+          git diff --no-index --exit-code example.env .env
       - run: python -m pytest tests/unit tests/conformance

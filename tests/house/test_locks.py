@@ -74,6 +74,7 @@ def test_scripts_install_nothing_without_hashes() -> None:
     """pip fetches only what has a hash, or nothing."""
     for path in (*(ROOT / ".ci").iterdir(), *(ROOT / ".github/workflows").iterdir()):
         text = re.sub(r" *\\\n *", " ", path.read_text())
+        text = re.sub(r'PIP_NO_INDEX: "1"\n(?: {8}.*\n)*', "", text)  # the rest of a step that has no index
         for line in text.splitlines():
             if re.search(r"\bpip\b.* install\b|\"\$\{pip\[@\]\}\"", line) and not line.lstrip().startswith(
                 ("#", "pip=")

@@ -22,13 +22,15 @@ JOBS = yaml.safe_load(WORKFLOWS["ci"])["jobs"]
 RELEASE = yaml.safe_load(WORKFLOWS["release"])
 EXTRAS = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["optional-dependencies"]
 
+README_STEP = "Follow the README"
+
 # security(1) of macOS, as far as it is used here
 SECURITY = {"create-keychain", "default-keychain", "list-keychains", "set-keychain-settings", "unlock-keychain"}
 
 
 def _lines() -> Iterator[Any]:
     for job, body in {**JOBS, **RELEASE["jobs"]}.items():
-        for step in body["steps"]:
+        for step in (step for step in body["steps"] if step.get("name") != README_STEP):
             for line in step.get("run", "").splitlines():
                 yield pytest.param(job, line, id=f"{job}: {line}")
 
@@ -67,9 +69,20 @@ def test_a_release_has_no_right_that_its_job_does_not_need() -> None:
 
 def test_pythons_are_those_that_the_package_supports() -> None:
     supported = re.findall(r"Python :: (3\.\d+)", (ROOT / "pyproject.toml").read_text())
-    for body in JOBS.values():
-        for python in body.get("strategy", {}).get("matrix", {}).get("python", []):
-            assert python in supported
+    for job in ("macos", "windows"):
+        assert JOBS[job]["strategy"]["matrix"]["python"] == [supported[0], supported[-1]]
+
+
+@pytest.mark.parametrize(("job", "language", "other"), [("macos", "sh", ""), ("windows", "powershell", "python3 ")])
+def test_a_job_follows_the_readme(job: str, language: str, other: str) -> None:
+    """Every command but that of the tests, in order. ``other`` begins the lines that are for another system."""
+    blocks = re.findall(rf"^```(?:sh|{language})\n(.*?)^```", (ROOT / "README.md").read_text(), re.M | re.S)
+    lines = [re.sub(r" +# .*", "", line) for block in blocks for line in block.splitlines()]
+    wanted = [line for line in lines if "pytest" not in line and not (other and line.startswith(other))]
+    (step,) = [step for step in JOBS[job]["steps"] if step.get("name") == README_STEP]
+    assert "fw import" in wanted
+    assert [line for line in step["run"].splitlines() if line in wanted] == wanted
+    assert step["env"]["PIP_NO_INDEX"] == "1"
 
 
 @pytest.mark.parametrize(("job", "line"), list(_lines()))
@@ -77,6 +90,9 @@ def test_a_command_exists(job: str, line: str) -> None:
     match shlex.split(line):
         case ["python", "-m", "pip", "install", "--require-hashes", "-r", lock]:
             assert (ROOT / lock).is_file()
+        case ["python", "-m", "pip", "download", "--require-hashes", "-r", lock, "-r", other, "-d", "wheels"]:
+            assert (ROOT / lock).is_file()
+            assert (ROOT / other).is_file()
         case ["python", "-m", "pip", "install", "--no-index", "--no-build-isolation", "-e", target]:
             (extra,) = re.fullmatch(r"\.\[(\w+)\]", target).groups()
             assert extra in EXTRAS
