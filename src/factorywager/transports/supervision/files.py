@@ -65,6 +65,8 @@ class MemoryFiles:
             PlatformError: the system has no such files.
         """
         try:
+            if sys.platform == "darwin":
+                raise OSError
             made = os.memfd_create(name, os.MFD_CLOEXEC | os.MFD_ALLOW_SEALING)
         except (AttributeError, OSError):
             raise PlatformError(

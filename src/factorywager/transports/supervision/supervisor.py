@@ -199,6 +199,8 @@ class Supervisor:
 
     def _collect(self) -> None:
         """Collect the children that process 1 inherits, up to one whose status somebody here waits for."""
+        if sys.platform == "darwin":  # there, process 1 is always launchd
+            return
         with suppress(ChildProcessError):
             while True:
                 ended = os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
