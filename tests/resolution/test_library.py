@@ -201,7 +201,12 @@ def test_load_sets_all_or_nothing(project: Path, call: Call) -> None:
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="a file in memory is Linux's")
-def test_load_delivers_files_in_memory(project: Path, call: Call) -> None:
+@pytest.mark.parametrize("has_memfd", [True, False], ids=["usual", "conda-forge"])
+def test_load_delivers_files_in_memory(
+    project: Path, call: Call, has_memfd: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    if not has_memfd:
+        monkeypatch.delattr(os, "memfd_create", raising=False)
     with blocking.Secrets("vault") as vault:
         vault.set("com.example.shop", "key", "-----made up-----")
     assert call("load")

@@ -348,7 +348,9 @@ def _in_memory(name: str, mode: int, value: Secret) -> str:
     """The path of a file in this process's memory, which ends with it (memfd_create(2)); children can read it."""
     if sys.platform != "linux":
         raise NotImplementedError
-    descriptor = os.memfd_create(name)
+    from ..transports.libc import create_memory_file
+
+    descriptor = create_memory_file(name)
     with value.bytes as view, open(descriptor, "wb", buffering=0, closefd=False) as file:
         file.write(view)
         file.write(end_in_file(view))

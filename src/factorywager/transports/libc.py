@@ -1,11 +1,14 @@
-"""`call`: one function of the C library, at the least cost; `leave_no_dump`, `end_with_parent`: uses of prctl(2)."""
+"""Functions of the C library that `os` lacks. `call` calls one at the least cost."""
 
 from __future__ import annotations
 
+import os
+import sys
 from typing import Final
 
 _SET_PDEATHSIG: Final = 1  # linux/prctl.h
 _SET_DUMPABLE: Final = 4
+_MFD_CLOEXEC: Final = 1  # linux/memfd.h
 _KILL: Final = 9  # signal(7); Windows lacks `signal.SIGKILL`
 
 
@@ -15,14 +18,28 @@ def call(function: str, *arguments: int | None) -> int | None:
     Args:
         arguments: integers of at most 32 bits, or ``None`` for a null pointer.  The result is one, too.
     """
+    if sys.platform == "win32":
+        return None
     try:
         # what `ctypes` is made of: it takes 0.4 ms to import instead of 1.4 (python -X importtime)
         import _ctypes
 
-        address = _ctypes.dlsym(_ctypes.dlopen(None, 0), function)  # type: ignore[arg-type]  # None: the process itself
+        address = _ctypes.dlsym(_ctypes.dlopen(None, 0), function)  # type: ignore[arg-type, unused-ignore]  # None: the process
         return int(_ctypes.call_function(address, arguments))
     except (ImportError, AttributeError, OSError):
         return None
+
+
+def create_memory_file(name: str) -> int:
+    """Call memfd_create(2), which `os` lacks in Pythons that were built for an old glibc, such as conda-forge's."""
+    if sys.platform == "linux" and hasattr(os, "memfd_create"):
+        return os.memfd_create(name)
+    import ctypes
+
+    descriptor = int(ctypes.CDLL(None, use_errno=True).memfd_create(os.fsencode(name), _MFD_CLOEXEC))
+    if descriptor < 0:
+        raise OSError(number := ctypes.get_errno(), os.strerror(number))
+    return descriptor
 
 
 def leave_no_dump() -> None:

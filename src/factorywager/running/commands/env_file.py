@@ -30,6 +30,8 @@ if TYPE_CHECKING:
     from ...transports.supervision.named_pipe import NamedPipe
 
 _NO_READERS = "Bun without --env-file and python-decouple pass over a pipe, and read a --link"
+if not hasattr(os, "memfd_create"):  # which --link needs
+    _NO_READERS = "Bun without --env-file and python-decouple ignore a pipe; start them with `fw run`"
 _FORMS = ("dotenv", "dotenv-expand")
 
 
