@@ -83,7 +83,7 @@ def examine(
     sections["files"] = yield from stored.examine(operations, settings, registry)
     if failure is None:
         sections["migrations"] = yield from _migrations(operations)
-    sections["helpers"] = [*_integrations(), *_helpers()]
+    sections["helpers"] = [*(yield from _integrations()), *_helpers()]
     return Examination(sections, failure, origins(settings))
 
 
@@ -146,7 +146,7 @@ def _migrations(operations: Operations) -> Flow[list[Diagnosis]]:
     return [*found, Diagnosis("ok", "records", f"{done} can be undone" if done else "none")]
 
 
-def _integrations() -> list[Diagnosis]:
+def _integrations() -> Flow[list[Diagnosis]]:
     """The tools whose files name a program of ours, and whether they can start it."""
     from ..tools.integrations.states import states
 
@@ -154,17 +154,20 @@ def _integrations() -> list[Diagnosis]:
         found = [each for each in states() if each.integrated]
     except FactoryWagerError as error:
         return [Diagnosis("problem", "integrations", error.message, error.hint)]
-    return [diagnosis for each in found for diagnosis in _integration(each.tool, each.path, startable=each.startable)]
+    diagnoses = []
+    for each in found:
+        diagnoses += yield from _integration(each.tool, each.path, startable=each.startable)
+    return diagnoses
 
 
-def _integration(tool: str, path: str, *, startable: bool) -> list[Diagnosis]:
+def _integration(tool: str, path: str, *, startable: bool) -> Flow[list[Diagnosis]]:
     from ..tools.integrations.states import remarks
 
     if not startable:
         hint = f"install factorywager for this user, or take it back: `factorywager integrate {tool} --undo`"
         return [Diagnosis("problem", tool, f"{path} names a program that is not in PATH", hint)]
     try:
-        found = remarks(tool)
+        found = yield from remarks(tool)
     except FactoryWagerError as error:
         return [Diagnosis("problem", tool, error.message, error.hint)]
     return [Diagnosis("note", tool, *each) for each in found] or [Diagnosis("ok", tool, "asks the store")]

@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
 from ...errors import FactoryWagerError, PlatformError
-from ...flow.blocking import run
+from ...flow import Flow
 from ...transports.files.exchange import read_if_there
 from .. import registry
 from .files import CONFIGURATION, plan_change, startable, tool_paths
@@ -46,7 +46,7 @@ def states(environment: Mapping[str, str] = os.environ, root: str | None = None)
     return found
 
 
-def remarks(tool: str, environment: Mapping[str, str] = os.environ) -> Sequence[tuple[str, str]]:
+def remarks(tool: str, environment: Mapping[str, str] = os.environ) -> Flow[Sequence[tuple[str, str]]]:
     """Differences from what `integrate` leaves: values that the files still hold, and helpers beside ours.
 
     Each has a hint.
@@ -61,7 +61,7 @@ def remarks(tool: str, environment: Mapping[str, str] = os.environ) -> Sequence[
     found = []
     program = startable(module.PROGRAM, environment)
     try:
-        change = run(plan_change(module, paths, texts, (), program, environment))
+        change = yield from plan_change(module, paths, texts, (), program, environment)
     except FactoryWagerError:  # it has another arrangement for some places, which `integrate` names
         change = None
     if change and (number := len(change.values) + len(change.passwords)):
@@ -78,6 +78,6 @@ def remarks(tool: str, environment: Mapping[str, str] = os.environ) -> Sequence[
             if not os.path.exists(each):
                 hint = f"`factorywager integrate {tool} --undo` takes that back; then set it up again"
                 found.append((f"{path} starts {each}, which is gone", hint))
-    if tool == "git" and (config := run(read_config(environment))):
+    if tool == "git" and (config := (yield from read_config(environment))):
         found += find_overrides(config)
     return found
