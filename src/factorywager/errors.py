@@ -317,7 +317,7 @@ def again(error: E) -> E:
     return copy(error)
 
 
-CLOSE_FILES: Final = "close files that are not needed, or raise the limit (on Unix, `ulimit -n`)"
+CLOSE_FILES: Final = "close files that are not needed, or raise the limit (`ulimit -n`)"
 
 
 def out_of_files(number: int | None) -> bool:

@@ -36,8 +36,9 @@ def test_ruff_would_format_nothing() -> None:
 
 
 @pytest.mark.long
-def test_mypy_finds_nothing() -> None:
-    _run("mypy")
+@pytest.mark.parametrize("platform", ["linux", "win32", "darwin"])
+def test_mypy_finds_nothing(platform: str) -> None:
+    _run("mypy", "--platform", platform, "--cache-dir", f".mypy_cache/{platform}")
 
 
 def test_dependencies_point_downwards() -> None:

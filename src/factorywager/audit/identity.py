@@ -79,10 +79,12 @@ def _login() -> int | None:
 
 
 def _terminal() -> str | None:
+    if sys.platform == "win32":
+        return None
     for descriptor in (0, 2, 1):
         try:
             return os.ttyname(descriptor)
-        except (OSError, AttributeError):  # it is none, or this is Windows
+        except OSError:  # it is none
             continue
     return None
 

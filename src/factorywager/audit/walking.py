@@ -59,7 +59,9 @@ def _side_by_side(parts: Sequence[Segment], start: RatchetStep, limit: int) -> M
 
     The share of a process that was killed is missing, and is checked afterwards.
     """
-    cores = len(os.sched_getaffinity(0)) if sys.platform == "linux" else 1  # elsewhere a fork is not safe, or not there
+    cores = 1
+    if sys.platform == "linux":  # elsewhere a fork is not safe, or not there
+        cores = len(os.sched_getaffinity(0))
     count = min(cores, len(parts))
     if count < 2:
         return {}
@@ -107,7 +109,8 @@ class _Helper:
 
     def end(self) -> None:
         os.close(self._read)
-        os.kill(self._pid, signal.SIGKILL)
+        if sys.platform != "win32":
+            os.kill(self._pid, signal.SIGKILL)
         os.waitpid(self._pid, 0)
 
 

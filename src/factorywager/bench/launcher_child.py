@@ -12,7 +12,7 @@ if sys.platform == "win32":
     import ctypes
     import subprocess
 
-    _QUIET = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.DEVNULL)
+    _NULL = subprocess.DEVNULL
 
     class _Counters(ctypes.Structure):
         """PROCESS_MEMORY_COUNTERS (psapi.h)."""
@@ -29,11 +29,11 @@ if sys.platform == "win32":
     def run(argv: list[str]) -> tuple[int, int, int]:
         """Run one program; returns nanoseconds, peak bytes, and its exit status."""
         began = time.perf_counter_ns()
-        process = subprocess.Popen(argv, **_QUIET)  # noqa: S603 - what launcher.py asks for
+        process = subprocess.Popen(argv, stdin=_NULL, stdout=_NULL, stderr=_NULL)  # noqa: S603 - from launcher.py
         status = process.wait()
         taken = time.perf_counter_ns() - began
         counters = _Counters(size=ctypes.sizeof(_Counters))
-        handle = ctypes.c_void_p(int(process._handle))
+        handle = ctypes.c_void_p(int(process._handle))  # type: ignore[attr-defined]  # it has no public name
         ctypes.WinDLL("kernel32").K32GetProcessMemoryInfo(handle, ctypes.byref(counters), counters.size)
         return taken, counters.peak, status
 

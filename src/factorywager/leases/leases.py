@@ -179,7 +179,9 @@ def _now() -> float:
     """Seconds on a clock that is never set, and that keeps running while the machine sleeps."""
     if sys.platform == "linux":
         return time.clock_gettime(time.CLOCK_BOOTTIME)
-    return time.monotonic() if sys.platform == "win32" else time.clock_gettime(time.CLOCK_MONOTONIC)
+    if sys.platform == "win32":
+        return time.monotonic()
+    return time.clock_gettime(time.CLOCK_MONOTONIC)
 
 
 _CLEANUP: Final = "the next run tries again, and so does `factorywager lease cleanup`"

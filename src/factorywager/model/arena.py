@@ -145,6 +145,8 @@ def _cover(mapping: mmap.mmap) -> None:
     libc = ctypes.CDLL(None)
     libc.mmap.restype = ctypes.c_void_p
     libc.mmap.argtypes = (ctypes.c_void_p, ctypes.c_size_t, ctypes.c_int, ctypes.c_int, ctypes.c_int, ctypes.c_long)
+    if sys.platform == "win32":
+        raise NotImplementedError
     fixed = 0x10  # MAP_FIXED
     flags = mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS | fixed
     libc.mmap(address, len(mapping), mmap.PROT_READ | mmap.PROT_WRITE, flags, -1, 0)

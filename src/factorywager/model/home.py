@@ -20,7 +20,7 @@ def user_home() -> str | None:
     ``HOME``, unless it is empty or relative: `os.path.expanduser` makes the root directory of an empty one, and of a
     relative one a folder below the working directory.  Then the system's list of users (getpwuid(3)).
     """
-    if os.name == "nt":
+    if sys.platform == "win32":
         found = os.path.expanduser("~")
         return found if os.path.isabs(found) else None
     home = os.environ.get("HOME", "")

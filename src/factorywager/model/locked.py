@@ -62,7 +62,7 @@ class Slab:
         self.free = list(range(0, length - slot + 1, slot))
         self.count = len(self.free)
         self.listed = True
-        if os.name == "nt":
+        if sys.platform == "win32":
             self.map = mmap.mmap(-1, length)
             self.locked = _lock(self.map)
             return
@@ -85,6 +85,8 @@ class Slab:
 
 
 def _mapped(length: int, flags: int) -> mmap.mmap:
+    if sys.platform == "win32":
+        raise NotImplementedError
     try:
         return mmap.mmap(-1, length, flags=flags)
     except OSError:  # Python raises this where a program expects what it gets for every other object

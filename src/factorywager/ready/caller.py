@@ -6,12 +6,15 @@ import os
 import select
 import socket
 import struct
+import sys
 from hmac import compare_digest
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from ..model.named_tuple import NamedTuple
 from ..transports.files.descriptor import fill_standard, read_from
 from ..transports.files.reading import read_found
+
+assert sys.platform == "linux" or not TYPE_CHECKING  # mypy skips the rest for other systems
 
 # Variables that the interpreter, the C library or OpenSSL reads once.  HOME leads to the user's own packages.
 READ_AT_START: Final = (

@@ -25,7 +25,7 @@ def main() -> NoReturn:
     Before the path, the client can put ``--waited=MILLISECONDS`` or ``--write-error=ERRNO``; see ``resume.py``.
     """
     del sys.argv[0]
-    if sys.argv[0] == "serve":
+    if sys.platform == "linux" and sys.argv[0] == "serve":
         from .server import serve
 
         serve(sys.argv[1])

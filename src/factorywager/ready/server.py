@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from importlib import import_module
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
@@ -20,9 +20,12 @@ from ..errors import FactoryWagerError
 from ..transports.files.lock import FileLock
 from ..transports.files.private import make_directory
 from ..transports.keyctl import leave_session
-from ..transports.libc import end_with_parent
-from .caller import READ_AT_START, read_context, variables
-from .worker import ANSWERED, REFUSED, answer
+from ..transports.libc import create_memory_file, end_with_parent
+
+assert sys.platform == "linux" or not TYPE_CHECKING  # mypy skips the rest for other systems
+
+from .caller import READ_AT_START, read_context, variables  # noqa: E402
+from .worker import ANSWERED, REFUSED, answer  # noqa: E402
 
 IDLE: Final = 600.0  # seconds without an answer
 
@@ -142,7 +145,7 @@ def _own_memory() -> None:
 
 def _proof() -> bytes:
     """The name that /proc shows for our standard input, to those who may look at all of this process (ptrace(2))."""
-    os.dup2(os.memfd_create(os.urandom(16).hex()), 0)
+    os.dup2(create_memory_file(os.urandom(16).hex()), 0)
     return os.fsencode(os.readlink("/proc/self/fd/0"))
 
 

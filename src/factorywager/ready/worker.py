@@ -27,8 +27,11 @@ from ..model.operation import Operation
 from ..transports.files.descriptor import WRITING
 from ..transports.launch import Program, places
 from ..transports.libc import leave_no_dump
-from .caller import Caller, stand_in
 from .plain import HELPERS
+
+assert sys.platform == "linux" or not TYPE_CHECKING  # mypy skips the rest for other systems
+
+from .caller import Caller, stand_in  # noqa: E402
 
 if TYPE_CHECKING:
     from ..cli.options import CommonOptions

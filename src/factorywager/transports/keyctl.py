@@ -98,7 +98,9 @@ def _call(which: int, *arguments: object) -> int:
 
 
 def _numbers() -> tuple[int, int] | None:
-    return _CALLS.get(os.uname().machine) if sys.platform == "linux" else None
+    if sys.platform != "linux":
+        return None
+    return _CALLS.get(os.uname().machine)
 
 
 @cache

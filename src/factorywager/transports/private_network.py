@@ -40,7 +40,11 @@ class PrivateNetwork:
         PlatformError: the system does not allow it, or the trial fails.
     """
 
+    _namespaces: list[int]
+
     def __init__(self, trial: Sequence[str]) -> None:
+        if sys.platform == "win32":
+            raise NotImplementedError
         import fcntl  # noqa: F401 - the child must import nothing: a thread that it lost may hold the lock
         import socket
         import struct  # noqa: F401
@@ -91,6 +95,8 @@ class PrivateNetwork:
 
 def _make(channel: socket.socket, trial: Sequence[str]) -> NoReturn:
     """Make the network, in a process of its own, which then becomes the trial."""
+    if sys.platform == "win32":
+        raise NotImplementedError
     import fcntl
     import socket
     import struct
@@ -122,6 +128,8 @@ def _make(channel: socket.socket, trial: Sequence[str]) -> NoReturn:
 
 def enter() -> NoReturn:
     """Become the program that the arguments name, in the network whose descriptors come before it."""
+    if sys.platform == "win32":
+        raise NotImplementedError
     user, network, kept, *command = sys.argv[1:]
     try:
         for namespace in (user, network):

@@ -105,7 +105,7 @@ class Running:
 
 def _terminal() -> tuple[int, int]:
     """A terminal for standard error, because a command shows its progress only there; a pipe on Windows."""
-    if os.name == "nt":
+    if sys.platform == "win32":
         return os.pipe()
     import fcntl
     import pty

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import os
 import signal
+import sys
 import threading
 from collections.abc import Callable
 from contextlib import suppress
@@ -46,6 +47,8 @@ class Silence:
         self.resumed = False
 
     def __enter__(self) -> Silence:
+        if sys.platform == "win32":
+            raise NotImplementedError
         import termios
 
         self._come_forward()  # before the look: in the background these are the shell's own settings
@@ -74,6 +77,8 @@ class Silence:
                 signal.signal(*self._handlers.popitem())
 
     def _hush(self) -> None:
+        if sys.platform == "win32":
+            raise NotImplementedError
         import termios
 
         silent = [*self._before[:6], [*self._before[6]]]
@@ -86,6 +91,8 @@ class Silence:
         self._began()
 
     def _restore(self) -> None:
+        if sys.platform == "win32":
+            raise NotImplementedError
         if not self._silent or not self._in_front:  # in the background the terminal is another program's
             return
         import termios
@@ -99,6 +106,8 @@ class Silence:
                 termios.tcsetattr(self._descriptor, termios.TCSAFLUSH, self._before)
 
     def _on_signal(self, number: int, frame: FrameType | None) -> None:
+        if sys.platform == "win32":
+            raise NotImplementedError
         if number == signal.SIGCONT and self._resuming:
             return
         before, outer = self._handlers.get(number), self._resuming
@@ -121,6 +130,8 @@ class Silence:
 
     @property
     def _in_front(self) -> bool:
+        if sys.platform == "win32":
+            raise NotImplementedError
         try:
             return os.tcgetpgrp(self._descriptor) == os.getpgrp()
         except OSError:
@@ -132,6 +143,8 @@ class Silence:
         Raises:
             CanceledError: that can never be: the shell is gone.
         """
+        if sys.platform == "win32":
+            raise NotImplementedError
         for _ in range(_MOST_STOPS):
             if self._in_front:
                 return

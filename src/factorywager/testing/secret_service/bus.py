@@ -7,6 +7,7 @@ program besides Python.  Source: D-Bus Specification, "Message Bus Specification
 from __future__ import annotations
 
 import os
+import sys
 from collections.abc import Callable, Sequence
 from itertools import count
 from typing import Any, Final
@@ -235,7 +236,7 @@ class MessageBus:
             "ListNames": ("as", ([_BUS, SERVICE],)),
             "ListActivatableNames": ("as", ([_BUS, SERVICE],)),
             "GetId": ("s", ("0" * 32,)),
-            "GetConnectionUnixUser": ("u", (os.getuid(),)),
+            "GetConnectionUnixUser": ("u", (_read_user_id(),)),
             "Ping": (None, ()),
         }
         if owner is not None and asked in (SERVICE, owner):
@@ -248,3 +249,9 @@ def _rule(text: str) -> dict[str, str]:
     pairs = (part.partition("=") for part in text.split(",") if part)
     rule: dict[str, Any] = {key.strip(): value.strip().strip("'") for key, _, value in pairs}
     return {key: value for key, value in rule.items() if key != "eavesdrop"}
+
+
+def _read_user_id() -> int:
+    if sys.platform == "win32":
+        raise NotImplementedError
+    return os.getuid()

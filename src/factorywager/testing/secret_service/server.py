@@ -9,6 +9,7 @@ import contextlib
 import os
 import selectors
 import socket
+import sys
 import threading
 from typing import Final
 
@@ -32,7 +33,7 @@ class Server:
         self._bus = bus
         self._lock = lock
         self._selector = selectors.DefaultSelector()
-        self._socket = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
+        self._socket = _create_unix_socket()
         self._socket.bind(path)
         self._socket.listen(128)
         self._socket.setblocking(False)
@@ -170,3 +171,9 @@ class _Connection:
                 return
         if self._ending:
             self._end()
+
+
+def _create_unix_socket() -> socket.socket:
+    if sys.platform == "win32":
+        raise NotImplementedError("Windows has no session bus")
+    return socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import errno
 import os
+import sys
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
 from contextlib import suppress
@@ -68,6 +69,8 @@ class Bus(ABC):
 
         dbus-daemon does so when it has authenticated a user whom its policy does not allow: all but its owner.
         """
+        if sys.platform == "win32":  # it has no session bus
+            return refused()
         return refused() if self._user in (None, os.geteuid()) else foreign()
 
     def take_in(self, connection: socket.socket) -> StoreError | None:

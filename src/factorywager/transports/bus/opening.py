@@ -8,6 +8,7 @@ from __future__ import annotations
 import errno
 import os
 import socket
+import sys
 import time
 from collections.abc import Sequence
 
@@ -31,6 +32,8 @@ def opened(deadline: Deadline) -> Flow[socket.socket]:
     """
     failure: OSError = FileNotFoundError(errno.ENOENT, "no address")
     for address in session_bus_addresses():
+        if sys.platform == "win32":  # it has no session bus
+            break
         try:
             sock = keep(socket.socket(socket.AF_UNIX, socket.SOCK_STREAM))
         except OSError as error:  # no descriptor is left
@@ -63,6 +66,8 @@ def _authenticated(sock: socket.socket, address: Address, deadline: Deadline) ->
         PermissionError: another user serves this address, perhaps one who has taken that of a session that ended.
         ConnectionRefusedError: it is not the server that the address was made for.
     """
+    if sys.platform == "win32":
+        raise NotImplementedError
     try:
         yield _Dial(sock, address.path, deadline)
         # root can read everything of ours in any case; no other user may be given anything
