@@ -25,7 +25,7 @@ def test_contain_fails_on_macos_and_is_not_recommended_there(command: CommandLin
     ("path", "is_offered"),
     [("/a&b", True), ("/a%2Fb%2Fc", True), ("/a'b", True), ('/a"b', False), ("/$(b)", False), ("/%PATH%", False)],
 )
-def test_a_rule_is_offered_on_windows_only_if_both_shells_take_it_literally(
+def test_windows_offers_only_rules_that_both_shells_take_literally(
     path: str, is_offered: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The agent chooses the path, and the user pastes the command."""

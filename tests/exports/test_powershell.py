@@ -192,7 +192,7 @@ def test_ctrl_c_unloads_the_previous_project(start: Start, command: CommandLine)
     slow = command.directory / "slow"
     slow.mkdir()
     terminal = shell.type("tty").text.strip()
-    script = f"import time; print('waiting', file=open('{terminal}', 'w'), flush=True); time.sleep(1000)"
+    script = f"import signal; print('waiting', file=open('{terminal}', 'w'), flush=True); signal.pause()"
     source = f'[sources.slow]\nkind = "command"\ncommand = ["{sys.executable}", "-c", "{script}"]\n'
     declared = '[secrets.C]\nchain = ["slow"]\ndeliver = "shell"\n'
     (slow / "factorywager.toml").write_text(f'[project]\nname = "com.example.slow"\n{source}{declared}')

@@ -44,7 +44,7 @@ def _watch(kind: type, home: Callable[[Any], str]) -> None:
     The records of migrations are a vault, too, in a directory below; they are no store of entries.
     """
     for name, method in list(vars(kind).items()):
-        if callable(method) and not name.startswith("_") and name != "close":
+        if callable(method) and not name.startswith("_") and name not in ("close", "check_limits"):  # no I/O
 
             def watched(self: Any, *args: Any, name: str = name, method: Any = method, **kwargs: Any) -> Any:
                 if not inside and home(self) == os.environ["FACTORYWAGER_HOME"]:

@@ -13,6 +13,7 @@ from .wine import Done, Wine
 
 _DRIVER = """\
 import ctypes, json, os, sys, time
+from importlib import import_module
 from subprocess import PIPE, STDOUT, Popen, TimeoutExpired
 kernel = ctypes.windll.kernel32
 kernel.OpenProcess.restype = ctypes.c_void_p
@@ -20,10 +21,7 @@ FW = [sys.executable, '-m', 'factorywager']
 def start(**streams): return Popen([*FW, *sys.argv[1:]], bufsize=0, **streams)
 def open_process(pid): return ctypes.c_void_p(kernel.OpenProcess(0x100001, False, int(pid)))  # to wait and terminate
 def has_ended(process, seconds=30): return kernel.WaitForSingleObject(process, seconds * 1000) == 0
-def eventually(check):
-    give_up = time.monotonic() + 60
-    while not check() and time.monotonic() < give_up: time.sleep(0.02)
-    return check()
+def eventually(check): return import_module('factorywager.testing.waiting').eventually(check, 'the change')
 """
 
 

@@ -88,6 +88,8 @@ def test_a_library_that_lacks_a_function_is_no_keychain(keychain: KeychainDouble
 @pytest.fixture
 def mac(keychain: KeychainDouble, monkeypatch: pytest.MonkeyPatch) -> KeychainDouble:
     """A machine whose own store is the double."""
+    if sys.platform != "darwin":  # the kernel rejects it, so fsync follows
+        monkeypatch.setattr("fcntl.F_FULLFSYNC", 51, raising=False)
     monkeypatch.setattr(sys, "platform", "darwin")
     monkeypatch.setattr("factorywager.stores.keychain.store.KeychainStore", partial(KeychainStore, *keychain.paths))
     return keychain

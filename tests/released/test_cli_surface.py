@@ -28,6 +28,7 @@ GONE: dict[str, set[str]] = {
 # What documented parts of a document can be besides, and when.
 WIDER: dict[str, set[str]] = {
     "6cf2ae4": {
+        'completion: json .shell may be "powershell"',  # only when asked for; it was rejected
         'migrate: json .outcome may be "would-be-resumed"',  # with --dry-run, which was ignored
         'migrate: json .outcome may be "would-be-undone"',  # likewise
         "prove: json .seal may be null",  # after --dry-run, which did not exist
@@ -35,10 +36,12 @@ WIDER: dict[str, set[str]] = {
         "vault restore: json .restored may be null",  # after --dry-run, which did not exist
     },
     "a3c7766": {
+        'completion: json .shell may be "powershell"',  # only when asked for; it was rejected
         'status: json .found[].why may be "differs"',  # a finding that was missed: a copy has another value
         'status: json .found[].why may be "refused"',  # by the broker, which did not exist
     },
     "5e5f8d5": {
+        'completion: json .shell may be "powershell"',  # only when asked for; it was rejected
         'status: json .found[].why may be "differs"',  # a finding that was missed: a copy has another value
     },
 }

@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-import importlib.metadata
-import io
 import json
-import zipfile
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
 from harness.brokered import DATABASE, TOKEN, Services
+from harness.newest_windows_python import write_launchers
 from harness.windows_broker import WindowsShop, drop_wine_notices
 from harness.wine import Wine
 
@@ -61,17 +59,8 @@ def shop(wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterato
         services.stop()
 
 
-def _write_launcher(folder: Path, python: str) -> None:
-    """Write ``factorywager.exe`` as pip does: its launcher, a ``#!`` line and a zip file."""
-    launcher = importlib.metadata.distribution("pip").locate_file("pip/_vendor/distlib/t64.exe").read_bytes()
-    archive = io.BytesIO()
-    with zipfile.ZipFile(archive, "w") as file:
-        file.writestr("__main__.py", "from factorywager.cli.main import program; program()")
-    (folder / "factorywager.exe").write_bytes(launcher + f"#!{python}\n".encode() + archive.getvalue())
-
-
 def test_an_agent_starts_the_written_command_and_uses_every_tool(shop: WindowsShop, tmp_path: Path) -> None:
-    _write_launcher(tmp_path / "Scripts", shop.python)
+    write_launchers(tmp_path / "Scripts", shop.python)
     done = shop.fw("integrate", "claude")
     assert done.status == 0, done
     (shop.root / "leaked.txt").write_text(f"{TOKEN}\n{DATABASE}\n{UMLAUTS}\n", encoding="utf-8")
@@ -117,7 +106,7 @@ def test_integrate_fails_for_a_server_that_an_agent_cannot_start(shop: WindowsSh
     (tmp_path / "Scripts/factorywager.bat").write_text(f"@{shop.python} -m factorywager %*\r\n")  # as pyenv-win has
     done = shop.fw("integrate", "claude")
     assert (done.status, "factorywager.exe is in no directory of PATH" in done.err) == (17, True), done
-    _write_launcher(tmp_path / "Scripts", shop.python)
+    write_launchers(tmp_path / "Scripts", shop.python)
     with (tmp_path / "sitecustomize.py").open("a") as file:
         file.write("import sys; sys.modules['mcp'] = None\n")
     done = shop.fw("integrate", "claude")
