@@ -88,6 +88,7 @@ class Sandbox:
             "XDG_RUNTIME_DIR": "/run/user",
             "TMPDIR": f"{MOUNT}/tmp",
             "PYTHONPATH": f"{_HOME}/lib",
+            "GIT_CONFIG_NOSYSTEM": "1",  # `integrate git` keeps the helpers that this machine has
             "DIRECTORY_STORE": f"{_HOME}/lib/store",
             "EDITOR": "sed -i s/.*/edited/",
             "FACTORYWAGER_READY": "0",
