@@ -40,6 +40,8 @@ FOR_COMMAND_LINES += ("project/dotenv/delivery.py", "project/dotenv/loaders.py",
 FOR_COMMAND_LINES += ("scan/installed_files.py", "sync/merging.py")
 FOR_COMMAND_LINES += (
     "running/exports/hooks.py",
+    "running/exports/powershell_hook.py",
+    "stores/aws/identity.py",
     "contrib/keyring_command.py",
     "broker/containment.py",
     "transports/private_network.py",

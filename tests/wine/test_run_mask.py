@@ -79,7 +79,7 @@ def test_a_process_that_keeps_the_pipe_does_not_keep_run(project: WindowsProject
     assert status == 0
     assert shown.startswith(f"mine {MASK.decode()}")
     assert VALUE[:6] not in shown
-    assert "its further output is lost" in shown
+    assert "its further output cannot be masked" in shown
 
 
 def test_a_reader_that_starts_after_the_commands_end_loses_nothing(project: WindowsProject) -> None:

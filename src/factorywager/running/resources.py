@@ -130,7 +130,7 @@ class RunResources:
         if os.name == "nt" and how == "signal":
             raise PlatformError(
                 '`watch = "signal"` is not supported on Windows, which has no signals',
-                hint='use `watch = "restart"` in factorywager.toml, or run the command with --watch',
+                hint='use `watch = "restart"` in factorywager.toml, or use `fw run --watch`',
             )
         for path in self.request.env_file:
             if os.path.exists(path) and not os.path.isfile(path):

@@ -77,7 +77,7 @@ class SupervisedCommand:
         if sys.platform != "win32":
             status = end_as(status)
         elif supervisor.has_cut_output:
-            self._output.warning("the command left a process running; with --mask, its further output is lost")
+            self._output.warning("the command left a process running; its further output cannot be masked, and is lost")
         return status or int(bool(lost))  # the command cannot know that its output was lost
 
     def _masking(self, prepared: Prepared) -> Masking:

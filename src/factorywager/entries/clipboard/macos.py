@@ -139,5 +139,5 @@ class MacClipboard:
 def _explain_unreachable() -> PlatformError:
     return PlatformError(
         "the macOS clipboard is not available in this session",
-        hint="run the command in a terminal on the desktop, or leave --copy out to print the value",
+        hint="run the command in a terminal on the desktop, or print the value instead of copying it",
     )

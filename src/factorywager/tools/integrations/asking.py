@@ -92,11 +92,11 @@ class Asking:
                     why = _reason(done, login, call)
                     break
         if (yield from self._is_locked(login)):
-            step = "unlock" if sys.platform == "linux" else "rekey --mode sealed"
+            step = "factorywager vault unlock" if sys.platform == "linux" else "factorywager vault rekey --mode sealed"
             raise LockedError(
                 f"{self._tool} cannot be asked for {said(login)}, because the store opens only for a person; "
                 "nothing was changed",
-                hint=f"run `factorywager vault {step}` if it is the vault, then run this again",
+                hint=f"run `{step}` if it is the vault, then run this again",
             )
         raise PlatformError(
             f"{self._tool} did not get {said(login)} from the store, so nothing was changed: {why}",
