@@ -27,7 +27,7 @@ def install_newest_python() -> Path:
     """Return the path of ``python.exe``, which is installed at the first call."""
     require("micromamba")
     pinned = [f"{name}=={importlib.metadata.version(name)}" for name in _PACKAGES]
-    return kept("newest-python", [f"python={VERSION}", *pinned], _install) / "python" / "python.exe"
+    return kept("newest-windows-python", [f"python={VERSION}", *pinned], _install) / "python" / "python.exe"
 
 
 def _install(directory: Path, recipe: list[str]) -> None:
@@ -39,7 +39,11 @@ def _install(directory: Path, recipe: list[str]) -> None:
     for pattern in _BREAK_WINE:
         for file in [*home.glob(pattern), *home.glob(f"DLLs/{pattern}")]:
             file.unlink()
-    (home / "Lib/sitecustomize.py").write_text("import _winapi; del _winapi.CopyFile2  # Wine 8 lacks it\n")
+    # Wine 8 lacks CopyFile2. A sitecustomize.py would not do: pip replaces that while it builds a package.
+    module = home / "Lib/shutil.py"
+    text = module.read_bytes()
+    module.unlink()  # it is a hard link into micromamba's cache
+    module.write_bytes(text + b"\nvars(_winapi).pop('CopyFile2', None)\n")
     target = ["--target", str(home / "Lib/site-packages")]
     run([sys.executable, "-m", "pip", "install", "-q", "--no-compile", *target, *PLATFORM, *recipe[1:]])
 
