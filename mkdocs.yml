@@ -82,7 +82,8 @@ nav:  # docs/site.py adds the pages that are not named here
       - Limits: reference/limits.md
       - Platforms: reference/platforms.md
       - Compatibility: reference/compatibility.md
-      - Nouns: concepts.md
+      - Concepts: concepts.md
+      - Glossary: glossary.md
       - Security: SECURITY.md
       - Programs that share entries: interop.md
       - Performance: performance.md
