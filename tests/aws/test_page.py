@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.stores.aws.store import AwsStore
-from harness.command_line import CommandLine, replay
+from harness.command_line import CommandLine, replay_guide
 
 PAGE = Path(__file__).parents[2] / "docs/stores/aws.md"
 
@@ -17,4 +17,4 @@ PAGE = Path(__file__).parents[2] / "docs/stores/aws.md"
 def test_the_page_s_commands(store: AwsStore, command: CommandLine) -> None:
     blocks = re.findall(r"^```console\n(.*?)^```", PAGE.read_text(), re.M | re.S)
     assert blocks
-    replay("".join(blocks), command)
+    replay_guide("".join(blocks), command)

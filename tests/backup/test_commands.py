@@ -384,7 +384,7 @@ def test_status_reminds_who_has_many_entries(command: CommandLine, key: str) -> 
     for number in range(10):
         assert said() == ""
         assert command("set", f"token-{number}", stdin=b"one").status == 0
-    assert said() == "10 entries have no backup: `factorywager vault backup FILE` makes one"
+    assert said() == "10 entries have no backup: `fw vault backup FILE` makes one"
     assert command("vault", "backup", "file", "--to", key).status == 0
     assert said() == ""
     mark = Path(command.env["FACTORYWAGER_HOME"], "backups", "vault")

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from harness.command_line import CommandLine, replay
+from harness.command_line import CommandLine, replay_guide
 from harness.parts import require
 
 PAGE = Path(__file__).parents[2] / "docs/guides/backup.md"
@@ -16,4 +16,4 @@ PAGE = Path(__file__).parents[2] / "docs/guides/backup.md"
 @pytest.mark.long
 def test_the_page_s_commands(command: CommandLine) -> None:
     require("age")
-    replay("".join(re.findall(r"^```console\n(.*?)^```", PAGE.read_text(), re.M | re.S)), command)
+    replay_guide("".join(re.findall(r"^```console\n(.*?)^```", PAGE.read_text(), re.M | re.S)), command)

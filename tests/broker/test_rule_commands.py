@@ -192,7 +192,7 @@ def test_no_program_gets_a_value_that_is_for_requests_alone(project: CommandLine
     assert "A is not for files (deliver = 'broker')" in project("inject", "t").err
     (project.directory / "use.py").write_text("from factorywager.blocking import resolve\nresolve('A')\n")
     done = project.module("use", env={"PYTHONPATH": f"{project.directory}:{os.environ.get('PYTHONPATH', '')}"})
-    assert "start the program with `factorywager run --broker`" in done.err
+    assert "start the program with `fw run --broker`" in done.err
     assert "Delivery: broker (reaches: broker)" in project("explain", "A").out.decode()
 
 

@@ -91,7 +91,7 @@ def test_a_mistake_is_named_and_what_was_typed_is_not_repeated(words: tuple[str,
     with pytest.raises(ArgumentValueError) as caught:
         _read(*words)
     assert caught.value.message == message
-    assert (caught.value.hint or "").startswith("`factorywager any --help` shows what it takes")
+    assert (caught.value.hint or "").startswith("`fw any --help` shows what it takes")
     assert "hidden" not in f"{caught.value}{caught.value.hint}"
 
 
@@ -118,7 +118,7 @@ def test_a_mistyped_command_of_a_family_leads_to_that_family() -> None:
     assert "did you mean `team list`?" in str(unknown_command("team lst"))
     error = unknown_command("team foo")
     assert "did you mean" not in str(error)
-    assert error.hint == "`factorywager help team` lists the commands"
+    assert error.hint == "`fw help team` lists the commands"
     assert "did you mean `vault`?" in str(unknown_command("vualt"))
 
 

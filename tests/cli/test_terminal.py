@@ -407,7 +407,7 @@ def test_a_tool_that_can_ask_the_store_gets_no_references(start: Start, command:
     program.chmod(0o755)
     path = f"{program.parent}:{command.env['PATH']}"
     warned = command("migrate", "--replace", "--dry-run", str(kept)).err
-    assert "`factorywager integrate git` makes it ask the store instead" in " ".join(warned.split())
+    assert "`fw integrate git` makes it ask the store instead" in " ".join(warned.split())
     terminal = start("migrate", "--replace", str(kept), PATH=path)
     terminal.expect("git can ask the store itself")
     terminal.type("y\n")

@@ -22,7 +22,7 @@ def test_a_variable_s_name_is_led_to_its_entry(line: str, migrated: CommandLine)
     for typed in ("DATABASE_PASSWORD", "database_password", "database-pasword"):
         done = migrated(*line.format(typed).split(), "--service", "local.shop")
         assert done.status == 3
-        assert "hint: did you mean database-password? `factorywager list" in done.err
+        assert "hint: did you mean database-password? `fw list" in done.err
     assert "did you mean" not in migrated("restore", "api-token", "9", "--service", "local.shop").err
     assert "did you mean" not in migrated(*line.format("else").split(), "--service", "local.shop").err
 
@@ -65,8 +65,8 @@ def test_get_prints_what_the_project_declares(project: CommandLine) -> None:
     assert project("get", "PORT").out == b"80\n"
     assert project("get", "ABSENT", env={"ABSENT": "of the environment"}).out == b"of the environment\n"
     assert '"source": "env ($ABSENT)"' in project("get", "ABSENT", "--json", env={"ABSENT": "x"}).out.decode()
-    assert "`factorywager setup ABSENT`" in project("get", "ABSENT").err
-    assert "`factorywager set MAYBE`" in project("get", "MAYBE").err
+    assert "`fw setup ABSENT`" in project("get", "ABSENT").err
+    assert "`fw set MAYBE`" in project("get", "MAYBE").err
     assert project("get", "HIDDEN").status == 3
     assert project("get", "UNKNOWN").status == 3
 

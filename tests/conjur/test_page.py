@@ -7,7 +7,7 @@ import re
 from pathlib import Path
 
 from factorywager.stores.conjur.store import ConjurStore
-from harness.command_line import CommandLine, replay
+from harness.command_line import CommandLine, replay_guide
 from harness.conjur import Conjur
 
 PAGE = Path(__file__).parents[2] / "docs/stores/conjur.md"
@@ -19,4 +19,4 @@ def test_the_page_s_commands(store: ConjurStore, server: Conjur, command: Comman
     command.env |= {name: text for name, text in os.environ.items() if name.startswith("CONJUR_")}
     blocks = re.findall(r"^```console\n(.*?)^```", page, re.M | re.S)
     assert blocks
-    replay("".join(blocks), command)
+    replay_guide("".join(blocks), command)

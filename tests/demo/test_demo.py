@@ -169,7 +169,7 @@ def test_it_empties_the_keyring_after_an_error_at_any_command(
     wrong = demo.Scene("The end", "factorywager get missing")
     monkeypatch.setattr(demo, "_SCENES", (*demo._SCENES[:scene], wrong))
     assert module.main(["demo", "--store", "secret-service"]) == PlatformError.exit_status
-    assert "error: `factorywager get missing` failed: secret-service: " in capfd.readouterr().err
+    assert "error: `fw get missing` failed: secret-service: " in capfd.readouterr().err
 
 
 def _kill_a_command(program: Process) -> None:

@@ -115,7 +115,7 @@ def test_init_set_and_run_work_together(command: CommandLine) -> None:
     assert command("get", "DATABASE_URL").out == command("get", "database-url").out == b"postgres://made-up\n"
     assert "declared" not in command("set", "DATABASE_URL", stdin=b"postgres://new").err
     done = command("set", "stripe-key", stdin=b"made-up")
-    assert "`factorywager add STRIPE_KEY` lets `factorywager run` pass it to programs" in done.err
+    assert "`fw add STRIPE_KEY` lets `fw run` pass it to programs" in done.err
     assert command("add", "STRIPE_KEY").status == 0
     assert command("run", "--", "printenv", "STRIPE_KEY").out == b"made-up\n"
 
@@ -146,7 +146,7 @@ def test_an_entry_s_other_name_leads_to_it_for_writing_too(command: CommandLine)
 def test_an_empty_list_names_the_way_to_the_others(command: CommandLine) -> None:
     assert "--all" not in command("list").err
     command("set", "--service", "com.example.other", "token", stdin=b"made-up")
-    assert "`factorywager list --all` lists them" in command("list").err
+    assert "`fw list --all` lists them" in command("list").err
 
 
 def test_the_same_name_elsewhere_is_a_better_hint_than_a_similar_one(command: CommandLine) -> None:

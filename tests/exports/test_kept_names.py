@@ -73,7 +73,7 @@ def allowed(command: CommandLine) -> CommandLine:
 def test_a_script_goes_on_after_uid(shell: str, allowed: CommandLine) -> None:
     command = allowed
     done = command("export")
-    assert "UID is left out: the shell keeps this name for itself; `factorywager run` can set it" in done.err
+    assert "UID is left out: the shell keeps this name for itself; `fw run` can set it" in done.err
     assert "in zsh, USERNAME is left out" in done.err
     unset = command("export", "--unset").out
     for script in (done.out, done.out + unset):

@@ -52,9 +52,13 @@ class CommandLine:
         return self._finish([*ON_A_MAC, *arguments], b"", None)
 
     def shell(self, line: str) -> Done:
-        """Run one line of sh in which ``factorywager`` is the program."""
+        """Run one line of sh in which ``fw`` and ``factorywager`` are the program."""
         return self._finish(
-            ["sh", "-c", f'factorywager() {{ "$PYTHON" -m factorywager "$@"; }}\n{line}'],
+            [
+                "sh",
+                "-c",
+                f'factorywager() {{ "$PYTHON" -m factorywager "$@"; }}; fw() {{ factorywager "$@"; }}\n{line}',
+            ],
             b"",
             {"PYTHON": sys.executable},
         )
@@ -79,16 +83,35 @@ def replay(page: str, run: CommandLine) -> None:
     Below such a line stands what goes to stdout as it is, what goes to stderr behind ``! ``, and ``? N`` for an
     exit status other than 0.  ``…`` stands for any text within a line.  Lines that begin with ``> `` are prose.
     """
-    for step in re.split(r"^\$ ", page, flags=re.M)[1:]:
-        command, _, expected = step.rstrip("\n").partition("\n")
+    for command, expected in _split_steps(page):
         done = run.shell(command)
         said = [*done.out.decode("utf-8", "backslashreplace").splitlines()]
         said += [f"! {line}" for line in done.err.splitlines()]
         said += [f"? {done.status}"] * (done.status != 0)
-        wanted = [line for line in expected.splitlines() if line and not line.startswith("> ")]
-        assert len(said) == len(wanted), _difference(command, wanted, said)
-        for line, want in zip(said, wanted, strict=True):
-            assert re.fullmatch(".*".join(map(re.escape, want.split("…"))), line), _difference(command, wanted, said)
+        _compare_lines(command, [line for line in expected if not line.startswith("> ")], said)
+
+
+def replay_guide(page: str, run: CommandLine) -> None:
+    """Run the ``$`` lines of a guide's console blocks, and compare the output as a terminal shows it.
+
+    Stdout and stderr are not told apart.  A command must succeed unless its output has an ``error:`` line.
+    ``…`` stands for any text within a line.
+    """
+    for command, expected in _split_steps(page):
+        done = run.shell(f"exec 2>&1\n{command}")
+        _compare_lines(command, expected, [line for line in done.out.decode().splitlines() if line])
+        assert (done.status != 0) == any(line.startswith("error:") for line in expected), (command, done.status)
+
+
+def _split_steps(page: str) -> list[tuple[str, list[str]]]:
+    steps = [step.splitlines() for step in re.split(r"^\$ ", page, flags=re.M)[1:]]
+    return [(command, [line for line in expected if line]) for command, *expected in steps]
+
+
+def _compare_lines(command: str, wanted: list[str], said: list[str]) -> None:
+    assert len(said) == len(wanted), _difference(command, wanted, said)
+    for line, want in zip(said, wanted, strict=True):
+        assert re.fullmatch(".*".join(map(re.escape, want.split("…"))), line), _difference(command, wanted, said)
 
 
 def _difference(command: str, wanted: list[str], said: list[str]) -> str:

@@ -54,12 +54,8 @@ def overview(**parts: Any) -> Overview:
         "variables": {
             Ref(SHOP, name): name.upper().replace("-", "_") for name, *_ in _ENTRIES[SHOP] if name != "mail-password"
         },
-        "leaked": {
-            token: "`factorywager rotate github-token --leaked` replaces it; others may have seen it: notes.md:3"
-        },
-        "refused": [
-            (payment, f"`factorywager rule add PAYMENT_KEY '{request}'` allows it; {request} was refused twice")
-        ],
+        "leaked": {token: "`fw rotate github-token --leaked` replaces it; others may have seen it: notes.md:3"},
+        "refused": [(payment, f"`fw rule add PAYMENT_KEY '{request}'` allows it; {request} was refused twice")],
         "usage": usage,
         "unused": {search: "no program has read it since 2026-09-01"},
     }

@@ -140,7 +140,7 @@ FactoryWager keeps a developer's credentials in the operating system's own store
 Keychain, Windows Credential Manager) or in an encrypted vault, instead of a `.env` file.  Its entries are those of
 `Bun.secrets`.
 
-`fw` is the same program.  `factorywager help COMMAND` explains a command.  A value comes from a pipe, or is typed at a
+`fw` is the same program.  `fw help COMMAND` explains a command.  A value comes from a pipe, or is typed at a
 hidden prompt.  Data goes to standard output, and everything for people to standard error.
 """
 

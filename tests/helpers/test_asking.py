@@ -188,7 +188,7 @@ def test_an_older_aws_that_cannot_be_asked_is_not_the_last_word(place: Place) ->
     (place.helpers.path / "aws").write_text("#!/bin/sh\necho 'aws: error: Invalid choice' >&2; exit 2\n")
     (place.helpers.path / "aws").chmod(0o755)
     words = _with_login(place, "aws")
-    assert "`factorywager helper aws a b` gets aws:a b from the store" in done_by(place, *words)
+    assert "`fw helper aws a b` gets aws:a b from the store" in done_by(place, *words)
 
 
 # --- what is left behind ------------------------------------------------------------------------

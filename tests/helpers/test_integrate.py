@@ -209,7 +209,7 @@ def test_a_login_that_npm_has_written_since_counts() -> None:
 
 
 def test_npms_file_comes_back_although_npm_has_dropped_our_comment() -> None:
-    before, after = b"a=b\n//h/:_authToken=x\nc=d\n", b"a=b\n; `factorywager run` has //h/:_authToken\nc=d\n"
+    before, after = b"a=b\n//h/:_authToken=x\nc=d\n", b"a=b\n; `fw run` has //h/:_authToken\nc=d\n"
     assert taken_back(b"a=b\nc=d\ne=f\n", before, after, "f") == b"a=b\nc=d\ne=f\n//h/:_authToken=x\n"
     with pytest.raises(ConflictError):  # a newer login stays the one that counts
         taken_back(b"a=b\n//h/:_authToken=y\n", before, after, "f")

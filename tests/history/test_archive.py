@@ -305,7 +305,7 @@ def test_the_advice_helps_who_has_a_new_keyring(
     for line, advice in ((("history", *entry), "vault repair`"), (("vault", "repair"), "vault repair --start-anew`")):
         done = command(*line)
         assert done.status in (3, 14)
-        assert f"`factorywager {advice}" in done.err
+        assert f"`fw {advice}" in done.err
     assert command("vault", "repair", "--start-anew").status == 14
     assert command("set", *entry, stdin=b"three").err.count("warning") == 0
     assert command("history", *entry).out.count(b"\n") == 3

@@ -7,7 +7,7 @@ import re
 from pathlib import Path
 
 from factorywager.stores.infisical.store import InfisicalStore
-from harness.command_line import CommandLine, replay
+from harness.command_line import CommandLine, replay_guide
 
 PAGE = Path(__file__).parents[2] / "docs/stores/infisical.md"
 
@@ -16,4 +16,4 @@ def test_the_page_s_commands(store: InfisicalStore, command: CommandLine) -> Non
     command.env |= {name: text for name, text in os.environ.items() if name.startswith("INFISICAL_")}
     blocks = re.findall(r"^```console\n(.*?)^```", PAGE.read_text(), re.M | re.S)
     assert blocks
-    replay("".join(blocks), command)
+    replay_guide("".join(blocks), command)

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.stores.kubernetes.store import KubernetesStore
-from harness.command_line import CommandLine, replay
+from harness.command_line import CommandLine, replay_guide
 
 PAGE = Path(__file__).parents[2] / "docs/stores/kubernetes.md"
 
@@ -19,4 +19,4 @@ def test_the_page_s_commands(store: KubernetesStore, command: CommandLine) -> No
     command.env["KUBECONFIG"] = os.environ["KUBECONFIG"]
     blocks = re.findall(r"^```console\n(.*?)^```", PAGE.read_text(), re.M | re.S)
     assert blocks
-    replay("".join(blocks), command)
+    replay_guide("".join(blocks), command)

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from harness.command_line import CommandLine, replay
+from harness.command_line import CommandLine, replay_guide
 from harness.lender import STAYS, Lending
 from harness.parts import require
 from harness.ports import free_ports
@@ -29,7 +29,7 @@ def test_the_page_s_commands(shop: CommandLine, lending: Lending) -> None:
     declared = _block("toml", "sources.database")
     (shop.directory / "factorywager.toml").write_text(f'[project]\nname = "shop"\n{declared}')
     assert shop("set", "other", stdin=b"made-up").status == 0  # makes the vault, which is said once
-    replay(_block("console", "lease list"), shop)
+    replay_guide(_block("console", "lease list"), shop)
     lending.are_gone()
 
 

@@ -243,6 +243,6 @@ def test_git_still_has_the_values_of_a_committed_file(command: CommandLine) -> N
     assert command("import", "--undo").status == 0
     command.shell("git init -q && git add -f .env && git -c user.name=a -c user.email=a@example.com commit -q -m a")
     assert (
-        "git still has .env with these values: `factorywager scan` shows which to replace"
+        "git still has .env with these values: `fw scan` shows which to replace"
         in command("migrate", "--replace", "--declare").err
     )

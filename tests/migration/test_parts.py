@@ -62,7 +62,7 @@ def test_a_file_is_imported_from_the_folder_above(repository: CommandLine) -> No
     (repository.directory / "web/package.json").write_text('{"scripts": {"start": "node server.js"}}')
     done = repository("migrate", "--replace", "--declare", "web/.env")
     assert "wrote web/factorywager.toml" in done.err
-    assert "in web, `factorywager run -- npm start` gives a program the values" in done.err
+    assert "in web, `fw run -- npm start` gives a program the values" in done.err
     assert repository("migrate", "--replace", "--declare").status == 0
     refused = repository("migrate", "--replace", "--declare", "api/.env")
     assert (refused.status, "give api values of its own" in refused.err) == (12, True)

@@ -69,7 +69,7 @@ def test_a_comment_that_a_person_has_made_is_none(command: CommandLine) -> None:
 
 def test_declare_declares_what_stays_if_there_is_no_secret(command: CommandLine) -> None:
     (command.directory / ".env").write_text("PORT=3000\n")
-    assert "`factorywager import`" in command("run", "--", "true").err
+    assert "`fw import`" in command("run", "--", "true").err
     done = command("migrate", "--replace", "--declare")
     assert (done.status, "wrote factorywager.toml with one variable" in done.err) == (0, True)
     assert command("run", "--", "printenv", "PORT").out == b"3000\n"
@@ -82,7 +82,7 @@ def test_declare_declares_what_stays_if_there_is_no_secret(command: CommandLine)
 def test_import_takes_env_local_where_there_is_no_env(command: CommandLine) -> None:
     """Next.js begins with this file alone."""
     (command.directory / ".env.local").write_text("API_TOKEN=made-up-1234567\nPORT=3000\n")
-    assert "`factorywager import` moves the secrets of .env.local there" in command("run", "--", "true").err
+    assert "`fw import` moves the secrets of .env.local there" in command("run", "--", "true").err
     assert command("import").status == 0
     assert command("run", "--", "printenv", "API_TOKEN").out == b"made-up-1234567\n"
     assert command("import", "--undo").status == 0

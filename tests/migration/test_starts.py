@@ -326,6 +326,6 @@ def test_the_report_shows_the_first_edit_of_each_file_and_counts_the_rest(comman
 def test_without_a_project_run_is_told_the_file(command: CommandLine) -> None:
     (command.directory / ".env").write_text(f"API_TOKEN={TOKEN}\n")
     said = command("migrate", "--replace").err
-    assert "`factorywager run --env-file .env -- COMMAND` gives a program the values" in said
+    assert "`fw run --env-file .env -- COMMAND` gives a program the values" in said
     assert command("migrate", "--undo").status == 0
-    assert f"after `factorywager init`, `{RUN} COMMAND` gives a program the values" in command("migrate", "--blank").err
+    assert f"after `fw init`, `{RUN} COMMAND` gives a program the values" in command("migrate", "--blank").err

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.stores.openbao.store import OpenBaoStore
-from harness.command_line import CommandLine, replay
+from harness.command_line import CommandLine, replay_guide
 from harness.openbao import program
 
 PAGE = Path(__file__).parents[2] / "docs/stores/openbao.md"
@@ -20,4 +20,4 @@ def test_the_page_s_commands(store: OpenBaoStore, command: CommandLine) -> None:
     command.env["PATH"] = f"{Path(program()).parent}:{os.environ['PATH']}"
     blocks = re.findall(r"^```console\n(.*?)^```", PAGE.read_text(), re.M | re.S)
     assert blocks
-    replay("".join(blocks), command)
+    replay_guide("".join(blocks), command)

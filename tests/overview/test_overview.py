@@ -101,10 +101,10 @@ def test_a_leaked_value_is_told_from_the_next_one(shop: CommandLine) -> None:
         run(leaks.note(operations, {token: "a public page"}, int(time.time())))
     (needy,) = _overview().needy
     assert (needy.why, needy.ref) == (AttentionReason.LEAKED, token)
-    assert "`factorywager rotate api-token --leaked`" in needy.detail
+    assert "`fw rotate api-token --leaked`" in needy.detail
     assert main(["set", "api-token", "made-up-5Tr8wQ27", "--quiet"]) == 0
     (needy,) = _overview().needy
-    assert "`factorywager revoke api-token`" in needy.detail
+    assert "`fw revoke api-token`" in needy.detail
 
 
 def test_a_refused_request_names_the_rule_that_allows_it(shop: CommandLine) -> None:
@@ -114,7 +114,7 @@ def test_a_refused_request_names_the_rule_that_allows_it(shop: CommandLine) -> N
     uses.note("refused", "GONE", "GET api.example.com")
     (needy,) = _overview().needy
     assert needy.why is AttentionReason.REFUSED
-    assert "`factorywager rule add API_TOKEN 'POST api.example.com/orders'`" in needy.detail
+    assert "`fw rule add API_TOKEN 'POST api.example.com/orders'`" in needy.detail
     found = json.loads(shop("status", "--json").out)["found"]
     assert [(each["why"], each["name"]) for each in found] == [("refused", "api-token")]
 

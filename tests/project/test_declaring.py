@@ -173,7 +173,7 @@ def test_files_of_profiles_are_declared_and_stored_for_them(command: CommandLine
     port = {"type": "port", "required": ["production"], "secret": False, "chain": ["store", "env", "dotenv-of-profile"]}
     assert written["secrets"] == {"API_TOKEN": {}, "SENTRY_TOKEN": {"required": ["production"]}, "PORT": port}
     missing = command("run", "--profile", "production", "--", "true")
-    assert "`factorywager migrate .env.production --service " in missing.err
+    assert "`fw migrate .env.production --service " in missing.err
     lines = re.findall(r"`factorywager (migrate [^`]*)`", done.err)
     assert [command(*line.split()).status for line in lines] == [0, 0]
     for profile in written["profiles"]:
@@ -203,9 +203,9 @@ def test_init_names_the_plain_values_that_others_do_not_have(command: CommandLin
 
 def test_init_and_run_name_the_file_that_has_the_values(command: CommandLine) -> None:
     (command.directory / ".env").write_text("API_TOKEN=made-up-1\nPORT=80\n")
-    assert "`factorywager migrate .env` stores the secrets of .env\n" in command("init").err
+    assert "`fw migrate .env` stores the secrets of .env\n" in command("init").err
     done = command("run", "--", "true")
-    assert "`factorywager migrate --only API_TOKEN` stores what .env has" in done.err
+    assert "`fw migrate --only API_TOKEN` stores what .env has" in done.err
     assert command("migrate", "--only", "API_TOKEN").status == 0
     assert command("run", "--", "true").status == 0
 
@@ -218,7 +218,7 @@ def test_what_another_program_puts_into_a_file_is_not_demanded(command: CommandL
     assert _written(command.directory)["secrets"] == {name: {"required": False} for name in ("API_TOKEN", "STRIPE_KEY")}
     assert command("run", "--", "true").status == 0
     (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n[secrets.API_TOKEN]\n')
-    assert "hint: `factorywager setup API_TOKEN` asks for what is missing" in command("run", "--", "true").err
+    assert "hint: `fw setup API_TOKEN` asks for what is missing" in command("run", "--", "true").err
     assert command("set", "api-token", stdin=b"made-up-1").status == 0
     assert command("run", "--", "true").err == ""
 
@@ -243,11 +243,8 @@ def test_what_symfony_writes_into_a_new_file_is_no_secret(command: CommandLine) 
         'DATABASE_URL="postgresql://app:!ChangeMe!@127.0.0.1:5432/app"\nMAILER_DSN=null://null\n'
     )
     (command.directory / ".env.local").write_text("DATABASE_URL=postgresql://app:made-up-1@127.0.0.1/app\n")
-    assert (
-        "`factorywager import .env.local` moves the secrets of .env.local"
-        in command("migrate", "--replace", "--declare").err
-    )
-    assert "`factorywager migrate .env.local --only DATABASE_URL` stores" in command("run", "--", "true").err
+    assert "`fw import .env.local` moves the secrets of .env.local" in command("migrate", "--replace", "--declare").err
+    assert "`fw migrate .env.local --only DATABASE_URL` stores" in command("run", "--", "true").err
     assert command("migrate", "--replace", "--declare", ".env.local").status == 0
     done = command("run", "--", "printenv", "DATABASE_URL", "MAILER_DSN")
     assert (done.out, done.err) == (b"postgresql://app:made-up-1@127.0.0.1/app\nnull://null\n", "")
@@ -258,10 +255,10 @@ def test_migrate_names_the_file_that_has_the_secrets_instead(command: CommandLin
     (command.directory / ".env").write_text("PORT=80\n")
     (command.directory / ".env.local").write_text("API_TOKEN=made-up-token-1234567\n")
     assert command("migrate", "--replace", "--declare").err.endswith(
-        "`factorywager import .env.local` moves the secrets of .env.local\n"
+        "`fw import .env.local` moves the secrets of .env.local\n"
     )
     missing = command("run", "--", "true").err
-    assert "`factorywager migrate .env.local --only API_TOKEN` stores what .env.local has" in missing
+    assert "`fw migrate .env.local --only API_TOKEN` stores what .env.local has" in missing
     assert command("migrate", "--replace", "--declare", ".env.local").status == 0
     assert command("run", "--", "printenv", "API_TOKEN", "PORT").out == b"made-up-token-1234567\n80\n"
 

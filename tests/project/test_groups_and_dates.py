@@ -60,7 +60,7 @@ def test_what_a_person_types_at_each_run_is_missing_only_then(command: CommandLi
 def test_setup_of_a_composed_value_asks_for_its_parts(command: CommandLine) -> None:
     _begun(command, '[project]\nname = "com.example.shop"\n[secrets.PART]\n[secrets.WHOLE]\ncompose = "a ${PART}"\n')
     done = command("check")
-    assert "`factorywager setup PART`" in done.err
+    assert "`fw setup PART`" in done.err
     done = command("setup", "WHOLE", "--dry-run")
     assert "com.example.shop/part" in done.err
 

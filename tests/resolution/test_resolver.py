@@ -327,7 +327,7 @@ def test_everything_that_is_wrong_is_in_one_error() -> None:
         "  B is not valid: store (memory: shop/b): it is not a whole number",
     ]
     assert caught.value.exit_status == 3
-    assert caught.value.hint == "`factorywager setup A B` asks for what is missing"
+    assert caught.value.hint == "`fw setup A B` asks for what is missing"
 
 
 def test_a_name_that_is_not_declared() -> None:

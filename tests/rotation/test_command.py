@@ -80,7 +80,7 @@ def test_a_project_says_how_one_value_is_rotated(capfd: pytest.CaptureFixture[st
     assert main(["rotate", "SESSION_KEY", "--with", "length=50"]) == 0
     assert len(stored(Ref("shop", "session-key"))) == 50
     assert main(["rotate", "DOOR"]) == 4  # this project was not allowed
-    assert "run `factorywager allow`" in capfd.readouterr().err
+    assert "run `fw allow`" in capfd.readouterr().err
 
 
 def test_one_at_a_time_from_the_command_line(capfd: pytest.CaptureFixture[str]) -> None:

@@ -107,7 +107,7 @@ def test_every_copy_is_named_and_follows_in_its_own_form(server: Postgres, capfd
     assert all(f"{name} also holds the old value, and keeps it: --also {name}" in said for name in copies)
     assert not any(name in said for name in others)
     assert "staging also holds the old value, for staging.example.com: if that is the same server" in said
-    assert "com.example.else/database also holds the old value, and keeps it: `factorywager edit --service" in said
+    assert "com.example.else/database also holds the old value, and keeps it: `fw edit --service" in said
     assert main([*line, *(word for name in copies for word in ("--also", name))]) == 0
     password = json.loads(stored(ref))["password"]
     assert accepts(server, password)

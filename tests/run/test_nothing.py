@@ -16,10 +16,10 @@ NOTHING = "the command gets nothing from the store"
 @pytest.mark.parametrize(
     ("files", "helps"),
     [
-        ({}, "`factorywager init` begins a project"),
-        ({".env": "API_TOKEN=made-up\n"}, "`factorywager import` moves the secrets"),
-        ({"factorywager.toml": '[project]\nname = "p"\n'}, "`factorywager add NAME` declares one"),
-        ({"factorywager.toml": '[project]\nname = "p"\n[secrets.A]\nrequired = false\n'}, "`factorywager check`"),
+        ({}, "`fw init` begins a project"),
+        ({".env": "API_TOKEN=made-up\n"}, "`fw import` moves the secrets"),
+        ({"factorywager.toml": '[project]\nname = "p"\n'}, "`fw add NAME` declares one"),
+        ({"factorywager.toml": '[project]\nname = "p"\n[secrets.A]\nrequired = false\n'}, "`fw check`"),
     ],
 )
 def test_run_names_the_command_that_helps_once_for_a_script(
@@ -62,7 +62,7 @@ def test_the_other_commands_say_why_they_print_nothing(command: CommandLine) -> 
     for arguments in (("export",), ("export", "--secrets", "--format", "dotenv"), ("export", "--unset")):
         done = command(*arguments)
         assert done.out == b""
-        assert done.err == "the project's file declares no variable; `factorywager add NAME` declares one\n"
+        assert done.err == "the project's file declares no variable; `fw add NAME` declares one\n"
     file.write_text('[project]\nname = "p"\n[secrets.A]\nrequired = false\n')
     assert "no variable of the project has a value" in command("export", "--secrets").err
     (command.directory / "template").write_text("listen 80;\n")
@@ -75,4 +75,4 @@ def test_allow_says_what_a_shell_loads(command: CommandLine) -> None:
     file.write_text('[project]\nname = "p"\n[secrets.A]\n')
     assert 'if one should be, write `deliver = "shell"` into the variable' in command("allow").err
     file.write_text('[project]\nname = "p"\n[secrets.A]\ndeliver = "shell"\n[secrets.B]\n')
-    assert command("allow").err.endswith("a shell with the hook (`factorywager hook`) loads A here\n")
+    assert command("allow").err.endswith("a shell with the hook (`fw hook`) loads A here\n")

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.stores.openbao.store import OpenBaoStore
-from harness.command_line import CommandLine, replay
+from harness.command_line import CommandLine, replay_guide
 from harness.openbao import program
 
 PAGE = Path(__file__).parents[2] / "docs/guides/sync.md"
@@ -22,4 +22,4 @@ def test_the_page_s_commands(company: OpenBaoStore, command: CommandLine) -> Non
     declared = declared.replace("openbao://bao.example/kv", "openbao")
     (command.directory / "factorywager.toml").write_text(f'[project]\nname = "shop"\n{declared}')
     command.env["PATH"] = f"{Path(program()).parent}:{os.environ['PATH']}"
-    replay("".join(re.findall(r"^```console\n(.*?)^```", text, re.M | re.S)), command)
+    replay_guide("".join(re.findall(r"^```console\n(.*?)^```", text, re.M | re.S)), command)

@@ -73,7 +73,7 @@ def test_a_new_member_s_program_runs_after_a_pull(command: CommandLine, alice: P
         done = nina(*arguments)
         said = done.out.decode() + done.err
         assert "you have no key for teams yet" in said
-        assert "`factorywager team key` makes one; a member then adds it with `factorywager team add`" in said
+        assert "`fw team key` makes one; a member then adds it with `fw team add`" in said
     # a job that is no member has the value in its environment; an optional one may be missing
     assert nina(*run, env={"API_TOKEN": "of the job"}).out == b"of the job\n"
     assert alice("team", "add", "nina", nina("team", "key").out.decode().strip()).status == 0
@@ -106,7 +106,7 @@ def test_a_project_that_was_allowed_stays_so(command: CommandLine) -> None:
 
 
 def test_a_project_that_begins_later_reads_the_file_too(command: CommandLine) -> None:
-    assert "`factorywager init` makes a project's file that reads it" in command("team", "init", "alice").err
+    assert "`fw init` makes a project's file that reads it" in command("team", "init", "alice").err
     assert command("init").status == 0
     assert LINES.strip() in (command.directory / "factorywager.toml").read_text()
     assert command("check").status == 0
@@ -158,7 +158,7 @@ def test_a_file_that_cannot_take_them_is_refused(text: str) -> None:
 
 def test_an_env_file_goes_into_the_team_s_file_at_once(command: CommandLine) -> None:
     (command.directory / ".env").write_text(f"API_TOKEN={TOKEN}\n")
-    assert "`factorywager import --store team` moves the secrets of .env there" in command("team", "init", "alice").err
+    assert "`fw import --store team` moves the secrets of .env there" in command("team", "init", "alice").err
     assert command("import", "--store", "team").status == 0
     assert command("run", "--", "printenv", "API_TOKEN").out.decode() == f"{TOKEN}\n"
 

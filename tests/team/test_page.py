@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from harness.command_line import CommandLine, replay
+from harness.command_line import CommandLine, replay_guide
 
 PAGE = Path(__file__).parents[2] / "docs/guides/teams.md"
 
@@ -16,4 +16,4 @@ PAGE = Path(__file__).parents[2] / "docs/guides/teams.md"
 def test_the_page_s_commands(command: CommandLine) -> None:
     blocks = re.findall(r"^```console\n(.*?)^```", PAGE.read_text(), re.M | re.S)
     assert blocks
-    replay("".join(blocks), command)
+    replay_guide("".join(blocks), command)

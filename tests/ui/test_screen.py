@@ -141,7 +141,7 @@ def test_an_entry_that_disappears() -> None:
 
 
 def test_a_locked_store_names_the_command_that_opens_it() -> None:
-    error = LockedError("the vault is locked", hint="`factorywager vault unlock` opens it", store="vault")
+    error = LockedError("the vault is locked", hint="`fw vault unlock` opens it", store="vault")
     app = screen(error)
 
     async def test(pilot: Pilot[None]) -> None:

@@ -66,4 +66,4 @@ def test_in_tmux(command: CommandLine, tmp_path: Path) -> None:
 def test_without_a_terminal_it_names_the_command_that_says_the_same(command: CommandLine) -> None:
     done = command("ui")
     assert done.status == 8
-    assert "`factorywager status --all`" in done.err
+    assert "`fw status --all`" in done.err

@@ -214,4 +214,4 @@ def test_circles_end(length: int) -> None:
 
 
 def test_the_hint_for_a_missing_entry_is_typed_as_it_stands() -> None:
-    assert listing("vault", Ref("a service", "x")).startswith("`factorywager list --store vault --service 'a service'`")
+    assert listing("vault", Ref("a service", "x")).startswith("`fw list --store vault --service 'a service'`")

@@ -45,7 +45,7 @@ class Database(NamedTuple):
         .. versionadded:: 1.4
         """
         if not is_port(self.port):
-            raise CorruptError("db-port is not a port number", hint="store it again with `factorywager store-db`")
+            raise CorruptError("db-port is not a port number", hint="store it again with `fw store-db`")
         return f"postgresql://{_encoded(self.user)}@{_authority(self.host)}:{self.port}/{_encoded(self.database)}"
 
     def url(self) -> Secret:
@@ -104,7 +104,7 @@ def from_url(url: Secret) -> dict[str, str]:
     if scheme not in ("postgresql", "postgres") or more or "#" in place:
         raise ArgumentValueError(
             "the URL is not postgresql://USER:PASSWORD@HOST:PORT/DATABASE: nothing was stored",
-            hint="`factorywager set NAME` stores any other URL whole",
+            hint="`fw set NAME` stores any other URL whole",
         )
     authority, _, path = place.partition("/")
     address = authority.rpartition("@")[2]
@@ -148,7 +148,7 @@ def load(
             NotFoundError,
             f"there is no {', no '.join(missing)}",
             service,
-            hint="store them with `factorywager store-db`",
+            hint="store them with `fw store-db`",
         )
     from ..operations.follow import follow
 
@@ -213,7 +213,7 @@ def find_url(operations: Operations, service: str, services: Collection[str] = (
         return Database(**texts, password=password).url()
     except CorruptError as error:
         variable = standard_names.variable_of(service, "db-port")
-        hint = f"store it again with `factorywager store-db --service {service}`, or correct {variable}"
+        hint = f"store it again with `fw store-db --service {service}`, or correct {variable}"
         raise operations.error(CorruptError, error.message, Ref(service, "db-port"), hint=hint) from None
     finally:
         password.wipe()

@@ -25,7 +25,7 @@ def get(operations: Operations, ref: Ref, *, follows: bool = False) -> Flow[str 
     if value is None:
         return None
     warn(
-        f"there is no {ref}, so {earlier} is used, as in version 1.3: store the value with `factorywager set "
+        f"there is no {ref}, so {earlier} is used, as in version 1.3: store the value with `fw set "
         f"{typed(ref)}`, or pass service={earlier.service!r}",
         FutureWarning,
     )

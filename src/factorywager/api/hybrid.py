@@ -86,7 +86,7 @@ def hybrid(
         NotFoundError,
         f"found neither in {' nor in '.join(each.place for each in tried)}",
         ref,
-        hint=f"store it with `factorywager set {typed(ref)}`, or set {variables[0]}",
+        hint=f"store it with `fw set {typed(ref)}`, or set {variables[0]}",
     )
 
 
@@ -133,7 +133,7 @@ def all_of(flows: Mapping[str, Flow[T]]) -> Flow[dict[str, T]]:
         raise missing[0]
     raise NotFoundError(
         "\n  ".join([f"{len(missing)} values are missing:", *(f"{each.name}: {each.message}" for each in missing)]),
-        hint="store each with `factorywager set`, or set its variable",
+        hint="store each with `fw set`, or set its variable",
         store=missing[0].store,
         service=missing[0].service,
     )

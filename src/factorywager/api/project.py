@@ -133,9 +133,7 @@ def resolve(name: str, where: Where) -> Flow[str]:
     """The value of one declaration."""
     found = yield from resolve_all([name], where)
     if name not in found:
-        raise NotFoundError(
-            f"{name} is not required, and has no value", hint=f"`factorywager setup {name}` asks for it"
-        )
+        raise NotFoundError(f"{name} is not required, and has no value", hint=f"`fw setup {name}` asks for it")
     return found[name]
 
 
@@ -203,7 +201,7 @@ def admitted(resolver: Resolver, names: Sequence[str] | None) -> list[str]:
         if resolver.manifest.declarations[name].delivery == "broker":
             raise AccessDeniedError(
                 f"{name} is delivered in requests alone, so no program has the value itself",
-                hint="start the program with `factorywager run --broker`",
+                hint="start the program with `fw run --broker`",
             )
         if name not in there:
             raise AccessDeniedError(
@@ -341,7 +339,7 @@ def _set(environment: MutableMapping[str, str], name: str, outcome: ValueOutcome
     elif sys.platform == "linux":
         environment[file.variable] = _in_memory(file.name, file.mode, outcome.value)
     else:
-        warn(f"{name} is delivered as a file, which load() cannot do here: use `factorywager run`", FallbackWarning)
+        warn(f"{name} is delivered as a file, which load() cannot do here: use `fw run`", FallbackWarning)
 
 
 def _in_memory(name: str, mode: int, value: Secret) -> str:

@@ -115,7 +115,7 @@ class Recorder:
         try:
             state = yield from self.log.write([self._draft(operation, names, context.store, end, seconds)])
             if state is None and or_refuse:
-                raise UnrecordedError("the audit log was turned off", hint="run `factorywager audit on`")
+                raise UnrecordedError("the audit log was turned off", hint="run `fw audit on`")
             return state
         except StoreError as error:
             if isinstance(error, UnrecordedError):

@@ -62,7 +62,7 @@ def damaged(directory: str) -> CorruptError:
     """The error for a damaged state."""
     return CorruptError(
         f"{directory}{os.sep}state is damaged, so nothing can be recorded",
-        hint="`factorywager audit on` makes it anew from the records",
+        hint="`fw audit on` makes it anew from the records",
         store=STORE,
     )
 

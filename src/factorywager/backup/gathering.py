@@ -80,7 +80,7 @@ class Gathering:
             raise self._operations.error(
                 NotFoundError,
                 "there is nothing to save",
-                hint="`factorywager doctor` shows which store has your entries; --store names it",
+                hint="`fw doctor` shows which store has your entries; --store names it",
             )
         home = user_home()
         for path, service in recorded():

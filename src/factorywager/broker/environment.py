@@ -184,4 +184,4 @@ def refuse(command: str) -> None:
 
 
 def _refuse(command: str, why: str, hint: str) -> NoReturn:
-    raise AccessDeniedError(f"`factorywager {command}` {why}", hint=hint)
+    raise AccessDeniedError(f"`fw {command}` {why}", hint=hint)

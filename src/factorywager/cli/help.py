@@ -36,7 +36,7 @@ _DAILY: Final = {
     "doctor": "find out why something does not work",
 }
 
-_MORE: Final = "`factorywager help --all` lists all commands.  `factorywager help COMMAND` explains one."
+_MORE: Final = "`fw help --all` lists all commands.  `fw help COMMAND` explains one."
 
 _USAGE: Final = """\
 usage: factorywager COMMAND [OPTIONS]
@@ -44,7 +44,7 @@ usage: factorywager COMMAND [OPTIONS]
 """
 
 _END: Final = """\
-Every command also takes --service, --store, --json, --timeout, --no-input, --color and --quiet.  `factorywager help
+Every command also takes --service, --store, --json, --timeout, --no-input, --color and --quiet.  `fw help
 COMMAND` explains a command.  To pass a secret, pipe it in or type it at the prompt.
 """
 
@@ -64,7 +64,7 @@ def answer(line: CommandLine) -> int:
         say(family(line.command) if line.command else screen(), end="")
         return ArgumentValueError.exit_status
     if not line.command:
-        raise ArgumentValueError("name a command", hint="`factorywager help --all` lists the commands")
+        raise ArgumentValueError("name a command", hint="`fw help --all` lists the commands")
     raise unknown_command(line.command)
 
 
@@ -99,7 +99,7 @@ def everything() -> str:
         for title, commands in GROUPS.items()
     }
     parts = [_group(title, commands) for title, commands in groups.items() if commands]
-    parts.insert(-1, _group("Groups of commands, which `factorywager help GROUP` lists", FAMILIES))
+    parts.insert(-1, _group("Groups of commands, which `fw help GROUP` lists", FAMILIES))
     return "\n".join([_USAGE, *parts, reflowed(_END)])
 
 

@@ -129,7 +129,7 @@ def run_line(argv: Sequence[str], output: Output, alone: bool, begin: Callable[.
     output.quiet, output.as_json = options.quiet, options.json
     use_colours(options.color)
     if line.command in FORMER:
-        output.warning(f"`{program}` has a new name: use `factorywager {FORMER[line.command]}`")
+        output.warning(f"`{program}` has a new name: use `fw {FORMER[line.command]}`")
     for text in options.outdated:
         output.warning(text)
 

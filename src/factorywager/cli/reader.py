@@ -130,7 +130,7 @@ def unknown_command(name: str, *, explained: bool = False) -> ArgumentValueError
         explained: only the command's help was asked for, so its name may be guessed whatever it does.
     """
     if name in FAMILIES:
-        return ArgumentValueError(f"{name} needs a subcommand", hint=f"`factorywager {name} --help` lists them")
+        return ArgumentValueError(f"{name} needs a subcommand", hint=f"`fw {name} --help` lists them")
     from difflib import get_close_matches
 
     family, _, last = name.rpartition(" ")
@@ -139,7 +139,7 @@ def unknown_command(name: str, *, explained: bool = False) -> ArgumentValueError
     words = [each.removeprefix(begin) for each in known if each.startswith(begin)]
     near = [_ELSEWHERE[name]] if name in _ELSEWHERE else [begin + each for each in get_close_matches(last, words, n=1)]
     meant = f"; did you mean `{'help ' if explained else ''}{near[0]}`?" if near else ""
-    lists = f"`factorywager help {family or '--all'}` lists the commands"
+    lists = f"`fw help {family or '--all'}` lists the commands"
     return ArgumentValueError(f"there is no such command{meant}", hint=lists)
 
 

@@ -93,7 +93,5 @@ def _value(name: str, service: str | None, file: str) -> str:
         hint = f" ({error.hint})" if error.hint else ""
         raise ImproperlyConfigured(f"{error}{hint}") from error
     if found is None:
-        raise ImproperlyConfigured(
-            f"{service}/{name} is not in the store (`factorywager set --service {service} {name}`)"
-        )
+        raise ImproperlyConfigured(f"{service}/{name} is not in the store (`fw set --service {service} {name}`)")
     return found

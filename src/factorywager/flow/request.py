@@ -47,7 +47,7 @@ class Deadline:
         """
         error = DeadlineError(
             f"{what} within {self.seconds:g} s",
-            hint=hint or "raise the limit (timeout=), or run `factorywager doctor`",
+            hint=hint or "raise the limit (timeout=), or run `fw doctor`",
         )
         error.unsent = unsent
         return error

@@ -48,7 +48,7 @@ _OTHERS: Final = {
     ),
     **dict.fromkeys(("fish", "ps1", "bat", "cmd", "mk"), "scripts of this kind are not read"),
 }
-_INSTEAD: Final = f"{_ONE_BY_ONE}; `factorywager run -- COMMAND` then gives them to the program as variables"
+_INSTEAD: Final = f"{_ONE_BY_ONE}; `fw run -- COMMAND` then gives them to the program as variables"
 # One of these is in the file of such a tool.
 _SPECIAL: Final = (b'"auths"', b'"credHelpers"', b'"encrypted"', b'"object"', b"Config")
 _ASSIGNMENT: Final = re.compile(r"[ \t]*(?:export[ \t]+)?(?P<name>[A-Za-z_][A-Za-z0-9_]*)(?P<space>[ \t]*)=")

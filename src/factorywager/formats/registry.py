@@ -178,7 +178,7 @@ class ChosenTable:
 _TABLE: Final = "csv:"
 _ODD: Final = re.compile(r"[\u00a0\u200b-\u200d\u202f\u2060\ufeff]")
 _INVISIBLE: Final = "it has a no-break space or an invisible character, as text from a web page has"
-_NO_FIELD: Final = "write names as in the file; `factorywager migrate --dry-run --all` shows them"
+_NO_FIELD: Final = "write names as in the file; `fw migrate --dry-run --all` shows them"
 _LAST: Final = re.compile(r'"(?:[^"\\]|\\.)*"\Z|[^.\[\]"]+\Z')
 _AWS_SECRETS: Final = ("aws_secret_access_key", "aws_session_token", "aws_security_token")
 

@@ -137,10 +137,7 @@ def _migrations(operations: Operations) -> Flow[list[Diagnosis]]:
         left = remaining_drafts(journal)
         beside = f"; {', '.join(left)} may hold values in the clear" if left else ""
         short = journal.identity[-8:]
-        hint = (
-            f"`factorywager migrate --resume --run {short}` continues it, `factorywager migrate --undo --run {short}` "
-            "takes it back"
-        )
+        hint = f"`fw migrate --resume --run {short}` continues it, `fw migrate --undo --run {short}` takes it back"
         found.append(Diagnosis("problem", short, f"a migration of {files} was interrupted{beside}", hint))
     done = len(journals) - len(found)
     return [*found, Diagnosis("ok", "records", f"{done} can be undone" if done else "none")]
@@ -164,7 +161,7 @@ def _integration(tool: str, path: str, *, startable: bool) -> Flow[list[Diagnosi
     from ..tools.integrations.states import remarks
 
     if not startable:
-        hint = f"install factorywager for this user, or take it back: `factorywager integrate {tool} --undo`"
+        hint = f"install factorywager for this user, or take it back: `fw integrate {tool} --undo`"
         return [Diagnosis("problem", tool, f"{path} names a program that is not in PATH", hint)]
     try:
         found = yield from remarks(tool)

@@ -49,10 +49,10 @@ def examine(operations: Operations, settings: Settings, registry: Registry = PRO
     found += [
         Diagnosis("problem", "projects", f"{path} is damaged", f"move {path} away; {remedy}", True)
         for damaged, remedy in (
-            (trust.damaged(), "then `factorywager allow` in the project's folder writes it anew"),
+            (trust.damaged(), "then `fw allow` in the project's folder writes it anew"),
             (
                 folders.damaged(),
-                "then `factorywager init` in the folder makes a project's file",
+                "then `fw init` in the folder makes a project's file",
             ),
         )
         for path in damaged
@@ -66,7 +66,7 @@ def _audit_log(on: Callable[..., Flow[Any]]) -> Flow[list[Diagnosis]]:
     if state is None:
         return []
     verdict = yield from on(state.store, lambda keeper: verify(keeper, path, state))
-    hint = "`factorywager audit verify` shows more; with `--accept` it records that this is known"
+    hint = "`fw audit verify` shows more; with `--accept` it records that this is known"
     return [Diagnosis("problem", "audit log", str(fault), hint, True) for fault in verdict.faults] or [
         Diagnosis("ok", "audit log", f"{verdict.records:,} records, all of them unchanged")
     ]
@@ -79,7 +79,7 @@ def _team(on: Callable[..., Flow[Any]]) -> Flow[list[Diagnosis]]:
     if not os.path.exists(path):
         return []
     team = yield from on("team", lambda operations: Teams(operations).status())
-    hint = "`factorywager team repair` takes it from git's last commit"
+    hint = "`fw team repair` takes it from git's last commit"
     return [Diagnosis("problem", "team", each, hint, True) for each in team.damaged] or [
         Diagnosis("ok", "team", f"every line of {path} can be read")
     ]

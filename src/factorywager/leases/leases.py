@@ -184,4 +184,4 @@ def _now() -> float:
     return time.clock_gettime(time.CLOCK_MONOTONIC)
 
 
-_CLEANUP: Final = "the next run tries again, and so does `factorywager lease cleanup`"
+_CLEANUP: Final = "the next run tries again, and so does `fw lease cleanup`"

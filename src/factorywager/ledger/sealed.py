@@ -153,7 +153,7 @@ def explained(what: str, directory: str, loss: str) -> Iterator[None]:
     except (NotFoundError, AuthenticationError, CorruptError) as error:
         raise type(error)(
             f"{what} cannot be opened: {error.message}",
-            hint=f"`factorywager vault repair` saves what can be read; without {directory}, {loss}",
+            hint=f"`fw vault repair` saves what can be read; without {directory}, {loss}",
             store=error.store,
         ) from None
 

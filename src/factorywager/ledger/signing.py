@@ -24,7 +24,7 @@ KEY: Final = Ref(SCAN, "signing-key")
 _ID_DIGITS: Final = 16
 _SIGNATURE: Final = re.compile(r"[0-9a-f]{128}")
 
-_HINT: Final = "`factorywager prove --public-key` prints it, on the machine that makes the reports"
+_HINT: Final = "`fw prove --public-key` prints it, on the machine that makes the reports"
 _PUBLIC: Final = FileKind("a public key", 1 << 16, Failures(hints={NotFoundError: _HINT}), _HINT)
 _PATIENCE: Final = 60.0  # seconds, if it is a pipe
 

@@ -51,7 +51,7 @@ def choose(
             NotFoundError,
             f"no other program keeps {', '.join(absent) or 'anything'} here: nothing was adopted",
             service,
-            hint="`factorywager list --all --all-writers` shows which program wrote each entry",
+            hint="`fw list --all --all-writers` shows which program wrote each entry",
         )
     return chosen
 
@@ -117,12 +117,12 @@ def apply(
         raise operations.error(
             ConflictError,
             f"other values are there for: {', '.join(sorted(conflicts))}; nothing was adopted",
-            hint="compare with `factorywager list --all --all-writers --show`; delete the wrong one, or name a writer "
+            hint="compare with `fw list --all --all-writers --show`; delete the wrong one, or name a writer "
             "(writers=NAME)",
         )
     full = [adoption for adoption in adoptions if adoption.state not in ("empty", "nameless")]
     new = [PlannedEntry(str(each.entry.ref), each.entry.ref, each.value) for each in full if each.state == "new"]
-    yield from require_fit(operations, new, lambda *_: "adopt the other entries by name: `factorywager adopt NAME`")
+    yield from require_fit(operations, new, lambda *_: "adopt the other entries by name: `fw adopt NAME`")
     for number, adoption in enumerate(full, 1):
         # when the plan was made the entry was absent, or had this value
         yield from checked.create(operations, adoption.entry.ref, adoption.value)

@@ -17,7 +17,7 @@ _FAILURES: Final = Failures(
         **KIND.failures.hints,
         AccessDeniedError: "the file and its directory must be yours to write to, and its group one of yours; the file "
         "is as it was",
-        ConflictError: "`factorywager migrate --undo` undoes the migration and leaves this file as it is now; then "
+        ConflictError: "`fw migrate --undo` undoes the migration and leaves this file as it is now; then "
         "look at it and try again",
         StorageFullError: "free some space; the file is as it was",
     }

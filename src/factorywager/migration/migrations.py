@@ -368,7 +368,7 @@ def refuse_interrupted(journal: Journal[FileNote]) -> None:
     beside = f"; {', '.join(left)} may hold their values in the clear" if left else ""
     raise ConflictError(
         f"a migration of these files was interrupted{beside}: nothing was migrated",
-        hint="`factorywager migrate --resume` continues it, `factorywager migrate --undo` undoes it",
+        hint="`fw migrate --resume` continues it, `fw migrate --undo` undoes it",
     )
 
 
@@ -382,7 +382,7 @@ def _forgettable(journals: Sequence[Journal[FileNote]], which: Which, *, force: 
     if not force and any(journal.unfinished for journal in found):
         raise ConflictError(
             "a migration was interrupted: nothing was forgotten",
-            hint="`factorywager migrate --resume` continues it, `factorywager migrate --undo` undoes it, and "
-            "`factorywager migrate --forget --force` leaves its files and entries as they are",
+            hint="`fw migrate --resume` continues it, `fw migrate --undo` undoes it, and "
+            "`fw migrate --forget --force` leaves its files and entries as they are",
         )
     return found

@@ -61,7 +61,7 @@ def _warn(session: Session, ref: Ref, *, purging: bool, instead: str | None) -> 
             if not _is_imported(session, file):  # those lines follow the manifest
                 session.output.warning(f"{file} refers to {ref}: write {instead} there")
             continue
-        back = f"`factorywager migrate --undo --run {run[-8:]}{store}` puts the value back into the file"
+        back = f"`fw migrate --undo --run {run[-8:]}{store}` puts the value back into the file"
         session.output.warning(f"{file} refers to {ref}: {back}{', but not after a purge' if purging else ''}")
 
 

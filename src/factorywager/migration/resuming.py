@@ -94,7 +94,7 @@ def rehearse(context: MigrationContext, prints: Fingerprints, journal: Journal[F
         before, after = matches(prints, file)
         now: bytes | None = yield Work(partial(new.prospect, before, after), context.operations.terms().deadline)
         if now is None:
-            raise NotFoundError(f"{file.given} is gone", hint="`factorywager migrate --undo` undoes the migration")
+            raise NotFoundError(f"{file.given} is gone", hint="`fw migrate --undo` undoes the migration")
         if before(now):
             if file.after is not None:
                 yield context.work(partial(drafts.rehearse, new, now))
@@ -105,7 +105,7 @@ def rehearse(context: MigrationContext, prints: Fingerprints, journal: Journal[F
 def _changed_since(file: FileNote) -> ConflictError:
     return ConflictError(
         f"{file.given} was changed since the migration began",
-        hint="`factorywager migrate --undo` undoes the migration and leaves this file as it is now",
+        hint="`fw migrate --undo` undoes the migration and leaves this file as it is now",
     )
 
 
@@ -146,7 +146,7 @@ def _steps(
                 raise ConflictError(
                     f"{note.key} has another value now, although its file has not changed: "
                     "it is made of variables of the environment",
-                    hint="set them as they were, or run `factorywager migrate --undo` and migrate again",
+                    hint="set them as they were, or run `fw migrate --undo` and migrate again",
                 )
             state: Literal["new", "unchanged", "conflict"] = "unchanged"
             if note.name in lost:
@@ -190,5 +190,5 @@ def _permitted(
             ConflictError,
             "another program has stored a different value since the migration began",
             ref,
-            hint="`factorywager migrate --undo` undoes the migration and leaves this entry as it is",
+            hint="`fw migrate --undo` undoes the migration and leaves this entry as it is",
         )

@@ -62,7 +62,7 @@ class Which(NamedTuple):
         if absent:
             raise NotFoundError(
                 f"there is no migration of {', '.join(absent)}",
-                hint="`factorywager migrate --list` shows what there is",
+                hint="`fw migrate --list` shows what there is",
             )
         return [one for one in found if not places(one).isdisjoint(paths)]
 
@@ -83,7 +83,7 @@ class Which(NamedTuple):
         into = "" if self.service is None else f" into {self.service}"
         raise NotFoundError(
             f"{absent}{here}{into}",
-            hint="`factorywager migrate --list` shows those of other folders; choose one of them (run=ID)",
+            hint="`fw migrate --list` shows those of other folders; choose one of them (run=ID)",
         )
 
     def _by_id(self, run: str, journals: Sequence[Journal[FileNote]]) -> Journal[FileNote]:
@@ -92,7 +92,7 @@ class Which(NamedTuple):
             found = [one for one in journals if one.identity.endswith(run) or one.identity.startswith(run)]
         if not found:
             raise NotFoundError(
-                f"there is no migration {run}", hint="`factorywager migrate --list` shows what there is, with ids"
+                f"there is no migration {run}", hint="`fw migrate --list` shows what there is, with ids"
             )
         if len(found) > 1:
             raise ArgumentValueError(f"{run} fits {len(found)} migrations", hint="give more of the id")

@@ -191,7 +191,7 @@ def _check_names(sources: Sequence[ValueFile], selection: Selection) -> None:
     if absent:
         raise NotFoundError(
             f"there is no variable {', '.join(absent)}: nothing was migrated",
-            hint="names are written as in the file; `factorywager migrate --dry-run` shows them",
+            hint="names are written as in the file; `fw migrate --dry-run` shows them",
         )
     for variable in dict.fromkeys(selection.without):
         if variable in only or variable in selection.names:

@@ -216,7 +216,7 @@ def _to_return(
             raise _changed_since(file)
         raise ConflictError(
             f"{file.path} is a symbolic link now, to a file that the migration did not change",
-            hint="remove the link; then `factorywager migrate --undo --force` makes the file anew",
+            hint="remove the link; then `fw migrate --undo --force` makes the file anew",
         )
     return _Return(number, file, old.path, now, is_changed and not force)
 
@@ -290,7 +290,7 @@ def _gone_hint(journal: Journal[FileNote], path: str) -> str:
         return "put it back as it was before the migration (force=True)"
     return (
         "its folder is gone too: move it back, or drop the record and keep the entries with "
-        f"`factorywager migrate --forget --run {journal.identity}`"
+        f"`fw migrate --forget --run {journal.identity}`"
     )
 
 

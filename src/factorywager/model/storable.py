@@ -23,7 +23,7 @@ def require_storable(raw: Secret) -> Secret:
     with raw.bytes as view:
         if not view:
             problem = ArgumentValueError(
-                "the value is empty: nothing was stored", hint="`factorywager delete NAME` deletes an entry"
+                "the value is empty: nothing was stored", hint="`fw delete NAME` deletes an entry"
             )
         elif not is_utf8(view):
             hint = "encode binary values, as base64 or hex"

@@ -193,11 +193,9 @@ class Gathering:
             entry = overview.words(leak.ref)
             seen = f"on {leak.found:%Y-%m-%d}: {leak.where}"
             if leak.is_open:
-                present[leak.ref] = (
-                    f"`factorywager rotate {entry} --leaked` replaces it; others may have seen it {seen}"
-                )
+                present[leak.ref] = f"`fw rotate {entry} --leaked` replaces it; others may have seen it {seen}"
             else:
-                detail = f"`factorywager revoke {entry}` ends the old value; others may have seen it {seen}"
+                detail = f"`fw revoke {entry}` ends the old value; others may have seen it {seen}"
                 replaced.append((leak.ref, detail))
         self._add(leaked=present, replaced=replaced)
 
@@ -225,7 +223,7 @@ class Gathering:
                 operations.close()
         overview = self.overview._replace(option=overview.option or f" --store {STORE}")
         known = [
-            (ref, f"`factorywager rotate {overview.words(ref)} --leaked` replaces it; a former member could read it")
+            (ref, f"`fw rotate {overview.words(ref)} --leaked` replaces it; a former member could read it")
             for ref in team.exposed
         ]
         self._add(replaced=[*overview.replaced, *known])
@@ -264,7 +262,7 @@ class Gathering:
         since = self.overview.now - self.subject.unused
         events = yield from log_since(self.subject.another, since.timestamp())
         if events is None:
-            self._say("what is unused is not known: `factorywager audit on` records it from then on")
+            self._say("what is unused is not known: `fw audit on` records it from then on")
             return
         counter = UsageCounter(self.overview.now)
         does_reach = reaches(directory(), since.timestamp())

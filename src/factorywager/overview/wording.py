@@ -38,7 +38,7 @@ def unknown(overview: Overview) -> list[str]:
     report = overview.report
     unsearched = [] if report is None else [f"{each.path} was not searched: {each.why}" for each in report.unsearched]
     if not overview.is_searched:
-        unsearched = [f"copies in plain text were not searched for: `factorywager status .{overview.option}` does"]
+        unsearched = [f"copies in plain text were not searched for: `fw status .{overview.option}` does"]
     return [*unsearched, *overview.unknown]
 
 
@@ -52,7 +52,7 @@ def _free(overview: Overview) -> list[str]:
     entries = sum(each.why is AttentionReason.FREE for each in overview.found)
     if not entries:
         return []
-    how = f"`factorywager set NAME --expires 90d{overview.option}` sets one"
+    how = f"`fw set NAME --expires 90d{overview.option}` sets one"
     if may_have_project(here()):
         how = "rotate_after under [defaults] in the project's file sets one"
     return [f"{counted(entries)} without a date for {'its' if entries == 1 else 'their'} replacement: {how}"]
@@ -66,7 +66,7 @@ def _elsewhere(overview: Overview) -> list[str]:
     named = ", ".join(f"{service} ({number})" for service, number in entries.most_common(_MOST_SERVICES))
     more = len(entries) - _MOST_SERVICES
     also = f" and {more} more" if more > 0 else ""
-    everything = f"`factorywager status --all{overview.option}`"
+    everything = f"`fw status --all{overview.option}`"
     return [f"{counted(entries.total())} in other services: {named}{also}; {everything} reports on all"]
 
 
@@ -80,4 +80,4 @@ def _unsaved(overview: Overview) -> list[str]:
     if overview.listed < _MANY or not overview.unsaved:
         return []
     why = "have no backup" if saved is None else f"changed after the last backup, of {saved.astimezone():%Y-%m-%d}"
-    return [f"{counted(overview.unsaved)} {why}: `factorywager vault backup FILE{overview.option}` makes one"]
+    return [f"{counted(overview.unsaved)} {why}: `fw vault backup FILE{overview.option}` makes one"]

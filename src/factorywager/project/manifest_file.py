@@ -224,9 +224,7 @@ def nearest(start: str, root: str) -> ManifestFile:
         if found is not None:
             return found
         if directory in (root, os.path.dirname(directory)):
-            raise NotFoundError(
-                f"there is no {NAME} from {start} up to {root}", hint="make one with `factorywager init`"
-            )
+            raise NotFoundError(f"there is no {NAME} from {start} up to {root}", hint="make one with `fw init`")
         directory = os.path.dirname(directory)
 
 

@@ -113,7 +113,7 @@ class ManifestSearch:
         if not found and not self.problems:  # a file that cannot be read may be the project's
             raise NotFoundError(
                 f"there is no {NAME} in {start}, nor above it up to the root of its repository",
-                hint="make one with `factorywager init`",
+                hint="make one with `fw init`",
             )
         return found[::-1] or [start]
 

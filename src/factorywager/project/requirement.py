@@ -64,7 +64,7 @@ def check(manifest: Manifest, outcomes: Mapping[str, ValueOutcome], *, at_run: b
     if cause is not None:
         raise _like(cause, text) from cause
     if missing or groups:
-        raise NotFoundError(text, hint=hint or "`factorywager explain NAME` shows where each is looked for")
+        raise NotFoundError(text, hint=hint or "`fw explain NAME` shows where each is looked for")
     raise CorruptError(text, hint=hint)
 
 

@@ -385,7 +385,7 @@ def _not_allowed(outcome: ValueOutcome) -> ValueOutcome:
         outcome.value.wipe()
     error = AccessDeniedError(
         f"{outcome.name} decides what programs run or where they send logins, and the project's files would set it",
-        hint="review the project's files, then run `factorywager allow`",
+        hint="review the project's files, then run `fw allow`",
     )
     return ValueOutcome(outcome.declaration, ValueStatus.FAILED, None, None, outcome.tried, error.message, error)
 

@@ -22,9 +22,7 @@ if TYPE_CHECKING:
 LONGEST: Final = 16 << 20  # bytes; a longer file is not one of credentials
 
 _FAILURES: Final = Failures(
-    hints={
-        NotFoundError: "go to its folder, or name another file; `factorywager migrate --from-env` reads the environment"
-    }
+    hints={NotFoundError: "go to its folder, or name another file; `fw migrate --from-env` reads the environment"}
 )
 KIND: Final = FileKind("a file of credentials", LONGEST, _FAILURES, "name a file of variables, such as .env")
 

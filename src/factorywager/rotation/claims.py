@@ -60,7 +60,7 @@ class Claims:
             elif not self._is_own(said):
                 raise ConflictError(
                     f"{said.get('machine', 'another machine')} rotates it: nothing was changed",
-                    hint="wait until that has ended; if that machine is gone, end its claim: `factorywager delete "
+                    hint="wait until that has ended; if that machine is gone, end its claim: `fw delete "
                     f"--internal --service {ref.service} {ref.name}`",
                 )
 

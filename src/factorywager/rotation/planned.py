@@ -24,7 +24,7 @@ _HARMLESS: Final = frozenset({"generated"})  # the value goes nowhere but into t
 
 _WHOLE: Final = frozenset({"ssh", "jwks"})  # whose drivers replace a key that is all of an entry
 
-_NOT_ALLOWED: Final = "the project's files decide where it goes: review them, then run `factorywager allow`"
+_NOT_ALLOWED: Final = "the project's files decide where it goes: review them, then run `fw allow`"
 
 
 class Planned(NamedTuple):
@@ -55,7 +55,7 @@ class Planned(NamedTuple):
         if self.person == _NOT_ALLOWED:
             raise AccessDeniedError(
                 "the project's files decide where the new value goes",
-                hint="review them, then run `factorywager allow`",
+                hint="review them, then run `fw allow`",
             )
         return self.task
 

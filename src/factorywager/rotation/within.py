@@ -94,7 +94,7 @@ def _found(text: str, member: str | None) -> list[Part] | None:
             else f"the entry has no secret of this name: {member}",
             hint=f"it has: {_listed(part.name for part in inner)}"
             if inner
-            else "`factorywager edit NAME` shows and changes all of it",
+            else "`fw edit NAME` shows and changes all of it",
         )
     if len({part.text for part in found}) > 1:
         raise several([part.name for part in found])

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 FORMAT: Final = StoredFormat("a baseline of `scan`", 2)
 _WITHOUT_NUMBER: Final = 2  # `scan --json`, and the first baselines of this format, name their key but no format
 
-_HINT: Final = "`factorywager scan --write-baseline FILE` makes a baseline"
+_HINT: Final = "`fw scan --write-baseline FILE` makes a baseline"
 _BASELINE: Final = FileKind("a baseline", 64 << 20, Failures(hints={NotFoundError: _HINT}), _HINT)
 _PATIENCE: Final = 60.0  # seconds, if it is a pipe
 
@@ -64,7 +64,7 @@ class Baseline(NamedTuple):
             if not self.earlier.are_of(fingerprints):
                 raise ArgumentValueError(
                     f"{self.path}: version 1.3 made this baseline, with a key that this store does not have",
-                    hint="use that store, or make a new baseline: `factorywager scan --write-baseline FILE`",
+                    hint="use that store, or make a new baseline: `fw scan --write-baseline FILE`",
                 )
             return
         if not all(map(is_keyless, self.identities)) and self.key_id is None:
@@ -72,7 +72,7 @@ class Baseline(NamedTuple):
         if self.key_id != key_id:
             raise ArgumentValueError(
                 f"{self.path}: this baseline was made with the key of another store",
-                hint="use that store, or make a baseline for this one: `factorywager scan --write-baseline FILE`",
+                hint="use that store, or make a baseline for this one: `fw scan --write-baseline FILE`",
             )
 
 

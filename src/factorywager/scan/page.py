@@ -87,7 +87,7 @@ def lines(proof: Mapping[str, Any]) -> Iterator[PageLine]:
         yield _line("item", _entry(each), seen, ForeignText(each["where"]))
     if "signature" in proof:
         yield _line("seal", f"seal {proof['seal']}, signed with the key {proof['signer']}")
-        yield _line("seal", "`factorywager prove --verify FILE` checks both; with `--key PUBLIC-KEY` it needs no store")
+        yield _line("seal", "`fw prove --verify FILE` checks both; with `--key PUBLIC-KEY` it needs no store")
 
 
 def _line(kind: str, *parts: str) -> PageLine:

@@ -39,7 +39,7 @@ _SIGNED: Final = 3  # the first format with signatures
 
 _FIRST_KEY: Final = Ref(SCAN, "proof-key")  # of the seals of format 1
 
-_HINT: Final = "name a report of `factorywager prove`"
+_HINT: Final = "name a report of `fw prove`"
 _REPORT: Final = FileKind("a report", 64 << 20, Failures(hints={NotFoundError: _HINT}), _HINT)
 _PATIENCE: Final = 60.0  # seconds, if it is a pipe
 
@@ -194,7 +194,7 @@ def _verify_seals(operations: Operations, sealed: SealedReport, report: Mapping[
     if page_seal is not None and not sealed.is_page_open and not _equal(page_seal, sealed.page_seal):
         raise AuthenticationError(
             "the seal of the page does not match: the report in it is genuine, but what the page shows may not be",
-            hint="make the report again with `factorywager prove --html`",
+            hint="make the report again with `fw prove --html`",
         )
 
 
@@ -258,15 +258,15 @@ def parsed(raw: bytes, name: str) -> SealedReport:
         signatures = (_of_report(report),) if report["format"] >= _SIGNED else ()
     except (ValueError, TypeError, KeyError, AttributeError, RecursionError):
         raise CorruptError(
-            f"{name}: not a report of `factorywager prove` that can be verified",
-            hint="make it with `--json` or `--html`; text is signed once `factorywager prove --public-key` was used",
+            f"{name}: not a report of `fw prove` that can be verified",
+            hint="make it with `--json` or `--html`; text is signed once `fw prove --public-key` was used",
         ) from None
     if carried is not None:
         return _page(title, report, signatures, raw)
     if signatures and raw not in (printed := _printed(report), printed + b"\n"):
         raise CorruptError(
             f"{name}: this report was written anew, with other spaces or escapes",
-            hint="verify the file as `factorywager prove --json` printed it",
+            hint="verify the file as `fw prove --json` printed it",
         )
     return SealedReport(title, report, signatures)
 

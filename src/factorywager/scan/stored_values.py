@@ -159,7 +159,7 @@ def _check_patterns(
                 NotFoundError,
                 f"no entry has the name {pattern}: nothing was searched",
                 service,
-                hint="`factorywager list --all` shows the names",
+                hint="`fw list --all` shows the names",
             )
         warn(f"no entry has the name {pattern}, which was to be left out", BestPracticeWarning)
 

@@ -351,7 +351,7 @@ def no_version(store: str, ref: Ref, number: int) -> NotFoundError:
     """
     return NotFoundError(
         f"there is no version {number}",
-        hint=f"`factorywager history {typed(ref)}` shows which there are",
+        hint=f"`fw history {typed(ref)}` shows which there are",
         store=store,
         service=ref.service,
         name=ref.name,

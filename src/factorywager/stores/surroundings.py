@@ -104,7 +104,7 @@ def _wsl(environ: Mapping[str, str], read: Read) -> Surrounding | None:
         "WSL",
         "in WSL",
         mark,
-        "nothing unlocks a keyring at login here: use the vault (`factorywager vault init --mode passphrase`), or "
+        "nothing unlocks a keyring at login here: use the vault (`fw vault init --mode passphrase`), or "
         "start a keyring: `printf %s PASSWORD | gnome-keyring-daemon --unlock --components=secrets`",
     )
 
@@ -139,7 +139,7 @@ def _ssh(environ: Mapping[str, str], read: Read) -> Surrounding | None:
     marks = [name for name in ("SSH_CONNECTION", "SSH_TTY") if environ.get(name)]
     if not marks:
         return None
-    unlock = ": `factorywager vault unlock` asks on this terminal" if sys.platform == "linux" else ""
+    unlock = ": `fw vault unlock` asks on this terminal" if sys.platform == "linux" else ""
     return Surrounding(
         "SSH",
         "over SSH",

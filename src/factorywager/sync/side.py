@@ -277,4 +277,4 @@ def _since(state: SideState, revision: str | None, known: SideState | None) -> S
 
 
 def _advise(*_: object) -> str:
-    return "move it out of the synced service with `factorywager rename NAME --to-service SERVICE`, or shorten it"
+    return "move it out of the synced service with `fw rename NAME --to-service SERVICE`, or shorten it"

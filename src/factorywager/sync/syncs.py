@@ -129,7 +129,7 @@ class Syncs:
             yield from attempt.begin(self._latest(journals), self._now)
             for journal in journals:
                 if journal.items[0].pairing == self.pairing.key and journal.stage is Stage.UNDOING:
-                    raise ConflictError("undoing the last run was interrupted", hint="run `factorywager sync undo`")
+                    raise ConflictError("undoing the last run was interrupted", hint="run `fw sync undo`")
                 if journal.unfinished:  # what it did not do is planned again
                     yield from ledger.reach(journal, Stage.DONE)
             base = Base(ledger.records, self.pairing.key)
@@ -137,7 +137,7 @@ class Syncs:
             if seal is not None and seal != plan.seal:
                 raise ConflictError(
                     "the plan is out of date: something has changed since it was made",
-                    hint="look at a new one: `factorywager sync plan`",
+                    hint="look at a new one: `fw sync plan`",
                 )
             agree(plan)
             yield from self._begin(base, plan, look)
@@ -323,11 +323,11 @@ class Syncs:
 def _refuse(latest: Journal[Applied] | None, vain: int | None) -> Journal[Applied]:
     """The latest run, unless a later one began in vain."""
     if latest is None:
-        raise NotFoundError("there is no run to undo", hint="see the runs with `factorywager sync status`")
+        raise NotFoundError("there is no run to undo", hint="see the runs with `fw sync status`")
     if vain is not None:
         raise NotFoundError(
             f"the run of {_time(vain)} was interrupted before it changed anything: nothing was undone",
-            hint=f"run `factorywager sync undo` again to undo the one of {_time(latest.begun)}",
+            hint=f"run `fw sync undo` again to undo the one of {_time(latest.begun)}",
         )
     return latest
 

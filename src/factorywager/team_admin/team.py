@@ -52,7 +52,7 @@ class Teams:
             if not os.path.lexists(admin.path) and (yield from committed_at(admin.path, terms.deadline)) is not None:
                 raise ConflictError(
                     f"there is a team already: git's last commit has {admin.path}",
-                    hint="`factorywager team repair` takes the file from there",
+                    hint="`fw team repair` takes the file from there",
                     store=STORE,
                 )
             yield from admin.init(name, terms)

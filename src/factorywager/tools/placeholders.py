@@ -105,7 +105,7 @@ def placeholder(
     if is_spared(host, int(port or 443), environment.get("no_proxy") or environment.get("NO_PROXY", "")):
         raise AccessDeniedError(
             f"NO_PROXY has {host}, so requests there do not pass the broker, which has the login",
-            hint="start `factorywager run --broker` with a NO_PROXY that does not have it",
+            hint="start `fw run --broker` with a NO_PROXY that does not have it",
         )
     client = Client(authorities=environment.get("SSL_CERT_FILE"), proxy=parsed(address, BROKER))
     body = json.dumps({"name": name, "server": server, "value": value.decode("latin-1")}).encode()

@@ -80,7 +80,7 @@ def alone(*, linked: bool = True) -> None:
         raise NotStartedError(
             f"the kernel gives the command no keyring of its own ({_words(error)})",
             NOT_EXECUTABLE,
-            "the command would inherit the unlocked vault's key; see keyctl(1), or `factorywager vault lock` first",
+            "the command would inherit the unlocked vault's key; see keyctl(1), or `fw vault lock` first",
         ) from None
 
 

@@ -59,7 +59,7 @@ class Programs:
 
         if not self._allowed():
             raise AccessDeniedError(
-                "the project's files may not start programs", hint="review them, then run `factorywager allow`"
+                "the project's files may not start programs", hint="review them, then run `fw allow`"
             )
         program = argv[0]
         if os.path.basename(program) == program:

@@ -219,7 +219,7 @@ def checked(words: str) -> tuple[str, CommonOptions]:
     try:
         options = read(load(line.command).Options, line.arguments, f"factorywager {line.command}")
     except HelpWanted:
-        raise ArgumentValueError(f"`factorywager {line.command} --help` in a terminal explains it") from None
+        raise ArgumentValueError(f"`fw {line.command} --help` in a terminal explains it") from None
     if line.command == "set" and not getattr(options, "generates", False) and getattr(options, "value", None):
         raise ArgumentValueError("the value does not belong here: the next line asks for it, and does not show it")
     return line.command, options

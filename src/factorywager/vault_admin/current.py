@@ -23,7 +23,7 @@ def say_made(session: Session, vault: VaultStore, path: str) -> None:
     mode, file = vault.access.keys.pin.mode().value, session.settings.vault_passphrase_file
     openers = {"passphrase": "the passphrase in its file", "sealed": "a key in the OS store"}
     opener = openers.get(mode, "a key file")
-    session.output.note(f"made a vault in {path}, opened by {opener} (`factorywager vault rekey` changes that)")
+    session.output.note(f"made a vault in {path}, opened by {opener} (`fw vault rekey` changes that)")
     if file and mode == "passphrase":
         from .commands.passphrases import passphrase_in
 

@@ -48,7 +48,7 @@ def test_a_program_uses_a_credential_that_it_does_not_have(shop: Shop) -> None:
     assert done.err.splitlines() == [
         f"{_PROGRAM} gets placeholders for GITHUB_TOKEN and STRIPE_KEY",
         f"{_PROGRAM} does not get DATABASE_URL, which has no rule: "
-        "`factorywager rule add DATABASE_URL` adds one, and `--give DATABASE_URL` gives it the value itself",
+        "`fw rule add DATABASE_URL` adds one, and `--give DATABASE_URL` gives it the value itself",
         f"{_PROGRAM} can still ask the store, which `--contain` prevents",
     ]
     assert done.out.decode().splitlines() == [
@@ -141,8 +141,8 @@ done
     *statuses, inner = done.out.decode().split()
     assert len(set(statuses)) == 1
     assert (inner[:4], inner == TOKEN) == ("ghp_", False)
-    assert "error: `factorywager get` gives no values to a program behind the broker\n" in done.err
-    assert "error: `factorywager rule add` is not for a program behind the broker\n" in done.err
+    assert "error: `fw get` gives no values to a program behind the broker\n" in done.err
+    assert "error: `fw rule add` is not for a program behind the broker\n" in done.err
     assert "the command gets the placeholders that its caller has" in done.err
     assert "error: this program runs behind a broker already\n" in done.err
 

@@ -47,7 +47,7 @@ def run(session: Session, options: Options) -> Result[None]:
     if start > found.state.step.number:
         raise CorruptError(
             f"{start:,} records have been exported, and the log has {found.state.step.number:,}",
-            hint="run `factorywager audit verify`; to export all records that it has now, name a new cursor",
+            hint="run `fw audit verify`; to export all records that it has now, name a new cursor",
             store=STORE,
         )
     form, host = FORMS[options.form], gethostname()

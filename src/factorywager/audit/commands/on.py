@@ -36,7 +36,7 @@ def run(session: Session, options: Options) -> Result[AuditState]:
     state = session.run(turn_on(session.operations, switches))
     path = directory()
     done = options.done("everything is recorded", "record everything")
-    note = f"{done} from now on, in {shown(path)}; the key is in {state.store} (`factorywager audit show`)"
+    note = f"{done} from now on, in {shown(path)}; the key is in {state.store} (`fw audit show`)"
     return Result(lambda: document(state, path), note=note)
 
 

@@ -42,7 +42,7 @@ def find(session: Session) -> AuditLog:
     path = directory()
     state = look(path)
     if state is None:
-        raise NotFoundError("there is no audit log", hint="`factorywager audit on` starts one", store=STORE)
+        raise NotFoundError("there is no audit log", hint="`fw audit on` starts one", store=STORE)
     named = session.options.store
     return AuditLog(path, state, session.operations if named else session.another(state.store))
 

@@ -57,7 +57,7 @@ def run(session: Session, options: Options) -> Result[AuditVerdict]:
     if verdict.faults:
         failure = CorruptError(
             f"the log was changed or damaged: {len(verdict.faults)} fault{'s' * (len(verdict.faults) > 1)}",
-            hint="records after a fault are still valid; `factorywager audit verify --accept` records that it is known",
+            hint="records after a fault are still valid; `fw audit verify --accept` records that it is known",
             store="audit log",
         )
     return Result(lambda: _document(verdict), text="\n".join([*sentences(verdict), *compared]), failure=failure)
@@ -71,7 +71,7 @@ def _check_never_begun(session: Session) -> None:
     if session.run(session.operations.internally("the log that is missing").list(AUDIT)):
         raise CorruptError(
             f"the whole log is missing, but the {session.store} store still has its key",
-            hint="`factorywager audit on` starts a new one",
+            hint="`fw audit on` starts a new one",
             store="audit log",
         )
 

@@ -2,7 +2,7 @@
 
 The file has their history, and the rotations and migrations that can be resumed or undone.  A passphrase opens it, or
 with `--to` a key.  With `--sheet`, it is the words on a recovery sheet, which you print and keep elsewhere.
-`factorywager vault restore` brings everything back, and `age --decrypt` opens the file without this program.
+`fw vault restore` brings everything back, and `age --decrypt` opens the file without this program.
 
 If FILE is a folder, the file gets a name with the date.
 """
@@ -119,13 +119,13 @@ def run(session: Session, options: Options) -> Result[BackupMade]:
     if removed:
         notes.append(f"removed {len(removed)} older {'backup' if len(removed) == 1 else 'backups'}")
     if session.store != "vault" and os.path.exists(f"{default_home()}{os.sep}vault.header"):
-        notes.append("there is a vault too: `factorywager vault backup --store vault` saves its entries")
+        notes.append("there is a vault too: `fw vault backup --store vault` saves its entries")
     failure = None
     if gathering.lost:
         more = f", and {len(gathering.lost) - 1} more" if gathering.lost[1:] else ""
         failure = CorruptError(
             f"{gathering.lost[0]}{more}: the backup has everything else",
-            hint="`factorywager doctor` shows what is damaged",
+            hint="`fw doctor` shows what is damaged",
         )
     document = _document(session, options, sheets, gathering, file=place, size=size, removed=removed)
     return Result(lambda: document, note=notes, failure=failure)

@@ -37,7 +37,7 @@ _MOST: Final = 8  # rows of one kind, so that all fits on a screen
 _DETAILS: Final = {
     Fate.REPLACED: ("the backup's value is newer; the former one is in the history",) * 2,
     Fate.NEWER: ("it stays; the backup's value is in the history", "it stays"),
-    Fate.CONFLICT: ("it stays; `factorywager history {}` has the backup's value too", "it stays"),
+    Fate.CONFLICT: ("it stays; `fw history {}` has the backup's value too", "it stays"),
 }
 
 
@@ -61,14 +61,14 @@ class Options(restore.Options):
 def run(session: Session, options: Options) -> Result[Restored | BackupRestored]:
     if options.version is not None:
         now = "factorywager restore NAME VERSION --store vault"
-        session.output.warning(f"`factorywager vault restore NAME VERSION` has a new name: use `{now}`")
+        session.output.warning(f"`fw vault restore NAME VERSION` has a new name: use `{now}`")
         session.settings = session.settings.under(store="vault")
         former: Result[Any] = restore.run(session, options)
         return former
     if not os.path.lexists(options.name):
         raise ArgumentValueError(
             f"{options.name}: there is no such file",
-            hint="`factorywager restore NAME` restores an earlier value of an entry",
+            hint="`fw restore NAME` restores an earlier value of an entry",
         )
     if os.path.isdir(options.name):
         raise ArgumentValueError(f"{options.name}: this is a folder", hint="name one of the backups in it")

@@ -50,7 +50,7 @@ def run(session: Session, options: Options) -> Result[Benchmark]:
     results, absent = _measured(session, bench, options.rounds)
     sentences = analysis(session.store, {result.case.key: result for result in results})
     if options.svg is not None:
-        title = f"The {session.store} store, measured by `factorywager bench`"
+        title = f"The {session.store} store, measured by `fw bench`"
         _write(options.svg, chart.svg(title, report.machine_line(), results))
     document = report.document(__version__, session.store, options.rounds, results, absent, analysis=sentences)
     meaning = [painted("What this means", BOLD), *(f"  {sentence}" for sentence in sentences)]

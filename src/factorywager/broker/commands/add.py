@@ -75,7 +75,7 @@ def run(session: Session, options: Options) -> Result[RuleAdded]:
     if not session.prompts.confirm("add this?"):
         raise CanceledError("nothing was changed")
     allowed = change.write(session.settings.profiles)
-    later = " once you have allowed this project: read its files, then run `factorywager allow`"
+    later = " once you have allowed this project: read its files, then run `fw allow`"
     return _result(options, rule, path, allowed, [can if allowed else can + later], added=True)
 
 

@@ -1,6 +1,6 @@
 """Lists the requests that may carry a value, how often they did, and refused requests that no rule allows.
 
-`factorywager rule add` adds a rule.  To remove one, edit `requests` in the project's file.
+`fw rule add` adds a rule.  To remove one, edit `requests` in the project's file.
 """
 
 from __future__ import annotations
@@ -39,10 +39,10 @@ def run(session: Session, options: Options) -> Result[RulesListed]:
         )
         for each in found
     ]
-    notes = [] if rows else ["no request may carry a value: `factorywager rule add NAME` adds a rule"]
+    notes = [] if rows else ["no request may carry a value: `fw rule add NAME` adds a rule"]
     allowed = Trust().is_allowed(project)
     if any(rules.values()) and not allowed:
-        notes.append("the rules count once you have allowed the project: read its files, then run `factorywager allow`")
+        notes.append("the rules count once you have allowed the project: read its files, then run `fw allow`")
     table = Table(("NAME", "REQUEST", "SO FAR", "LAST"), rows, spare=("LAST",)) if rows else None
     return Result(lambda: {"allowed": allowed, "rules": found}, table=table, note=notes)
 

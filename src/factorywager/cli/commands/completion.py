@@ -1,7 +1,7 @@
 """Prints the script that lets a shell complete commands, options and entry names.
 
-eval "$(factorywager completion bash)"                                          in ~/.bashrc
-eval "$(factorywager completion zsh)"                                           in ~/.zshrc, after compinit
+eval "$(fw completion bash)"                                          in ~/.bashrc
+eval "$(fw completion zsh)"                                           in ~/.zshrc, after compinit
 factorywager completion fish | source                                           in ~/.config/fish/config.fish
 factorywager completion powershell | Out-String | Invoke-Expression             in $PROFILE
 """

@@ -27,7 +27,7 @@ _NEXT: Final = """
 Nothing is left of it. In your own project, two commands are enough:
   factorywager import                moves the secrets of .env into your store
   factorywager run -- npm start      starts your program with them
-Read on in docs/start/ of the clone, or with `factorywager --help`."""
+Read on in docs/start/ of the clone, or with `fw --help`."""
 
 
 class Options(RehearsedOptions):

@@ -117,7 +117,7 @@ class Sandbox:
         if status:
             said = {label: text for label, _, text in (each.partition(": ") for each in lines)}
             why = said.get("error", f"it ended with status {status}")
-            raise PlatformError(f"`{line}` failed: {why}", hint=said.get("hint", "run `factorywager doctor`"))
+            raise PlatformError(f"`{line}` failed: {why}", hint=said.get("hint", "run `fw doctor`"))
         return lines
 
     def _finish(self, command: Command) -> tuple[int, list[str]]:

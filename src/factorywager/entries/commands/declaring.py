@@ -57,7 +57,7 @@ class Declaring(NamedTuple):
 
     def done(self, *, dry_run: bool) -> str:
         """Declare the variable; returns a note.  The value is stored, so a file that cannot be changed is no error."""
-        by_hand = f"`factorywager add {self.variable}` lets `factorywager run` pass it to programs"
+        by_hand = f"`fw add {self.variable}` lets `fw run` pass it to programs"
         if self.root is None:
             return by_hand
         keys = {} if self.entry is None else {"name": self.entry}

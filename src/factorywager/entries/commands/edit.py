@@ -48,7 +48,7 @@ def run(session: Session, options: Options) -> Result[Edited]:
     ref = to_store(session, options.name)
 
     def confirm(reason: PlatformError) -> None:
-        reason.hint = "`factorywager set NAME` takes a new value at a prompt, also several pasted lines"
+        reason.hint = "`fw set NAME` takes a new value at a prompt, also several pasted lines"
         confirm_disk(session, shown(options.name), reason, is_allowed=options.allow_disk)
 
     with closing(Editor(ref.name, os.environ, confirm)) as editor:  # it forks, so before a value is here

@@ -1,6 +1,6 @@
 """Finds entries by a part of their name or service, in every service of the store, and prints references to them.
 
-Every command that takes a name takes such a reference: `factorywager get "$(factorywager find stripe)"`.  Capital and
+Every command that takes a name takes such a reference: `fw get "$(fw find stripe)"`.  Capital and
 small letters are the same, and so are `_` and `-`.  In a project, TEXT can also be a part of a variable's name or
 description.
 """
@@ -39,7 +39,7 @@ def run(session: Session, options: Options) -> Result[list[FoundEntry]]:
     if not found:
         raise NotFoundError(
             "no entry has this text in its name or service",
-            hint="`factorywager list --all` shows every entry",
+            hint="`fw list --all` shows every entry",
             store=session.store,
         )
     return Result(

@@ -95,7 +95,7 @@ def _made(session: Session, declaration: Declaration, recipe: Mapping[str, Any] 
     def refuse(argv: list[str]) -> NoReturn:
         raise ArgumentValueError(
             f"the project has a command that generates {declaration.variable}",
-            hint=f"`factorywager setup {declaration.variable}` runs it if the value is missing",
+            hint=f"`fw setup {declaration.variable}` runs it if the value is missing",
         )
 
     return session.run(make(declaration, refuse, said))

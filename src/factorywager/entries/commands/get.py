@@ -1,4 +1,4 @@
-"""Prints the value of an entry and nothing else, so `T=$(factorywager get NAME)` is exactly the value.
+"""Prints the value of an entry and nothing else, so `T=$(fw get NAME)` is exactly the value.
 
 With `--copy` the value goes to the clipboard instead.  The clipboard is emptied after 45 seconds if it still holds it.
 
@@ -153,7 +153,7 @@ def _delivered(session: Session, declaration: Declaration) -> ReadValue:
     if outcome.value is None:
         raise NotFoundError(
             f"{declaration.variable} is not required, and has no value",
-            hint=f"`factorywager set {declaration.variable}` stores one",
+            hint=f"`fw set {declaration.variable}` stores one",
         )
     ref = Ref(current.project(session).manifest.service, declaration.entry)
     return ReadValue(ref, outcome.value, outcome.source or "")

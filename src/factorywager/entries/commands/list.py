@@ -90,11 +90,9 @@ def run(session: Session, options: Options) -> Result[list[Listed]]:
         if (own := own_service(session)) is not None:
             notes.append(said_of(own))
         elif not options.all_writers and others(session):
-            notes.append(
-                "other programs have entries in it: --all-writers lists them, and `factorywager adopt` copies them"
-            )
+            notes.append("other programs have entries in it: --all-writers lists them, and `fw adopt` copies them")
         elif elsewhere(session):
-            notes.append("other services have entries: `factorywager list --all` lists them")
+            notes.append("other services have entries: `fw list --all` lists them")
     return Result(
         lambda: [_document(options, row) for row in rows],
         table=_table(options, rows, session.service) if rows else None,

@@ -4,7 +4,7 @@ Without VALUE, or with `-`, the value is read from standard input if that is a p
 dropped.  At a terminal a hidden prompt asks for the value; you can paste several lines.  At a terminal the command
 asks before it replaces another value, unless `--yes` is given.
 
-With `--generate`, the value is random, and VALUE can be its length: `factorywager set NAME --generate 24`.  A project's
+With `--generate`, the value is random, and VALUE can be its length: `fw set NAME --generate 24`.  A project's
 file can define its form.  `--show` prints it, and `--copy` copies it to the clipboard.
 
 In a project the value goes where the project looks for it, and NAME can be a variable: `run` then passes it to your

@@ -1,6 +1,6 @@
 """Revokes the credentials of runs that were killed.
 
-The next `factorywager run` that obtains a lease does this too.
+The next `fw run` that obtains a lease does this too.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Lists the credentials that were created for `factorywager run` and have not ended, without their values."""
+"""Lists the credentials that were created for `fw run` and have not ended, without their values."""
 
 from __future__ import annotations
 

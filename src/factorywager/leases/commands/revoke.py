@@ -1,6 +1,6 @@
 """Revokes credentials that were created for a run, even if the run is still going on; its command is not informed.
 
-`factorywager lease list` shows them.  Use `--forget` for a lease whose server will never answer again.
+`fw lease list` shows them.  Use `--forget` for a lease whose server will never answer again.
 """
 
 from __future__ import annotations
@@ -25,14 +25,14 @@ class Options(RehearsedOptions):
 
 def run(session: Session, options: Options) -> Result[LeasesRevoked]:
     if not options.leases:
-        raise ArgumentValueError("no lease is named", hint="`factorywager lease list` shows them")
+        raise ArgumentValueError("no lease is named", hint="`fw lease list` shows them")
     with register(session) as leases:
         every = session.run(leases.open())
         chosen: dict[str, Open] = {}
         for name in options.leases:
             found = named(every, name)
             if not found:
-                raise NotFoundError(f"there is no lease {name!r}", hint="`factorywager lease list` shows them")
+                raise NotFoundError(f"there is no lease {name!r}", hint="`fw lease list` shows them")
             chosen.update({each.identity: each for each in found})
         ended: list[tuple[Open, StoreError | None]] = []
         for journal in chosen.values():

@@ -58,9 +58,7 @@ def offer(session: Session, read: list[ValueFile]) -> list[ValueFile]:
         for changed in outcome.files:
             for line in (changed.path, *changed.difference()):
                 session.output.note(shown(line))
-        session.output.note(
-            f"{tool} asks the store from now on; `factorywager integrate {tool} --undo` takes that back"
-        )
+        session.output.note(f"{tool} asks the store from now on; `fw integrate {tool} --undo` takes that back")
         for line in asked(tool, outcome):
             session.output.note(line)
         if outcome.advice:
@@ -108,7 +106,7 @@ _READERS: Final = {
         "docker compose, Node, Bun and python-dotenv read a reference as the value",
     ),
     "shell": _Readers(
-        'programs get a reference from the shell, unless `factorywager run` starts them; NAME="$(factorywager get '
+        'programs get a reference from the shell, unless `fw run` starts them; NAME="$(factorywager get '
         'ENTRY)" asks the store each time',
         "programs get no value from the shell",
     ),
@@ -126,5 +124,5 @@ def warn_of_readers(output: Output, sources: Sequence[ValueFile], treatment: Tre
             what = readers.reference if treatment is Treatment.REPLACE else readers.blank
             if what is not None:
                 tool = tool_of(source)
-                instead = f"; `factorywager integrate {tool}` makes it ask the store instead" if tool else ""
+                instead = f"; `fw integrate {tool}` makes it ask the store instead" if tool else ""
                 output.warning(f"{source.given}: {what}{instead}")

@@ -101,7 +101,7 @@ class MigrateReport:
                 *([_several(self._choice.references, *_REFERENCES)] if self._choice.references else []),
                 *self._left_values(),
                 self._nothing(),
-                *(f"`factorywager import {quote_argument(file)}` moves the secrets of {file}" for file in self.others),
+                *(f"`fw import {quote_argument(file)}` moves the secrets of {file}" for file in self.others),
             ]
         elif failure is None and not self._dry_run:
             notes = list(self._afterwards())
@@ -181,7 +181,7 @@ class MigrateReport:
                     "FACTORYWAGER_STORE"
                 )
         if self.others:
-            yield f"`factorywager import FILE` moves the secrets of {' or '.join(self.others)}, too"
+            yield f"`fw import FILE` moves the secrets of {' or '.join(self.others)}, too"
         if plan is not None and not plan.moves:
             yield "every value is a reference already, or empty: nothing was changed"
         if journal is None and not self.tally.stored and plan is not None and plan.moves and self._given is not None:
@@ -201,7 +201,7 @@ class MigrateReport:
                 if committed is not None and any(each.encode(errors="surrogateescape") in committed for each in values):
                     found.append(source.given or "")
         if found:
-            yield f"git still has {', '.join(found)} with these values: `factorywager scan` shows which to replace"
+            yield f"git still has {', '.join(found)} with these values: `fw scan` shows which to replace"
 
     def _own_services(self) -> Sequence[str]:
         """The services in which commands look for entries from here; the manifest may have changed."""
@@ -235,15 +235,15 @@ class MigrateReport:
         if self._starting:
             return self._starting[0].command()
         if any(source.format is not None and source.format.name == "shell" for source in self._sources):
-            return "`factorywager run -- COMMAND` gives a program the values, from a new shell"
-        return "`factorywager get` and HybridConfig follow them, and other programs do not"
+            return "`fw run -- COMMAND` gives a program the values, from a new shell"
+        return "`fw get` and HybridConfig follow them, and other programs do not"
 
     def _reader(self) -> str:
         """The command that reads the store in the place of an empty value, as a clause."""
         if not self._starting:
             return "they must read the store"
         first = self._starting[0]
-        return first.command() if first.has_project else f"after `factorywager init`, {first.command()}"
+        return first.command() if first.has_project else f"after `fw init`, {first.command()}"
 
     def _back(self, journal: Journal[FileNote]) -> str:
         """The command that takes a migration back, from here."""

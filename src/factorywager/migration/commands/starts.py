@@ -96,10 +96,10 @@ class Starting(NamedTuple):
         if len(lines) > _MOST:
             yield f"  and {len(lines) - _MOST} more in the same way; --json has them all"
         if any(SERVED in each.line for each in lines[:_MOST]):
-            yield f"`factorywager env-file {SERVED}` serves that file while it runs"
+            yield f"`fw env-file {SERVED}` serves that file while it runs"
         if self.undeclared:
             names = ", ".join(self.undeclared)
-            yield f"the project's file does not declare {names}: `factorywager add {self.undeclared[0]}` does it"
+            yield f"the project's file does not declare {names}: `fw add {self.undeclared[0]}` does it"
 
     def document(self) -> list[StartToChange]:
         return [{"file": each.file, "within": each.within, "line": each.line} for each in self.edits]

@@ -76,7 +76,7 @@ def run(session: Session, options: Options) -> Result[Declared]:
     if options.default is not None and not options.public:
         raise ArgumentValueError(
             "--default is written into a file that is committed, so it is for values that are not secret",
-            hint="add --public, or store the value with `factorywager setup`",
+            hint="add --public, or store the value with `fw setup`",
         )
     project = current.project(session)
     file = nearest(os.path.realpath(os.curdir), project.root)

@@ -1,7 +1,7 @@
 """Allows this directory's project to start the commands that its files name, and to load values into your shell.
 
 Read the files first.  The permission is for their present content: any change, such as a pull, revokes it.  So does
-`factorywager deny`.
+`fw deny`.
 """
 
 from __future__ import annotations
@@ -38,8 +38,8 @@ def _in_shells(project: Project) -> str:
 
     names = visible(project.manifest, "shell")
     if names:
-        return f"a shell with the hook (`factorywager hook`) loads {', '.join(names)} here"
-    how = 'write `deliver = "shell"` into the variable\'s declaration, then run `factorywager allow` again'
+        return f"a shell with the hook (`fw hook`) loads {', '.join(names)} here"
+    how = 'write `deliver = "shell"` into the variable\'s declaration, then run `fw allow` again'
     return f"no variable is loaded into a shell; if one should be, {how}"
 
 

@@ -1,4 +1,4 @@
-"""Revokes the permission of `factorywager allow`: this project starts no commands and loads no values into a shell.
+"""Revokes the permission of `fw allow`: this project starts no commands and loads no values into a shell.
 
 A shell that has already loaded the values unloads them at its next prompt.
 """

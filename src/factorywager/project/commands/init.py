@@ -157,7 +157,7 @@ def _report(made: Initial, options: Options, inherited: Sequence[str]) -> Result
         for file in made.files:
             profile = profile_of(file)
             where = f" --service {quote_argument(f'{made.service or made.project}/{profile}')}" if profile else ""
-            notes.append(f"`factorywager migrate {quote_argument(file)}{where}` stores the secrets of {file}")
+            notes.append(f"`fw migrate {quote_argument(file)}{where}` stores the secrets of {file}")
     return Result(
         lambda: {
             "schema_version": 1,

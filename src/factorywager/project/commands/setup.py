@@ -239,7 +239,7 @@ class _Setup:
         try:
             self._resolver.require(outcomes, at_run=False)
         except FactoryWagerError as error:
-            error.hint = "`factorywager setup` asks again; `factorywager explain NAME` shows where each is looked for"
+            error.hint = "`fw setup` asks again; `fw explain NAME` shows where each is looked for"
             return error
         return None
 

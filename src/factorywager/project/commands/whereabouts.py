@@ -39,7 +39,7 @@ def advise(session: Session, error: NotFoundError) -> None:
         error.hint = f"did you mean {typed(same)}?"
     elif (theirs := next((each for each in others(session) if each.name == error.name), None)) is not None:
         entry = typed(Ref(theirs.service, theirs.name))
-        error.hint = f"{theirs.writer} has one: `factorywager adopt {entry}` copies it"
+        error.hint = f"{theirs.writer} has one: `fw adopt {entry}` copies it"
 
 
 def own_service(session: Session) -> str | None:

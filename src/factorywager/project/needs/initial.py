@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 _HEAD: Final = """\
 # The variables that this project's programs need.  Values are in the store and never here, so this file is committed.
-# `factorywager check` reports what is missing, `factorywager setup` asks for it.
+# `fw check` reports what is missing, `fw setup` asks for it.
 """
 _ODD: Final = re.compile(r"[^A-Za-z0-9_-]+")
 
@@ -106,7 +106,7 @@ def refuse_existing(directory: str) -> None:
         table = f"a table [{'.'.join(there.below)}] in " if there.below else ""
         raise ConflictError(
             f"{directory} has {table}{PYPROJECT if there.below else NAME} already",
-            hint="`factorywager add NAME` declares a variable, `factorywager check --code` shows what is missing",
+            hint="`fw add NAME` declares a variable, `fw check --code` shows what is missing",
         )
 
 

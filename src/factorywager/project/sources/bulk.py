@@ -50,7 +50,7 @@ def read_all(
         elif not may_reach(reference.ref):
             answer.failures[reference] = AccessDeniedError(
                 f"a reference leads to {reference.ref}, which is not the project's",
-                hint="review the project's files and variables, then run `factorywager allow`",
+                hint="review the project's files and variables, then run `fw allow`",
             )
         else:
             stores.setdefault(reference.provider, {}).setdefault(service, []).append(reference)

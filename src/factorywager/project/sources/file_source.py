@@ -13,7 +13,7 @@ from ..manifest.compiled import Declaration
 from .source import SourceAnswer
 
 _LONGEST: Final = 1 << 24  # bytes
-_HINT: Final = "open it with its own tool in a source of the kind command, or `factorywager migrate` what it holds"
+_HINT: Final = "open it with its own tool in a source of the kind command, or `fw migrate` what it holds"
 
 
 class FileSource:
@@ -81,7 +81,7 @@ class FileSource:
         if os.path.commonpath([real, root]) != root and not self._allowed():
             raise AccessDeniedError(
                 f"{self._path} is outside of the project",
-                hint="review the project's files, then run `factorywager allow`",
+                hint="review the project's files, then run `fw allow`",
             )
         return read_named(real, FileKind("a file of values", _LONGEST), deadline).raw
 

@@ -41,10 +41,10 @@ class LeaseSource:
     def read(self, wanted: Sequence[Declaration], deadline: Deadline) -> Flow[SourceAnswer]:
         if self._leases is None:
             yield from ()
-            return SourceAnswer({}, {}, {each.variable: "is obtained by `factorywager run` only" for each in wanted})
+            return SourceAnswer({}, {}, {each.variable: "is obtained by `fw run` only" for each in wanted})
         if not self._allowed():
             raise AccessDeniedError(
-                "the project's files may not obtain credentials", hint="review them, then run `factorywager allow`"
+                "the project's files may not obtain credentials", hint="review them, then run `fw allow`"
             )
         values = yield from self._leases.obtain(self._lease, deadline, self._auth)
         names = {each.variable: each.named_in(self.name) or _part(each, values) for each in wanted}

@@ -39,7 +39,7 @@ def opened(
     address, auth = said.get("address"), said.get("auth", {})
     if (address or auth) and not allowed():
         raise AccessDeniedError(
-            "the project's files may not choose a server or a login", hint="review them, then run `factorywager allow`"
+            "the project's files may not choose a server or a login", hint="review them, then run `fw allow`"
         )
     for key in auth:
         if key not in _LOGINS:

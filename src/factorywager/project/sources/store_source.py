@@ -134,7 +134,7 @@ class StoreSource:
         check_reachable(operations, service)
         if not self._may_reach(service):
             failures[declaration.variable] = AccessDeniedError(
-                f"{kept_as} is not the project's", hint="review the project's files, then run `factorywager allow`"
+                f"{kept_as} is not the project's", hint="review the project's files, then run `fw allow`"
             )
             return
         if reference is not None:

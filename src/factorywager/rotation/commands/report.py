@@ -77,7 +77,7 @@ def _read_secrets(session: Session, ref: Ref) -> dict[str, str]:
 
 
 def _edit(session: Session, ref: Ref) -> str:
-    return f"`factorywager edit {typed(ref)}{session.store_option}`"
+    return f"`fw edit {typed(ref)}{session.store_option}`"
 
 
 def note_of(session: Session, journal: Journal[Rotated], *, remind: bool = True) -> str:

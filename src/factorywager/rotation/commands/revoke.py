@@ -45,7 +45,7 @@ def run(session: Session, options: Options) -> Result[Revoked]:
     if not old:
         if not session.run(session.operations.exists(ref)):
             raise session.operations.missing(ref)
-        rotate = f"`factorywager rotate {words(session, ref)} --leaked` replaces the present one"
+        rotate = f"`fw rotate {words(session, ref)} --leaked` replaces the present one"
         return _result(session, ref, 0, f"no old value of {ref} is known to be valid still; {rotate}")
     if not options.dry_run and (other := find_other_copies(session)) is not None:
         other.warn(ref, deleted=not session.run(session.operations.exists(ref)))
@@ -84,7 +84,7 @@ def _ask(session: Session, ref: Ref, how: str, notes: list[str]) -> None:
             InteractionRequiredError,
             f"an old value may still be valid. {how}",
             ref,
-            hint=f"then run `factorywager revoke {words(session, ref)} --done`",
+            hint=f"then run `fw revoke {words(session, ref)} --done`",
         )
 
 

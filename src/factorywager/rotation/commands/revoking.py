@@ -189,5 +189,5 @@ def after_leak(session: Session, ref: Ref, at: str | None) -> list[str]:
         notes, left, how = [error.message], old, ""
     if left:
         then = f"{how} Then run" if how else "To try again, run"
-        notes.append(f"the old value works until it is revoked. {then} `factorywager revoke {words(session, ref)}`")
+        notes.append(f"the old value works until it is revoked. {then} `fw revoke {words(session, ref)}`")
     return notes

@@ -73,5 +73,5 @@ class ByHand:
         how = token.revoke if token else f"Remove it on {page}." if page else "Remove it where it was made."
         raise InteractionRequiredError(
             f"a value that is not needed any more is still valid. {how}",
-            hint=f"then `factorywager rotate --resume {typed(self._means.ref)}` checks that it is refused",
+            hint=f"then `fw rotate --resume {typed(self._means.ref)}` checks that it is refused",
         )

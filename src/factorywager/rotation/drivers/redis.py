@@ -25,7 +25,7 @@ OPTIONS: Final = server.OPTIONS
 _NOT_THERE: Final = "does not exist"  # a password that is to be removed
 _NO_FILE: Final = ("not configured to use an ACL file", "without a config file")
 _ELSEWHERE: Final = (
-    "change it where the server reads it at its start, then store it with `factorywager rotate NAME --driver by-hand`"
+    "change it where the server reads it at its start, then store it with `fw rotate NAME --driver by-hand`"
 )
 
 
@@ -108,7 +108,7 @@ class RedisUser(ServerDriver):
         ):
             raise ConflictError(
                 "the server is one of several, and each has passwords of its own: the others would refuse the new one",
-                hint="change it on each of them, then store it with `factorywager rotate NAME --driver by-hand`",
+                hint="change it on each of them, then store it with `fw rotate NAME --driver by-hand`",
             )
         if _acl_file(session):
             return

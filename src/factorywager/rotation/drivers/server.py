@@ -146,7 +146,7 @@ class ServerDriver(Generated):
             raise ArgumentValueError(
                 f"the server refuses the entry as a password; it may be a login of {unsure[0].login.user}",
                 hint=f"if it is, name the user (options=url={self.schemes[0]}://USER@HOST/…); if it is an outdated "
-                "password, replace it first: `factorywager set NAME --generate`",
+                "password, replace it first: `fw set NAME --generate`",
             )
 
     def _user_after(self, before: str) -> str | None:
@@ -285,7 +285,7 @@ class ServerDriver(Generated):
             others = [name for name, engines in ENGINES.items() for each in found if re.search(engines, each.engine)]
             raise ArgumentValueError(
                 f"the entry holds no password of a user of {self.schemes[0]}",
-                hint=f"it fits `--driver {others[0]}`" if others else "`factorywager edit NAME` shows and changes it",
+                hint=f"it fits `--driver {others[0]}`" if others else "`fw edit NAME` shows and changes it",
             )
         if len({access.login for access in wanted}) > 1:
             raise several(access.name for access in wanted)

@@ -49,7 +49,7 @@ def run(session: Session, options: Options) -> Result[None]:
     if sys.platform == "win32":
         raise PlatformError(
             "env-file is not supported on Windows, where a named pipe cannot be in a project's folder",
-            hint="start the program with `factorywager run -- COMMAND`; if it needs a file, "
+            hint="start the program with `fw run -- COMMAND`; if it needs a file, "
             'declare the value with `as = { file = "NAME" }`',
         )
     import signal

@@ -1,6 +1,6 @@
 """Prints the values of this directory's project in the syntax of a shell or another program.
 
-eval "$(factorywager export --secrets || echo exit 1)"                          in a script, which ends if this fails
+eval "$(fw export --secrets || echo exit 1)"                          in a script, which ends if this fails
 factorywager export --secrets --format dotenv > /run/user/1000/app.env          for programs that read only files
 
 Without `--secrets`, it prints only variables that the project's file declares with `secret = false`.  To print
@@ -118,8 +118,8 @@ def run(session: Session, options: Options) -> Result[dict[str, str] | ExportedA
 def nothing(manifest: Manifest) -> str:
     """The note for an output without variables."""
     if manifest.declarations:
-        return "no variable of the project has a value to write; `factorywager check` shows where it looks"
-    return "the project's file declares no variable; `factorywager add NAME` declares one"
+        return "no variable of the project has a value to write; `fw check` shows where it looks"
+    return "the project's file declares no variable; `fw add NAME` declares one"
 
 
 def _begin_delivery(session: Session, options: Options) -> Delivery | None:

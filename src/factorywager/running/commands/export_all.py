@@ -100,7 +100,7 @@ def _to_pass(session: Session) -> Result[Any]:
 def _entries(session: Session) -> Iterator[_Entry]:
     infos = session.run(session.operations.list())
     if not infos:
-        raise NotFoundError("the store has no entry", hint="`factorywager doctor` shows the other stores")
+        raise NotFoundError("the store has no entry", hint="`fw doctor` shows the other stores")
     for service in sorted({info.service for info in infos}):
         own = {info.name: info for info in infos if info.service == service}
         found = session.run(session.operations.get_readable(service, list(own)))

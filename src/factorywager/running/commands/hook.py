@@ -1,7 +1,7 @@
 """Prints the shell code that loads a project's values in its directory and unloads them elsewhere.
 
-eval "$(factorywager hook bash)"                                                in ~/.bashrc
-eval "$(factorywager hook zsh)"                                                 in ~/.zshrc
+eval "$(fw hook bash)"                                                in ~/.bashrc
+eval "$(fw hook zsh)"                                                 in ~/.zshrc
 factorywager hook fish | source                                                 in ~/.config/fish/config.fish
 factorywager hook powershell | Out-String | Invoke-Expression                   in $PROFILE
 factorywager hook direnv > ~/.config/direnv/lib/factorywager.sh                  once; then `use factorywager` in .envrc
@@ -9,7 +9,7 @@ mkdir $nu.user-autoload-dirs.0                                                  
 factorywager hook nushell | save -f ($nu.user-autoload-dirs.0 | path join factorywager.nu)
 
 It loads only variables that the project's file declares with `deliver = "shell"`, and only after you have run
-`factorywager allow`.  When you leave the directory, each variable gets its former value back, also in a shell that you
+`fw allow`.  When you leave the directory, each variable gets its former value back, also in a shell that you
 started within it.
 
 In PowerShell it also removes the built-in alias `fw` (Format-Wide), which hides this program.

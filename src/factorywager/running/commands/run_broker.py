@@ -239,7 +239,7 @@ class BrokeredRun:
         if left:
             verb, it, value = ("has", "it", "value") if len(left) == 1 else ("have", "them", "values")
             options = " ".join(f"--give {name}" for name in left)
-            added = f"`factorywager rule add {self._left_out[0]}` adds one, and " if self._left_out else ""
+            added = f"`fw rule add {self._left_out[0]}` adds one, and " if self._left_out else ""
             notes.append(
                 f"{program} does not get {_listed(left)}, which {verb} no rule: "
                 f"{added}`{options}` gives it the {value} itself"

@@ -36,18 +36,18 @@ def _text(project: Project | None) -> str:
         return "the command gets the placeholders that its caller has, because the broker has the values"
     got = "the command gets nothing from the store"
     if project is not None and project.manifest.declarations:
-        return f"none of the project's variables has a value, so {got}; `factorywager check` shows where it looks"
+        return f"none of the project's variables has a value, so {got}; `fw check` shows where it looks"
     if project is not None:
-        return f"the project's file declares no variable, so {got}; `factorywager add NAME` declares one"
+        return f"the project's file declares no variable, so {got}; `fw add NAME` declares one"
     from glob import glob
 
     file = next(filter(os.path.isfile, (".env", ".env.local")), None)
     if file is not None:
-        more = f"`factorywager import` moves the secrets of {file} there"
+        more = f"`fw import` moves the secrets of {file} there"
     elif apps := [path for pattern in _APPS for path in glob(pattern)]:
         more = f"`fw import` here adds the secrets of {os.path.dirname(min(apps))} and other apps"
     else:
-        more = "`factorywager init` begins a project, and `factorywager add NAME` declares what its programs need"
+        more = "`fw init` begins a project, and `fw add NAME` declares what its programs need"
     return f"there is no project file, so {got}; {more}"
 
 

@@ -21,7 +21,7 @@ _REPLACED: Final = re.compile(r"\$\{[^}:]*(?::-[^}]*)?\}")  # by python-dotenv (
 _EXPANDED: Final = re.compile(r"\$[\w{]|\\\$", re.ASCII)  # by Next, Vite or Bun
 
 _FOR_EXPANDERS: Final = "`--format dotenv-expand` writes a file for them"
-_ANYWHERE: Final = "`factorywager run` gives it to any program"
+_ANYWHERE: Final = "`fw run` gives it to any program"
 
 
 def _dotenv(values: Mapping[str, str]) -> str:

@@ -50,5 +50,5 @@ class Export(NamedTuple):
 
 def refused(variable: str, what: str, form: str, hint: str | None = None) -> ArgumentValueError:
     """The error for a value that a form cannot hold; it names the variable, and nothing of the value."""
-    hint = hint or f"leave it out with `--except {variable}`; `factorywager run` gives it to a program as it is"
+    hint = hint or f"leave it out with `--except {variable}`; `fw run` gives it to a program as it is"
     return ArgumentValueError(f"{variable}: {form} cannot hold {what}", hint=hint)

@@ -69,4 +69,4 @@ def left_out(names: Iterable[str], who: str) -> str:
     several = list(names)
     it, this = ("them", "these names") if len(several) > 1 else ("it", "this name")
     verb = "are" if len(several) > 1 else "is"
-    return f"{', '.join(several)} {verb} left out: {who} keeps {this} for itself; `factorywager run` can set {it}"
+    return f"{', '.join(several)} {verb} left out: {who} keeps {this} for itself; `fw run` can set {it}"

@@ -102,12 +102,12 @@ def summary(session: Session, report: Report) -> Iterator[str]:
     things = ", ".join(f"{_IN_WORDS.get(place, place)}: {number:,}" for place, number in report.searched.items())
     if report.searched and not report.values:
         session.output.warning(
-            "no value was searched for, so nothing was checked: `factorywager list --all` shows what the store holds"
+            "no value was searched for, so nothing was checked: `fw list --all` shows what the store holds"
         )
         return
     chosen = ("configuration", "not asked for", "excepted")
     unsearched = sum(left.why not in chosen and (left.is_secret or not left.is_replaced) for left in report.left_out)
-    partly = f", {unsearched:,} not searched for (`factorywager scan --staged` names them)" if unsearched else ""
+    partly = f", {unsearched:,} not searched for (`fw scan --staged` names them)" if unsearched else ""
     skipped = f", {len(report.skipped):,} skipped" if report.skipped else ""
     if report.searched.keys() == {"message"} and not report.findings and not skipped:
         return  # the line about what is staged stands above

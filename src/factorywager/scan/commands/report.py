@@ -72,11 +72,11 @@ def notes_of(session: Session, report: Report) -> Iterator[str]:
         if finding.revoke is not None:
             ends.add((_entries(finding) or f"the {finding.kind}", finding.revoke))
     for ref in sorted(seen)[:_MOST_NAMED]:
-        yield f"others may have seen {ref}: `factorywager rotate {words(session, ref)} --leaked` replaces it"
+        yield f"others may have seen {ref}: `fw rotate {words(session, ref)} --leaked` replaces it"
     for subject, sentence in sorted(ends):
         yield f"to revoke {subject}: {sentence}"
     for ref in sorted(replaced)[:_MOST_NAMED]:
-        yield f"an old value of {ref} may still be valid: `factorywager revoke {words(session, ref)}` ends it"
+        yield f"an old value of {ref} may still be valid: `fw revoke {words(session, ref)}` ends it"
     if report.findings and report.key_id is None:
         yield "the fingerprints are valid for this run only: they were made without the store's key"
     yield from _left_out(session, report)
@@ -132,14 +132,14 @@ def _left_out(session: Session, report: Report) -> Iterator[str]:
         elif why == FORGOTTEN:
             session.output.warning(
                 f"not searched for, because the store does not keep it: the leaked value of {named} (once it is "
-                f"revoked, run `factorywager revoke {words(session, entries[0].ref)}`)"
+                f"revoked, run `fw revoke {words(session, entries[0].ref)}`)"
             )
         elif why == CONFIGURATION_ONLY:
             yield f"not searched for, because it is configuration (--only NAME includes it): {named}"
     if report.earlier:
         yield "a server is asked for earlier values only with --earlier"
     if not report.values and report.needs_values:
-        session.output.warning("no value was searched for: `factorywager list --all` shows what the store holds")
+        session.output.warning("no value was searched for: `fw list --all` shows what the store holds")
 
 
 def count(number: int, noun: str) -> str:

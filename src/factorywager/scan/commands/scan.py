@@ -179,7 +179,7 @@ def _due_at_once(session: Session, report: Report) -> list[str]:
     if not wanted.isdisjoint(found):
         noted = {ref: where for ref, where in found.items() if ref in wanted}
         session.run(leaks.note(session.operations, noted, int(time.time())))
-        return [f"{ref} is due now (on_leak): `factorywager rotate --due` replaces it" for ref in sorted(noted)]
+        return [f"{ref} is due now (on_leak): `fw rotate --due` replaces it" for ref in sorted(noted)]
     return []
 
 

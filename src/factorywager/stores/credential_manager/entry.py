@@ -82,7 +82,7 @@ def value(credential: Credential) -> Secret:
         blob.wipe()
         raise CorruptError(
             "another program wrote this value, as UTF-16 (python-keyring, cmdkey and .NET do)",
-            hint="read it with the program that wrote it; `factorywager set` replaces it",
+            hint="read it with the program that wrote it; `fw set` replaces it",
             store=STORE,
         )
     return Secret.adopt(blob)

@@ -25,7 +25,7 @@ STORE: Final = "credential-manager"
 NOT_FOUND: Final = 1168  # ERROR_NOT_FOUND: there is no such credential, which is a result and not a failure
 
 SEALED_HINT: Final = (
-    "use the vault, which has no such limit: create it once with `factorywager vault init --mode sealed`, "
+    "use the vault, which has no such limit: create it once with `fw vault init --mode sealed`, "
     "then select it (FACTORYWAGER_STORE=vault)"
 )
 
@@ -102,7 +102,7 @@ _MEANINGS: Final[dict[int, _Meaning]] = {
     126: _MISSING,  # ERROR_MOD_NOT_FOUND
     127: _MISSING,  # ERROR_PROC_NOT_FOUND
     1460: _Meaning(  # ERROR_TIMEOUT
-        DeadlineError, "Windows did not answer in time", "try again; `factorywager doctor` examines the store"
+        DeadlineError, "Windows did not answer in time", "try again; `fw doctor` examines the store"
     ),
     13: _UNDECRYPTABLE,  # ERROR_INVALID_DATA
     0x80090003: _UNDECRYPTABLE,  # NTE_BAD_KEY

@@ -21,7 +21,7 @@ _SINT64: Final = 4  # kCFNumberSInt64Type
 _SEALED_HINT = (
     "macOS identifies a program by its signature: it asks once for every entry, and again after "
     "each update of this Python. "
-    "`factorywager vault init --mode sealed` keeps any number of secrets behind one entry"
+    "`fw vault init --mode sealed` keeps any number of secrets behind one entry"
 )
 _LIST_HINT = (
     "other programs, Bun among them, do not find the entries there; "

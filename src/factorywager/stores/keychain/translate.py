@@ -46,9 +46,9 @@ class Meaning(NamedTuple):
 
 _UNLOCK = "run `security unlock-keychain` first (over SSH it asks for the login password)"
 _ALLOW = "choose Always Allow in the dialog, or allow this Python in Keychain Access, under the entry's Access Control"
-_SEALED = "use the vault's sealed mode (`factorywager vault init --mode sealed`), which needs one entry only"
+_SEALED = "use the vault's sealed mode (`fw vault init --mode sealed`), which needs one entry only"
 _DELETE = "delete it in Keychain Access, or with `security delete-generic-password -s SERVICE -a NAME`"
-_REPORT = "please report it, with what `factorywager doctor` shows"
+_REPORT = "please report it, with what `fw doctor` shows"
 _REPAIR = "open the keychain in Keychain Access; restore a damaged one from a backup"
 _CREATE = (
     "log in at the Mac's screen once, or choose one with `security default-keychain -s`; or use the vault "
@@ -97,7 +97,7 @@ MEANINGS: Final[dict[int, Meaning]] = {
     -25316: Meaning(CorruptError, "the entry's value cannot be retrieved", _REPAIR),
     -34: Meaning(StorageFullError, "the disk is full", "free some space; nothing was changed"),
     # entries
-    ITEM_NOT_FOUND: Meaning(NotFoundError, "the Keychain has no such entry", "`factorywager list` shows the entries"),
+    ITEM_NOT_FOUND: Meaning(NotFoundError, "the Keychain has no such entry", "`fw list` shows the entries"),
     -25304: Meaning(NotFoundError, "the entry is gone", "another program is deleting it; try again"),
     DUPLICATE_ITEM: Meaning(
         ConflictError, "the Keychain already has this entry", "another program is writing it; try again"
@@ -144,7 +144,7 @@ def translate(status: int, text: str = "", *, silent: bool = False) -> StoreErro
     if meaning is None:
         words = text.rstrip(".")
         message = (words[:1].lower() + words[1:]) or "the Keychain reported an error"
-        return PlatformError(message, hint="`factorywager doctor` examines the store", store=STORE, native=status)
+        return PlatformError(message, hint="`fw doctor` examines the store", store=STORE, native=status)
     error = meaning.error(meaning.message, hint=meaning.hint, store=STORE, native=status)
     if status in _FOR_NOW and isinstance(error, UnavailableError):
         error.absent = False

@@ -100,7 +100,7 @@ def converse(
                         raise
                     raise PlatformError(
                         "the daemon lost the session twice in a row",
-                        hint="try again; `factorywager doctor` examines the store",
+                        hint="try again; `fw doctor` examines the store",
                         store=STORE,
                         native=str(error),
                     ) from None

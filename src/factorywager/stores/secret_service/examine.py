@@ -28,9 +28,7 @@ def examine(links: SessionLinks, terms: Terms) -> Flow[list[Diagnosis]]:
     except FactoryWagerError as error:
         findings.append(Diagnosis("problem", "secret service", error.message, error.hint))
     except (StaleSessionError, VanishedError) as error:
-        findings.append(
-            Diagnosis("problem", "secret service", f"the daemon answered {error}", "run `factorywager doctor` again")
-        )
+        findings.append(Diagnosis("problem", "secret service", f"the daemon answered {error}", "run `fw doctor` again"))
     return findings
 
 

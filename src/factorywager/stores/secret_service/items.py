@@ -174,7 +174,7 @@ def read_entry(conversation: Conversation, ref: Ref, paths: Sequence[str], since
     if not agree:
         raise AmbiguousError(
             f"{len(paths)} items match and have different values",
-            hint="store the right value again: `factorywager set` removes the others in the default collection",
+            hint="store the right value again: `fw set` removes the others in the default collection",
             store=STORE,
         )
     return first
@@ -228,7 +228,7 @@ def _explain(conversation: Conversation, path: str) -> Flow[CorruptError]:
         )
     return CorruptError(
         f"the value is lost: {conversation.link.daemon.product} ended before it wrote the value to its file",
-        hint="store the value again with `factorywager set`, or delete the entry",
+        hint="store the value again with `fw set`, or delete the entry",
         store=STORE,
     )
 

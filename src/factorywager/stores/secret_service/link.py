@@ -251,7 +251,7 @@ def _connect(deadline: Deadline) -> Flow[SessionLink]:
         life.on("failed")
         bus.close()
         if isinstance(error, ValueError):
-            raise PlatformError(str(error), hint="`factorywager doctor` examines the store", store=STORE) from None
+            raise PlatformError(str(error), hint="`fw doctor` examines the store", store=STORE) from None
         raise
 
 

@@ -102,9 +102,7 @@ def translate(name: str, text: str) -> FactoryWagerError:  # noqa: PLR0911 - a t
         # It is installed, and may hold the user's entries: a reason to repair it, not to write elsewhere.
         return UnavailableError.for_now("the secret service could not be started", hint=_START_HINT, store=STORE)
     if name in _SLOW:
-        return DeadlineError(
-            "the daemon did not answer", hint="run `factorywager doctor` to see whether it hangs", store=STORE
-        )
+        return DeadlineError("the daemon did not answer", hint="run `fw doctor` to see whether it hangs", store=STORE)
     if name in ("org.freedesktop.DBus.Error.AccessDenied", "org.freedesktop.DBus.Error.AuthFailed"):
         return AccessDeniedError(
             "the session bus does not let this program talk to the secret service",
@@ -115,7 +113,7 @@ def translate(name: str, text: str) -> FactoryWagerError:  # noqa: PLR0911 - a t
         return StorageFullError("the daemon is out of memory", hint="restart the keyring daemon", store=STORE)
     return PlatformError(
         (text[:1].lower() + text[1:]) or "the daemon reported an error",
-        hint="`factorywager doctor` examines the store",
+        hint="`fw doctor` examines the store",
         store=STORE,
         native=name,
     )

@@ -223,7 +223,7 @@ class TeamAccess:
         if key is None:
             raise NotFoundError(
                 "you have no key for teams yet",
-                hint="`factorywager team key` makes one; a member then adds it with `factorywager team add`",
+                hint="`fw team key` makes one; a member then adds it with `fw team add`",
                 store=STORE,
             )
         return identity_of(key, f"the entry {IDENTITY} of the {store.name} store")
@@ -273,7 +273,7 @@ class TeamAccess:
             raise ConflictError(
                 f"{path} {_EARLIER}, who could read what is stored there",
                 hint=f"take the present one from its branch (`git checkout BRANCH -- {FILE}`); or, to go on with this "
-                f"one, run `factorywager delete --internal {typed(_of_team(path))}`",
+                f"one, run `fw delete --internal {typed(_of_team(path))}`",
                 store=STORE,
             )
         return opened
@@ -333,7 +333,7 @@ def _keys(book: Book, identity: TeamIdentity) -> Mapping[str, LockedBuffer]:
             raise error
         raise AccessDeniedError(
             "you are not a member of this team",
-            hint="`factorywager team key` prints your public key, which a member adds with `factorywager team add`",
+            hint="`fw team key` prints your public key, which a member adds with `fw team add`",
             store=STORE,
         )
     found = sorted(map(unenclosed, texts), key=len)
@@ -360,6 +360,6 @@ def _before(path: str) -> Ref:
 def _strange_key(path: str) -> AuthenticationError:
     return AuthenticationError(
         "the team's key was made without the previous one: this file may have been replaced",
-        hint=f"ask the members; to trust it, run `factorywager delete --internal {typed(_of_team(path))}`",
+        hint=f"ask the members; to trust it, run `fw delete --internal {typed(_of_team(path))}`",
         store=STORE,
     )

@@ -81,7 +81,7 @@ class TeamAdmin:
         if self._access.exists:
             raise ConflictError(
                 f"there is a team already: {self._access.path}",
-                hint="a member adds you with `factorywager team add`; or begin another team elsewhere "
+                hint="a member adds you with `fw team add`; or begin another team elsewhere "
                 "(FACTORYWAGER_STORE=team://PATH)",
                 store=STORE,
             )
@@ -116,7 +116,7 @@ class TeamAdmin:
             other = next((each for each, line in members.items() if line.public == public), None)
             if other is not None:
                 raise ConflictError(
-                    f"{other} has this key already", hint="`factorywager team list` shows the members", store=STORE
+                    f"{other} has this key already", hint="`fw team list` shows the members", store=STORE
                 )
             line = opened.replacing(TeamLine((name,), public=public))
             return enveloped(_recorded(opened.book, line), opened.keys.values(), [*members.values(), line]), None
@@ -134,9 +134,7 @@ class TeamAdmin:
         def change(opened: OpenTeam) -> tuple[Book, None]:
             members = opened.members()
             if members.pop(name, None) is None:
-                raise NotFoundError(
-                    f"{name} is not a member", hint="`factorywager team list` shows who is", store=STORE
-                )
+                raise NotFoundError(f"{name} is not a member", hint="`fw team list` shows who is", store=STORE)
             if not members:
                 raise ArgumentValueError(
                     "this would leave no member who can read the secrets", hint="add another member first", store=STORE
@@ -144,7 +142,7 @@ class TeamAdmin:
             if name == opened.me():  # who makes the new key could keep it
                 raise ArgumentValueError(
                     "you cannot remove yourself from a team, because you would create its new key",
-                    hint=f"another member runs `factorywager team remove {name}`",
+                    hint=f"another member runs `fw team remove {name}`",
                     store=STORE,
                 )
             return _rekeyed(opened, name), None
@@ -160,7 +158,7 @@ class TeamAdmin:
         if committed is None and not self._access.exists:
             raise UnavailableError(
                 f"there is no {FILE} in this directory or above, nor in git's last commit",
-                hint="`factorywager team init NAME` begins a team",
+                hint="`fw team init NAME` begins a team",
                 store=STORE,
             )
         if self._rehearses:
@@ -183,7 +181,7 @@ class TeamAdmin:
         if not lines:
             raise NotFoundError(
                 f"no value of this entry is by {name}",
-                hint="`factorywager team list` shows whose there are",
+                hint="`fw team list` shows whose there are",
                 store=STORE,
                 service=ref.service,
                 name=ref.name,

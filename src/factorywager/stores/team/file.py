@@ -195,7 +195,7 @@ def names_in(raw: bytes) -> Names | None:
 
 def damage(message: str) -> CorruptError:
     """The error for something in the file that cannot be read."""
-    hint = f"`factorywager team repair` takes it from git's last commit; `git log -p {FILE}` has the earlier ones"
+    hint = f"`fw team repair` takes it from git's last commit; `git log -p {FILE}` has the earlier ones"
     return CorruptError(message, hint=hint, store=STORE)
 
 

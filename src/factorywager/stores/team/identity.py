@@ -68,7 +68,7 @@ def identity_of(key: Secret, where: str) -> TeamIdentity:
     except (age.IdentityError, ValueError, TypeError):  # TypeError: what `cryptography` raises for want of a passphrase
         raise AuthenticationError(
             f"{where} is neither an age key nor an SSH key (Ed25519 or RSA) without a passphrase",
-            hint="`factorywager team key` makes a key of its own, which your store keeps",
+            hint="`fw team key` makes a key of its own, which your store keeps",
             store=STORE,
         ) from None
 
@@ -111,7 +111,7 @@ def _recipient(public: str) -> Any:
     except (age.RecipientError, ValueError):
         raise ArgumentValueError(
             "this is not the public key of a member",
-            hint="expected age1… (of no plugin), ssh-ed25519 … or ssh-rsa …; `factorywager team key` prints one",
+            hint="expected age1… (of no plugin), ssh-ed25519 … or ssh-rsa …; `fw team key` prints one",
         ) from None
 
 

@@ -56,7 +56,7 @@ class OpenTeam(NamedTuple):
         if line.key not in self.keys and len(self.book.envelopes) > 1:
             raise AccessDeniedError(
                 "the team has a key that you were not given: a member has removed you, or did not know of you",
-                hint="a member adds you with `factorywager team add`",
+                hint="a member adds you with `fw team add`",
                 store=STORE,
             )
         return unseal(line, self.keys.get(line.key))

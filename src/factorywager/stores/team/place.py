@@ -56,7 +56,7 @@ def read(path: str) -> bytes:
     if raw is None:
         raise UnavailableError(
             f"there is no {FILE} in this directory or above",
-            hint="`factorywager team repair` takes a lost one from git's last commit, `factorywager team init NAME` "
+            hint="`fw team repair` takes a lost one from git's last commit, `fw team init NAME` "
             "begins a team; or name another place (FACTORYWAGER_STORE=team://PATH)",
             store=STORE,
         )

@@ -244,7 +244,7 @@ def _entry(opened: OpenTeam, ref: Ref) -> TeamLine | None:
     what = "changed at the same time by" if len(lines) > 1 else "written with a key from before a member left, by"
     raise ConflictError(
         f"this entry was {what} {by}",
-        hint=f"`factorywager team choose {ref.name} MEMBER` takes one member's value; setting it anew does too",
+        hint=f"`fw team choose {ref.name} MEMBER` takes one member's value; setting it anew does too",
         store=STORE,
         service=ref.service,
         name=ref.name,

@@ -163,21 +163,19 @@ class VaultAdmin:
         if header.mode is not Mode.PASSPHRASE:
             raise ConflictError(
                 f"the vault has no passphrase (its key mode is {header.mode})",
-                hint="`factorywager vault rekey --mode passphrase` changes that",
+                hint="`fw vault rekey --mode passphrase` changes that",
                 store=STORE,
             )
         return header
 
     def _none(self) -> NotFoundError:
-        return NotFoundError(
-            f"there is no vault in {self._access.home.path}", hint="run `factorywager vault init`", store=STORE
-        )
+        return NotFoundError(f"there is no vault in {self._access.home.path}", hint="run `fw vault init`", store=STORE)
 
 
 def already_there(path: str) -> ConflictError:
     return ConflictError(
         f"there is already a vault in {path}",
-        hint="`factorywager vault rekey` changes its key and its mode",
+        hint="`fw vault rekey` changes its key and its mode",
         store=STORE,
     )
 

@@ -31,7 +31,7 @@ def examine(access: VaultAccess, terms: Terms) -> Flow[list[Diagnosis]]:
             hint = "remove it once everything is there again"
             findings.append(Diagnosis("note", "damaged files", f"{aside} has what a repair has replaced", hint))
         if not status.exists:
-            findings.append(Diagnosis("ok", "vault", "there is none yet", "the first `factorywager set` makes one"))
+            findings.append(Diagnosis("ok", "vault", "there is none yet", "the first `fw set` makes one"))
             return findings
         findings.append(Diagnosis("ok", "key mode", str(status.mode)))
         # reading the header has checked the directory, opening checks the other files
@@ -85,5 +85,5 @@ def remedy(lost: Lost) -> str:
     """The hint for an entry whose value is lost."""
     entry = typed(lost.ref)
     if lost.versions:
-        return f"`factorywager restore --store vault {entry} {max(lost.versions)}` takes the value before"
-    return f"`factorywager set --store vault {entry}` sets it again"
+        return f"`fw restore --store vault {entry} {max(lost.versions)}` takes the value before"
+    return f"`fw set --store vault {entry}` sets it again"

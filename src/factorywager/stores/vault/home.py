@@ -200,7 +200,7 @@ class Home:
                 return CorruptError(
                     f"{self.file(_HEADER)} is missing, and {name} cannot be opened without it",
                     hint="restore vault.header from a copy of this directory; if there is none, "
-                    "`factorywager vault repair --start-anew` moves the rest aside",
+                    "`fw vault repair --start-anew` moves the rest aside",
                     store=STORE,
                 )
         return None
@@ -322,7 +322,7 @@ def read_key_file(path: str) -> LockedBuffer | None:
             raise CorruptError(
                 f"{path} holds {found.st_size} bytes, and a key has {KEY_BYTES}",
                 hint="restore the key file from a backup, because nothing else opens the vault; if there is none, "
-                "`factorywager vault repair --start-anew` moves the rest aside",
+                "`fw vault repair --start-anew` moves the rest aside",
                 store=STORE,
             )
         key.shrink(KEY_BYTES)

@@ -73,7 +73,7 @@ def require_linux() -> None:
     if sys.platform != "linux":
         raise UnavailableError(
             "keeping the vault unlocked needs Linux's kernel keyring, which this system does not have",
-            hint="to avoid the passphrase prompt, keep the key in the system's keyring with `factorywager vault rekey "
+            hint="to avoid the passphrase prompt, keep the key in the system's keyring with `fw vault rekey "
             "--mode sealed`, or set FACTORYWAGER_VAULT_PASSPHRASE_FILE",
             store=STORE,
         )

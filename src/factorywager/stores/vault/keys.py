@@ -254,13 +254,13 @@ class VaultKeys:
             raise NotFoundError(
                 f"the vault's key file {paths[0]} is missing",
                 hint="restore it from a backup, or set FACTORYWAGER_VAULT_KEY_FILE to its new path; if it is lost, "
-                "`factorywager vault repair --start-anew` begins an empty vault",
+                "`fw vault repair --start-anew` begins an empty vault",
                 store=STORE,
             )
         raise AuthenticationError(
             f"the key file {paths[0]} does not open this vault",
             hint=f"the vault names {recorded} as its key file; if that is yours, FACTORYWAGER_VAULT_KEY_FILE can "
-            "name it; if the key is lost, `factorywager vault repair --start-anew` begins an empty vault",
+            "name it; if the key is lost, `fw vault repair --start-anew` begins an empty vault",
             store=STORE,
         )
 
@@ -278,7 +278,7 @@ class VaultKeys:
         if passphrase is None and self._ask is not None and terms.interactive:
             passphrase = self._ask()
         if passphrase is None:
-            step = "`factorywager vault unlock`" if sys.platform == "linux" else "this in a terminal, which asks for it"
+            step = "`fw vault unlock`" if sys.platform == "linux" else "this in a terminal, which asks for it"
             raise LockedError(
                 "the vault is locked with a passphrase",
                 hint=f"run {step}, or set FACTORYWAGER_VAULT_PASSPHRASE_FILE",
@@ -314,7 +314,7 @@ class VaultKeys:
                 passphrase.wipe()
                 raise ConflictError(
                     "the new passphrase is the present one, so all who know it could still open the vault",
-                    hint="choose another; `factorywager vault rekey --new-passphrase-file PATH` reads it from a file",
+                    hint="choose another; `fw vault rekey --new-passphrase-file PATH` reads it from a file",
                     store=STORE,
                 )
         header = header._replace(salt=os.urandom(_SALT_BYTES))
@@ -386,7 +386,7 @@ def _opens(header: Header, key: LockedBuffer) -> bool:
 def _not_new(path: str) -> ConflictError:
     return ConflictError(
         f"there is a file {path} already, and a rekey makes a new key: copies of the present one may have leaked",
-        hint="`factorywager vault rekey --new-key-file PATH` makes it at a path where there is nothing yet",
+        hint="`fw vault rekey --new-key-file PATH` makes it at a path where there is nothing yet",
         store=STORE,
     )
 

@@ -21,8 +21,8 @@ from ...transports.files.descriptor import Failures
 from ...transports.files.private import denial
 from .wire import STORE
 
-REPAIR = "`factorywager vault repair` saves what can be read, and names the rest"
-_LOOK_HINT = "run `factorywager doctor`"
+REPAIR = "`fw vault repair` saves what can be read, and names the rest"
+_LOOK_HINT = "run `fw doctor`"
 _BUSY_HINT = "another process is writing to it; try again, or raise the limit (timeout=)"
 
 FAILURES = Failures(
@@ -77,7 +77,7 @@ def translate(error: Exception, path: str, number: int = 0) -> StoreError:  # no
             return _from_number(denial(path), path)
         case "CantOpenError":
             return UnavailableError(
-                f"{path} cannot be opened", hint="run `factorywager doctor` to see what is there", store=STORE
+                f"{path} cannot be opened", hint="run `fw doctor` to see what is there", store=STORE
             )
         case "TooBigError":
             return TooLongError(

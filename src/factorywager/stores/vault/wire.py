@@ -127,7 +127,7 @@ def decode_header(data: bytes) -> Header:
         raise CorruptError(
             "the vault's header is damaged",
             hint="restore vault.header from a copy of its directory; if there is none, "
-            "`factorywager vault repair --start-anew` moves the rest aside",
+            "`fw vault repair --start-anew` moves the rest aside",
             store=STORE,
         ) from None
 
@@ -371,7 +371,7 @@ class Sealer:
             value.wipe()
             raise CorruptError(
                 "the stored value is damaged, or belongs to another entry",
-                hint="set it again, or take it from a backup: `factorywager vault restore FILE`",
+                hint="set it again, or take it from a backup: `fw vault restore FILE`",
                 store=STORE,
                 service=ref.service,
                 name=ref.name,

@@ -1,7 +1,7 @@
 """Brings your store and another one in step: pulls the changes there, and pushes the changes here.
 
 An entry that has changed on both sides is a conflict and stays as it is on both.  Deletions are carried over only
-with `--prune`, or if the project's file allows it.  The next run continues an interrupted one, and `factorywager sync
+with `--prune`, or if the project's file allows it.  The next run continues an interrupted one, and `fw sync
 undo` reverses the latest.
 """
 
@@ -32,7 +32,7 @@ FORMAT: Final = StoredFormat("the plan", 1)
 class Options(SyncOptions):
     EXCLUSIVE = tuple(("plan", name) for name in ALWAYS._fields)
 
-    plan: str | None = option("--plan", "FILE", "carry out exactly this plan, from `factorywager sync plan --save`")
+    plan: str | None = option("--plan", "FILE", "carry out exactly this plan, from `fw sync plan --save`")
     yes: bool = flag("--yes", "-y", help="do not ask")
 
 
@@ -83,6 +83,4 @@ def _plan(path: str, timeout: float) -> tuple[str, Consent]:
         FORMAT.checked(said.get("format"))
         return str(said["seal"]), Consent(**said["allowed"])
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError, CorruptError):
-        raise ArgumentValueError(
-            f"{path} is not a plan", hint="`factorywager sync plan --save FILE` writes one"
-        ) from None
+        raise ArgumentValueError(f"{path} is not a plan", hint="`fw sync plan --save FILE` writes one") from None

@@ -1,7 +1,7 @@
 """Shows the changes that would bring your store and another one in step, and makes none of them.
 
 The project's file names the other store, in `[sync.NAME]`.  Only values that have changed since the last run are
-read.  `--save` writes the plan to a file, without values; `factorywager sync apply --plan` carries it out later, and
+read.  `--save` writes the plan to a file, without values; `fw sync apply --plan` carries it out later, and
 refuses if anything has changed in between.
 """
 

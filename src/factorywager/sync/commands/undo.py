@@ -1,4 +1,4 @@
-"""Reverses the latest run of `factorywager sync apply`, on both sides, for up to 30 days.
+"""Reverses the latest run of `fw sync apply`, on both sides, for up to 30 days.
 
 It reports when that run began.  An entry that has changed since then stays as it is.
 """

@@ -1,6 +1,6 @@
 """Pulls changes from another store until Ctrl-C; with `--push` it also pushes the changes made here.
 
-It treats deletions and conflicts as `factorywager sync apply` does.  If the other store cannot be reached, it tries
+It treats deletions and conflicts as `fw sync apply` does.  If the other store cannot be reached, it tries
 again.  With `--json` it prints one document a line, each time something has changed.
 """
 

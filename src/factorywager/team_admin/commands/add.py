@@ -1,6 +1,6 @@
 """Gives a new member access to the team's file, to read and to write.
 
-KEY is the output of `factorywager team key` on the new member's machine, another age key, or an SSH key (Ed25519 or
+KEY is the output of `fw team key` on the new member's machine, another age key, or an SSH key (Ed25519 or
 RSA).
 """
 

@@ -1,6 +1,6 @@
 """Resolves a conflict between two members' values of an entry: keeps the value of MEMBER.
 
-Until then, reading the entry is an error.  `factorywager set` resolves the conflict too, with a new value.
+Until then, reading the entry is an error.  `fw set` resolves the conflict too, with a new value.
 """
 
 from __future__ import annotations
@@ -28,9 +28,7 @@ def run(session: Session, options: Options) -> Result[Stored]:
     session.run(team.choose(ref, options.member))
     notes = [f"{options.done('kept', 'keep')} the value of {ref} by {options.member}"]
     if ref in exposed:
-        notes.append(
-            f"a former member could read it: `factorywager rotate --store team {typed(ref)} --leaked` replaces it"
-        )
+        notes.append(f"a former member could read it: `fw rotate --store team {typed(ref)} --leaked` replaces it")
     return Result(
         lambda: {
             "service": ref.service,

@@ -1,7 +1,7 @@
 """Creates a team's file, `factorywager.team`, in the current directory.  At first only you can read it.
 
 A project's file beside it gets the lines that let `run`, `check` and `setup` read it.  Commit both.
-`factorywager team add` gives others access, and `--store team` works with its entries.
+`fw team add` gives others access, and `--store team` works with its entries.
 """
 
 from __future__ import annotations
@@ -47,12 +47,12 @@ def _connect(session: Session, options: Options) -> Iterator[str]:
             Trust().allow(current.project_of(session, session.settings.profiles))
     except NotFoundError:
         if os.path.lexists(".env"):
-            yield "`factorywager import --store team` moves the secrets of .env there"
+            yield "`fw import --store team` moves the secrets of .env there"
         else:
-            yield "`factorywager init` makes a project's file that reads it"
+            yield "`fw init` makes a project's file that reads it"
     except FactoryWagerError as error:  # the team is there, and its name must not be given again
         yield f"the project does not read it yet: {error}{f'; {error.hint}' if error.hint else ''}"
     else:
         yield f"{options.done('changed', 'change')} {changed}: the project reads the team's file, too"
         if not options.dry_run:
-            yield "`factorywager allow` and `factorywager sync apply` copy the project's values there"
+            yield "`fw allow` and `fw sync apply` copy the project's values there"

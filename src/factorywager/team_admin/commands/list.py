@@ -32,10 +32,10 @@ def shown(session: Session, note: str | None = None) -> Result[TeamShown]:
     rows += [("left", line.names[0], line.at[:10], "-") for line in team.former]
     rows += [("to rotate", str(ref), "-", "a former member could read it") for ref in team.exposed]
     rows += [("conflict", str(ref), "-", f"changed by {' and '.join(by)}") for ref, by in team.conflicts]
-    rows += [("damaged", each, "-", "`factorywager team repair` takes it from git") for each in team.damaged]
+    rows += [("damaged", each, "-", "`fw team repair` takes it from git") for each in team.damaged]
     notes = [] if note is None else [note]
     if team.exposed:
-        notes.append("`factorywager rotate --store team NAME --leaked` puts a new value in the place of such a one")
+        notes.append("`fw rotate --store team NAME --leaked` puts a new value in the place of such a one")
     return Result(lambda: _document(session, team), table=Table(("STATE", "NAME", "SINCE", "DETAIL"), rows), note=notes)
 
 

@@ -1,7 +1,7 @@
 """Removes a member from the team, and encrypts everything again for the others.
 
 The former member keeps every value that was readable so far, also through git's history.  The command lists these
-values.  Replace each of them at the server that accepts it (`factorywager rotate`).
+values.  Replace each of them at the server that accepts it (`fw rotate`).
 """
 
 from __future__ import annotations

@@ -4,7 +4,7 @@ PLACE is a host, a URL or a profile, for programs that know several.  Credential
 plain text for these places move to the store.  The program has to get each of them from there; otherwise nothing
 changes.  `--undo` restores the files.
 
-claude, codex and cursor are set up for this directory's project: they get `factorywager mcp`, and no values.
+claude, codex and cursor are set up for this directory's project: they get `fw mcp`, and no values.
 """
 
 from __future__ import annotations
@@ -45,9 +45,7 @@ def run(session: Session, options: Options) -> Result[Integrated | list[Integrab
         return _listed(session)
     tool = options.tool
     if tool not in (*SET_UP, *AGENTS):
-        raise ArgumentValueError(
-            f"expected a program: {', '.join((*SET_UP, *AGENTS))}", hint="`factorywager integrate --list`"
-        )
+        raise ArgumentValueError(f"expected a program: {', '.join((*SET_UP, *AGENTS))}", hint="`fw integrate --list`")
     if options.service is not None:
         raise ArgumentValueError(
             "the program's entries are in the service com.factorywager.helpers",

@@ -112,7 +112,7 @@ def check_server(environment: Mapping[str, str]) -> Flow[None]:
         raise UnavailableError(f"the MCP server does not start: {program} lacks the extra `agents`", hint=hint[1])
     raise PlatformError(
         f"the MCP server does not start: `{program} mcp` exited with status {finished.status}",
-        hint="run `factorywager mcp` to see the reason",
+        hint="run `fw mcp` to see the reason",
     )
 
 

@@ -100,7 +100,7 @@ class Asking:
             )
         raise PlatformError(
             f"{self._tool} did not get {said(login)} from the store, so nothing was changed: {why}",
-            hint=call.hint or "correct that, then run this again; `factorywager doctor` examines the store",
+            hint=call.hint or "correct that, then run this again; `fw doctor` examines the store",
         )
 
     def _found(self, call: LoginCall) -> str | None:

@@ -48,7 +48,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     if added and document.get("credsStore") not in (None, "", _OWN):
         advice = (
             f"docker no longer asks {document['credsStore']} (credsStore) for {', '.join(added)}. If you were logged "
-            "in there, run `docker login` again for each. To go back, run `factorywager integrate docker --undo`"
+            "in there, run `docker login` again for each. To go back, run `fw integrate docker --undo`"
         )
     document["credHelpers"] = helpers
     return ToolChange((written_json(document, texts[0]),), values, advice=advice)

@@ -29,7 +29,7 @@ _NEEDS_QUOTES: Final = re.compile(r"[#;]|^\s|\s$")
 _URL: Final = re.compile(r'[a-z][a-z0-9+.-]*://[^\s"\\]+')
 _NO_GIT: Final = (
     "git is not in PATH, so its other credential helpers could not be listed. git no longer asks any that it had; "
-    "to go back, run `factorywager integrate git --undo`"
+    "to go back, run `fw integrate git --undo`"
 )
 
 

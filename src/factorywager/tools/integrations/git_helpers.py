@@ -64,7 +64,7 @@ def describe_disabled(helpers: Sequence[GitSetting]) -> str:
     return (
         f"git no longer asks {_describe(helpers)}, and will prompt for logins that are only there. To copy a login to "
         f"the store, fetch or push once with the old helper: `git -c credential.helper={value} push`. To go back, run "
-        "`factorywager integrate git --undo`"
+        "`fw integrate git --undo`"
     )
 
 

@@ -36,9 +36,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     document = json_object(texts[0], paths[0])
     if document.get("type") != "external_account":
         error = taken(paths[0], f"google-auth asks no program for an account of the type {document.get('type')}")
-        error.hint = (
-            "declare the file in factorywager.toml (`as`), and `factorywager run` gives it to programs in memory"
-        )
+        error.hint = "declare the file in factorywager.toml (`as`), and `fw run` gives it to programs in memory"
         raise error
     name = places[0] if places else "default"
     command = f"{shlex.quote(use_slashes(program))} helper google {shlex.quote(name)}"

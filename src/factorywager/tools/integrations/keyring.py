@@ -78,7 +78,7 @@ def without_passwords(
         said = line[: comment.start()] if comment else line
         if _REFERENCE.search(said):
             error = taken(path, "it has a reference in the place of a URL")
-            error.hint = f"run `factorywager migrate --undo {quote_argument(path)}`, then this again"
+            error.hint = f"run `fw migrate --undo {quote_argument(path)}`, then this again"
             raise error
         for scheme, user, password, host, rest in _LOGIN.findall(said):
             found.setdefault((host, unquote(user)), {})[asked(f"{scheme}{host}{rest}")] = unquote(password)

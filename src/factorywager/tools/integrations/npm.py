@@ -59,7 +59,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
                 raise taken(paths[1], f"{place} has a variable")
             return found[0]
         there[place, key] = True
-        return f"; `factorywager run` has //{place}/:{key}"
+        return f"; `fw run` has //{place}/:{key}"
 
     if text is not None:
         text = _LINE.sub(moved, text)
@@ -68,8 +68,8 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     for place, key in [*there, *((place, "_authToken") for place in missing)]:
         listed = appended(listed, f"//{place}/:{key}={_reference(place, key)}\n")
     advice = (
-        "for that, start it as `factorywager run npm …` where it needs a token: npm itself asks no program. Yarn 1, "
-        "and outside of Linux pnpm before 11, read the same file and have no token now: `factorywager integrate npm "
+        "for that, start it as `fw run npm …` where it needs a token: npm itself asks no program. Yarn 1, "
+        "and outside of Linux pnpm before 11, read the same file and have no token now: `fw integrate npm "
         "--undo` returns it"
     )
     return ToolChange((listed, text), values, _entry(missing[-1], "_authToken") if missing else None, advice=advice)

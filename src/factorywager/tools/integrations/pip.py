@@ -43,7 +43,7 @@ _HINT: Final = (
 )
 _ADVICE: Final = (
     "pip no longer asks the Python package keyring or its plug-ins in environments that have it. To copy a password "
-    "from there, run `factorywager-keyring set HOST USER`. To go back, run `factorywager integrate pip --undo`"
+    "from there, run `factorywager-keyring set HOST USER`. To go back, run `fw integrate pip --undo`"
 )
 _OTHER: Final = re.compile(r"^keyring[-_]provider\s*[=:]\s*(.*?)\s*$", re.MULTILINE)
 

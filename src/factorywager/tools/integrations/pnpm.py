@@ -22,8 +22,7 @@ PROGRAM: Final = npm.PROGRAM
 
 _TOKEN: Final = re.compile(r"^//(\S+?)/?:_authToken[ \t]*=[ \t]*(\S.*?)[ \t\r]*(?:\n|\Z)", re.MULTILINE)
 _HINT: Final = (
-    "update pnpm to 11.13 or later; or let `factorywager integrate npm` move the token, and start pnpm as "
-    "`factorywager run pnpm …`"
+    "update pnpm to 11.13 or later; or let `fw integrate npm` move the token, and start pnpm as `fw run pnpm …`"
 )
 _HELPER: Final = re.compile(r"^//(\S+?)/?:tokenHelper[ \t]*=[ \t]*(\S.*?)[ \t\r]*$", re.MULTILINE)
 

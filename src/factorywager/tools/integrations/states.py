@@ -67,16 +67,16 @@ def remarks(tool: str, environment: Mapping[str, str] = os.environ) -> Flow[Sequ
     if change and (number := len(change.values) + len(change.passwords)):
         held = [path for path, old, new in zip(paths, texts, change.texts, strict=True) if old and old != new]
         still = "still has" if len(held) == 1 else "still have"
-        hint = f"`factorywager integrate {tool}` moves what is there to the store"
+        hint = f"`fw integrate {tool}` moves what is there to the store"
         found.append((f"{', '.join(held)} {still} {number} in plain text", hint))
     for path, text in zip(paths, texts, strict=True):
         started = _STARTED.search(text or "")
         if started and not os.path.exists(started[1]):
-            found.append((f"{path} starts {started[1]}, which is gone", f"`factorywager integrate {tool}` renews it"))
+            found.append((f"{path} starts {started[1]}, which is gone", f"`fw integrate {tool}` renews it"))
         named = re.findall(rf"(?<![^\s'\"=@])/[^\s'\"=@]*/{module.PROGRAM}(?![\w./-])", "" if started else text or "")
         for each in dict.fromkeys(named):
             if not os.path.exists(each):
-                hint = f"`factorywager integrate {tool} --undo` takes that back; then set it up again"
+                hint = f"`fw integrate {tool} --undo` takes that back; then set it up again"
                 found.append((f"{path} starts {each}, which is gone", hint))
     if tool == "git" and (config := (yield from read_config(environment))):
         found += find_overrides(config)

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from .wire.received import Received
 
 CHUNK = 65536  # bytes asked of the socket at once
-_LOOK_HINT: Final = "try again; `factorywager doctor` examines the store"
+_LOOK_HINT: Final = "try again; `fw doctor` examines the store"
 NO_BUS_HINT: Final = (
     "start one with `dbus-run-session -- $SHELL`, or keep secrets in the vault (FACTORYWAGER_STORE=vault)"
 )
@@ -180,7 +180,7 @@ def refused() -> UnavailableError:
 def gone() -> UnavailableError:
     """The error for a connection that ended while a caller waited."""
     return UnavailableError.for_now(
-        "the session bus closed the connection", hint="try again; `factorywager doctor` examines the store"
+        "the session bus closed the connection", hint="try again; `fw doctor` examines the store"
     )
 
 

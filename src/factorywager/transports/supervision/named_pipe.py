@@ -44,7 +44,7 @@ class NamedPipe:
             os.mkfifo(self._path, 0o600)
         except AttributeError:
             raise PlatformError(
-                "this system has no named pipes with a path", hint="`factorywager run` starts a program with its values"
+                "this system has no named pipes with a path", hint="`fw run` starts a program with its values"
             ) from None
         except FileExistsError:
             raise taken(path) from None
@@ -92,7 +92,7 @@ def taken(path: str) -> ConflictError:
     """The error for a path that something has already."""
     if _is_pipe(path):
         return ConflictError(
-            f"{path} is a named pipe already", hint="another `factorywager env-file` may serve it; else remove it"
+            f"{path} is a named pipe already", hint="another `fw env-file` may serve it; else remove it"
         )
     return ConflictError(f"{path} is there already", hint="it is never replaced: name another path, or move it away")
 

@@ -1,7 +1,7 @@
 """Opens a screen with all entries: what needs you stands on top, and a key for each thing you do.
 
 Each key shows the command that it runs.  The screen needs a terminal and the package Textual.  A screen reader reads
-`factorywager status`, which says the same as text.
+`fw status`, which says the same as text.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ class Options(CommonOptions):
 def run(session: Session, options: Options) -> Result[None]:
     if not (os.isatty(0) and os.isatty(1)) or os.environ.get("TERM") == "dumb":
         raise InteractionNotAllowedError(
-            "there is no terminal that shows a screen", hint="`factorywager status --all` says the same as text"
+            "there is no terminal that shows a screen", hint="`fw status --all` says the same as text"
         )
     for name in [name for name in os.environ if name.startswith("TEXTUAL")]:
         del os.environ[name]  # with some of them, Textual writes what is typed and shown into a file

@@ -44,9 +44,9 @@ def run(session: Session, options: Options) -> Result[VaultRepair]:
     lines = [*_of_entries(saved), *(line for each in records for line in _of_records(each))]
     failure = None
     if lines:
-        hint = "`factorywager vault restore FILE` takes it from a backup; a team's file or a synced store may too"
+        hint = "`fw vault restore FILE` takes it from a backup; a team's file or a synced store may too"
         if any(each.failure for each in records) and not options.start_anew:
-            hint = "`factorywager vault repair --start-anew` moves aside what nothing opens"
+            hint = "`fw vault repair --start-anew` moves aside what nothing opens"
         failure = CorruptError("something is lost", hint=hint, store="vault")
     entries = "one entry" if saved.entries == 1 else f"{saved.entries} entries"
     answer = f"this would save {entries}" if options.dry_run else f"{entries} of the vault can be read"
