@@ -1,0 +1,22 @@
+"""Find the name that a mistyped word was meant to be, for "did you mean …?"."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+
+def suggest_name(word: str, candidates: Iterable[str], *, cutoff: float = 0.6) -> str | None:
+    """The candidate that is closest to ``word``, ignoring case, or None if none is close.
+
+    The result is always one of the candidates, so it is safe to print even if ``word`` is a secret.
+
+    Args:
+        cutoff: the lowest similarity that counts as close, from 0 to 1, as in `difflib.get_close_matches`.
+    """
+    from difflib import get_close_matches  # only errors need it
+
+    by_folded: dict[str, str] = {}
+    for candidate in candidates:
+        by_folded.setdefault(candidate.casefold(), candidate)
+    near = get_close_matches(word.casefold(), by_folded, n=1, cutoff=cutoff)
+    return by_folded[near[0]] if near else None
