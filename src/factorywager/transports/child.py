@@ -57,7 +57,7 @@ class Child:
     ) -> None:
         program = command.argv[0]
         if not os.path.isabs(program):
-            raise ValueError("a program is named by its absolute path")
+            raise ValueError("expected an absolute path to the executable")
         self.name = os.path.basename(program)
         self._patience = patience
         self._stopped = False
@@ -160,7 +160,7 @@ class Child:
             deadline = Deadline(patience)
             size = self.read(chunk, deadline)
             if size is None:
-                raise deadline.error(f"{self.name} printed nothing")
+                raise deadline.error(f"{self.name} produced no output")
             if not size:
                 break
             *lines, rest = (rest + chunk[:size]).split(b"\n")
@@ -189,7 +189,7 @@ class Child:
         """
         status = self._ended(deadline)
         if status is None:
-            raise deadline.error(f"{self.name} did not end")
+            raise deadline.error(f"{self.name} did not exit")
         return status
 
     def stop(self) -> None:

@@ -37,7 +37,7 @@ def hand_over(command: Command, given: memoryview, deadline: Deadline) -> int:
     except subprocess.TimeoutExpired:
         process.kill()
         process.wait()
-        raise deadline.error(f"{os.path.basename(command.argv[0])} did not end") from None
+        raise deadline.error(f"{os.path.basename(command.argv[0])} did not exit") from None
     return process.returncode
 
 
@@ -83,7 +83,7 @@ def leave_running(
         timer.join()
     if is_late.is_set():
         process.wait()
-        raise Deadline(patience).error("the program that keeps the clipboard did not answer")
+        raise Deadline(patience).error("the background clipboard process did not respond")
     process.returncode = 0  # it is not waited for, and Python would warn of that
     return answer
 

@@ -83,8 +83,8 @@ def refuse_tracked(path: str) -> None:
         return  # there is no git, so nothing is tracked
     if finished.status == 0:
         raise ConflictError(
-            f"git tracks {path}, so the next commit would hold the values",
-            hint="write to a file that .gitignore names, or write it anyway (force=True)",
+            f"{path} is tracked by git, so the secrets could end up in your next commit",
+            hint="choose a file that is listed in .gitignore, or write this one anyway (force=True)",
         )
 
 

@@ -132,7 +132,7 @@ class Client:
                     context.load_cert_chain(*self._certificate, password="")  # else OpenSSL prompts for it
             except OSError as error:  # ssl.SSLError too
                 reason = error.strerror or type(error).__name__
-                raise ArgumentValueError(f"the certificate files cannot be used: {reason.lower()}") from None
+                raise ArgumentValueError(f"cannot load the TLS certificate files: {reason.lower()}") from None
             self._context = context
         return self._context
 
@@ -209,28 +209,31 @@ class Http(Request[Reply]):
         hint = None
         if proxy is not None:
             host += f" (through the proxy {proxy.host}:{proxy.port})"
-            hint = "HTTPS_PROXY names the proxy, and NO_PROXY the servers that are reached without it"
+            hint = "check the proxy in HTTPS_PROXY, or add the host to NO_PROXY to connect directly"
         elif self._origin.secure and not sent and not is_here(self._origin.host):
-            hint = "if only a proxy leads out of this network, name it in HTTPS_PROXY: http://HOST:PORT"
+            hint = "if your network requires a proxy, set HTTPS_PROXY=http://HOST:PORT"
         if isinstance(error, TimeoutError):
-            return self._deadline.error(f"{host} did not answer", hint=hint)
+            return self._deadline.error(f"{host} did not respond", hint=hint)
         if isinstance(error, RefusedByProxyError):
             return error.explained(host, hint)
         if isinstance(error, ssl.SSLCertVerificationError):
-            hint = "if an authority of your own signed it, name that authority's PEM file, for example in SSL_CERT_FILE"
+            hint = (
+                "if the certificate is signed by a private CA, point to the CA's PEM file, for example with "
+                "SSL_CERT_FILE"
+            )
             return PlatformError(tls_failure(error, host), hint=hint)
         if isinstance(error, TLS_ENDED):
-            return UnavailableError.for_now(f"no reply from {host}: it ended the connection", hint=hint)
+            return UnavailableError.for_now(f"request to {host} failed: the server closed the connection", hint=hint)
         if isinstance(error, ssl.SSLError):
             return PlatformError(tls_failure(error, host))
         if isinstance(error, TooLargeError):
-            return PlatformError(f"the reply of {host} is larger than {self._largest} bytes")
+            return PlatformError(f"the response from {host} is larger than {self._largest} bytes")
         if isinstance(error, NotHttpError):
-            return PlatformError(f"{host} sent what is not HTTP")
+            return PlatformError(f"{host} sent an invalid HTTP response")
         if isinstance(error, OSError):
-            reason = (error.strerror or "it ended the connection before its reply was complete").lower()
-            return UnavailableError.for_now(f"no reply from {host}: {reason}", hint=hint)
-        return ArgumentValueError("the URL or a header has characters that cannot be sent")
+            reason = (error.strerror or "the server closed the connection before the response was complete").lower()
+            return UnavailableError.for_now(f"request to {host} failed: {reason}", hint=hint)
+        return ArgumentValueError("the URL or a header contains invalid characters")
 
 
 def _split(url: str) -> tuple[Endpoint, str]:
@@ -240,6 +243,6 @@ def _split(url: str) -> tuple[Endpoint, str]:
     except ValueError:
         parts, secure, host, port = urlsplit(""), False, None, None
     if parts.scheme not in ("http", "https") or not host or parts.username is not None or parts.fragment:
-        raise ArgumentValueError("Expected a URL of the form https://HOST[:PORT]/PATH, without user or fragment")
+        raise ArgumentValueError("invalid URL: expected https://HOST[:PORT]/PATH without a user name or fragment")
     target = (parts.path or "/") + (f"?{parts.query}" if parts.query else "")
     return Endpoint(secure, host, port or (443 if secure else 80)), target

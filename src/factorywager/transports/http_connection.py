@@ -36,11 +36,11 @@ class RefusedByProxyError(OSError):
 
     def explained(self, host: str, hint: str | None) -> FactoryWagerError:
         """The error to raise in its place."""
-        what = f"no way to {host}: the proxy answers with status {self.status}"
+        what = f"cannot connect to {host}: the proxy returned HTTP {self.status}"
         if self.status >= 500:
             return UnavailableError.for_now(what, hint=hint)
         if self.status == 407:
-            hint = "the proxy wants a login: HTTPS_PROXY=http://USER:PASSWORD@HOST:PORT"
+            hint = "the proxy requires credentials: set HTTPS_PROXY=http://USER:PASSWORD@HOST:PORT"
         return PlatformError(what, hint=hint)
 
 

@@ -81,8 +81,8 @@ def parsed(url: str, variable: str) -> Proxy:
         parts, host, port = urlsplit(""), None, 0
     if not host or parts.scheme != "http":
         raise ArgumentValueError(
-            f"the proxy in {variable} is not usable",
-            hint=f"only http://HOST:PORT is: correct {variable}",
+            f"invalid or unsupported proxy URL in {variable}",
+            hint=f"set {variable} to a URL of the form http://HOST:PORT",
         )
     login = None
     if parts.username is not None:

@@ -78,9 +78,9 @@ def alone(*, linked: bool = True) -> None:
         leave_session(linked=linked)
     except OSError as error:
         raise NotStartedError(
-            f"the kernel gives the command no keyring of its own ({_words(error)})",
+            f"cannot create a separate kernel keyring for the command ({_words(error)})",
             NOT_EXECUTABLE,
-            "the command would inherit the unlocked vault's key; see keyctl(1), or `fw vault lock` first",
+            "run `fw vault lock` first, so that the command cannot inherit the unlocked vault's key (see keyctl(1))",
         ) from None
 
 
@@ -127,33 +127,37 @@ def failure(program: Program, error: OSError) -> NotStartedError:
     if error.errno == errno.E2BIG:
         return NotStartedError(*_too_large(program))
     if error.errno == errno.ENOENT and error.filename is not None:
-        return NotStartedError(f"{name} cannot be run: what its first line names is not there", NOT_EXECUTABLE)
+        return NotStartedError(f"cannot run {name}: the interpreter in its #! line was not found", NOT_EXECUTABLE)
     if error.errno in (errno.ENOENT, errno.ENOTDIR):
-        hint = None if "/" in name else "it is looked for in the PATH that the command gets"
+        hint = None if "/" in name else "check the spelling, and the PATH that is passed to the command"
         if " " in name:
-            hint = "a shell reads such a line: write sh -c before it"
+            hint = "to run a shell command line, put `sh -c` before it"
         elif "=" in name:
-            hint = "write env before it, which sets variables"
-        return NotStartedError(f"{name}: there is no such command", NOT_FOUND, hint)
-    return NotStartedError(f"{name} cannot be run: {_words(error)}", NOT_EXECUTABLE)
+            hint = "to set a variable, put `env` before NAME=VALUE"
+        return NotStartedError(f"command not found: {name}", NOT_FOUND, hint)
+    return NotStartedError(f"cannot run {name}: {_words(error)}", NOT_EXECUTABLE)
 
 
 def _too_large(program: Program) -> tuple[str, int, str]:
     """The message, status and hint for what the kernel refuses as too large without naming it (execve(2), E2BIG)."""
     sizes = {name: len(name) + len(value) + 2 for name, value in program.environment.items()}
     over = [name for name, size in sizes.items() if size > _LONGEST_TEXT]
-    hint = "deliver a long value as a file: `as` in factorywager.toml"
+    hint = "pass large values as files: set `as` for the variable in factorywager.toml"
     if over:
         named = ", ".join(f"{_text(name)} ({sizes[name]:,} bytes)" for name in over[:_NAMED])
-        return f"the environment is too large: one variable has at most {_LONGEST_TEXT:,} bytes; {named}", 126, hint
+        return (
+            f"the environment is too large: the limit for one variable is {_LONGEST_TEXT:,} bytes, exceeded by {named}",
+            126,
+            hint,
+        )
     if any(len(word) >= _LONGEST_TEXT for word in program.argv):
-        return f"an argument is too long: one has at most {_LONGEST_TEXT:,} bytes", 126, "give it in a file"
+        return f"an argument is too long: the limit is {_LONGEST_TEXT:,} bytes", 126, "pass the data in a file instead"
     largest = sorted(sizes, key=lambda name: -sizes[name])[:_NAMED]
     named = ", ".join(f"{_text(name)} ({sizes[name]:,} bytes)" for name in largest)
     words = sum(map(len, program.argv))
     return (
-        f"the arguments ({words:,} bytes) and the environment ({sum(sizes.values()):,} bytes) are too large together; "
-        f"the largest variables: {named}",
+        f"the arguments ({words:,} bytes) and the environment ({sum(sizes.values()):,} bytes) together exceed the "
+        f"system's limit; the largest variables are {named}",
         NOT_EXECUTABLE,
         hint,
     )

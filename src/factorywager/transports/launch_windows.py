@@ -31,9 +31,9 @@ def start_program(program: Program, streams: Mapping[int, int], *, flags: int = 
     for name, value in environment.items():
         if len(name) + len(value) + 2 > LONGEST_TEXT:
             raise NotStartedError(
-                f"one variable has at most {LONGEST_TEXT:,} characters, and {name} has {len(value):,}",
+                f"{name} is too long ({len(value):,} characters): the limit for one variable is {LONGEST_TEXT:,}",
                 NOT_EXECUTABLE,
-                "deliver a long value as a file: `as` in factorywager.toml",
+                "pass large values as files: set `as` for the variable in factorywager.toml",
             )
     path = found(argv[0], {name.upper(): value for name, value in environment.items()})
     try:
@@ -53,7 +53,7 @@ def start_program(program: Program, streams: Mapping[int, int], *, flags: int = 
     except OSError as error:
         why = (error.strerror or "unknown").lower().rstrip(".")
         status = NOT_FOUND if getattr(error, "winerror", 0) in _ERROR_NOT_FOUND else NOT_EXECUTABLE
-        raise NotStartedError(f"{argv[0]} cannot be run: {why}", status) from None
+        raise NotStartedError(f"cannot run {argv[0]}: {why}", status) from None
 
 
 def wait_for_exit(process: subprocess.Popen[bytes], seconds: float) -> int | None:
@@ -74,12 +74,14 @@ def found(name: str, environment: Mapping[str, str]) -> str:
     path = located(name, environment, places)
     if path is not None:
         return path
-    hint = None if len(places) == 1 else "it is looked for in the PATH that the command gets"
-    raise NotStartedError(f"{name}: there is no such command", NOT_FOUND, hint)
+    hint = None if len(places) == 1 else "check the spelling, and the PATH that is passed to the command"
+    raise NotStartedError(f"command not found: {name}", NOT_FOUND, hint)
 
 
 def _text(raw: bytes) -> str:
     try:
         return os.fsdecode(raw)
     except UnicodeDecodeError:
-        raise NotStartedError("a variable or an argument is not text, which Windows demands", NOT_EXECUTABLE) from None
+        raise NotStartedError(
+            "a variable or argument is not valid UTF-8; Windows cannot pass binary data to a command", NOT_EXECUTABLE
+        ) from None

@@ -63,10 +63,13 @@ class PrivateNetwork:
         if status or len(descriptors) != 3:
             for each in descriptors:
                 os.close(each)
-            reason = text.decode(errors="replace").strip().partition("\n")[0] or f"it ended with the status {status}"
+            reason = (
+                text.decode(errors="replace").strip().partition("\n")[0]
+                or f"the setup process exited with status {status}"
+            )
             raise PlatformError(
-                f"the command cannot be contained here: {reason}",
-                hint="the system, or the container around it, has to allow user namespaces; or leave --contain out",
+                f"cannot create the sandbox: {reason}",
+                hint="enable user namespaces on this system (or for this container), or run without --contain",
             )
         listener, *self._namespaces = descriptors
         self.listener: socket.socket = socket.socket(fileno=listener)
@@ -107,7 +110,7 @@ def _make(channel: socket.socket, trial: Sequence[str]) -> NoReturn:
         user, group = os.geteuid(), os.getegid()
         call("prctl", _SET_DUMPABLE, 1, 0, 0, 0)  # or the files below would be root's (proc(5)); no value is here yet
         if call("unshare", _NAMESPACES) != 0:
-            raise PermissionError("this system gives it no user namespace")
+            raise PermissionError("user namespaces are not available")
         for name, text in (("setgroups", "deny"), ("uid_map", f"{user} {user} 1"), ("gid_map", f"{group} {group} 1")):
             with open(f"/proc/self/{name}", "w", encoding="ascii") as file:
                 file.write(text)
@@ -134,7 +137,7 @@ def enter() -> NoReturn:
     try:
         for namespace in (user, network):
             if call("setns", int(namespace), 0) != 0:
-                raise NotStartedError("the command's own network cannot be entered", NOT_EXECUTABLE)
+                raise NotStartedError("cannot enter the sandbox's network namespace", NOT_EXECUTABLE)
         alone(linked=False)
         os.closerange(3, int(kept))
         os.closerange(int(kept) + 1, max(os.sysconf("SC_OPEN_MAX"), int(kept) + 1))

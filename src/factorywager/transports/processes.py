@@ -65,13 +65,13 @@ def find(name: str, environment: Mapping[str, str]) -> str:
         for path in (os.path.join(place, name) for place in places if os.path.isabs(place)):
             if os.path.isfile(path) and os.access(path, os.X_OK):
                 return path
-    raise PlatformError(f"{name} cannot be run: there is no such program in PATH", hint=f"install {name}")
+    raise PlatformError(f"cannot run {name}: not found in PATH", hint=f"install {name}")
 
 
 def python(*arguments: str) -> list[str]:
     """The argv of this Python, isolated (``-I``): neither ``PYTHON*`` variables nor the current directory matter."""
     if getattr(sys, "frozen", False):  # by PyInstaller, for example: it would start itself
-        raise PlatformError("this needs a Python, which this program was built without")
+        raise PlatformError("this feature needs a Python interpreter, which this frozen application does not include")
     return [sys.executable, "-I", *arguments]
 
 

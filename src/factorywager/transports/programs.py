@@ -39,8 +39,8 @@ class Programs:
         finished = yield from self.finished(argv, deadline)
         if finished.status:
             raise PlatformError(
-                f"{os.path.basename(argv[0])} ended with status {finished.status}",
-                hint="run it by hand to see its error message",
+                f"{os.path.basename(argv[0])} exited with status {finished.status}",
+                hint="run the command yourself to see its error message",
             )
         return finished.output.removesuffix(b"\n").removesuffix(b"\r")
 
@@ -59,7 +59,8 @@ class Programs:
 
         if not self._allowed():
             raise AccessDeniedError(
-                "the project's files may not start programs", hint="review them, then run `fw allow`"
+                "this project is not allowed to run commands yet",
+                hint="review the commands in factorywager.toml, then run `fw allow`",
             )
         program = argv[0]
         if os.path.basename(program) == program:

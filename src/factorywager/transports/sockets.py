@@ -23,7 +23,7 @@ def tls_failure(error: ssl.SSLError, peer: str) -> str:
     """Why TLS with a peer has failed, as a clause; not for `TLS_ENDED`."""
     if isinstance(error, ssl.SSLCertVerificationError):
         return f"the certificate of {peer} is not trusted: {error.verify_message.rstrip('.').lower()}"
-    return f"TLS with {peer} failed: {(error.reason or 'no reason').lower().replace('_', ' ')}"
+    return f"TLS connection to {peer} failed: {(error.reason or 'unknown error').lower().replace('_', ' ')}"
 
 
 class _Limited:
@@ -161,7 +161,7 @@ class Stream:
         except OSError as error:
             raise self._explained(error) from None
         if len(data) < size:
-            raise UnavailableError.for_now(f"{self.place} ended the connection")
+            raise UnavailableError.for_now(f"{self.place} closed the connection")
         return data
 
     def line(self, longest: int) -> bytes:
@@ -171,17 +171,19 @@ class Stream:
         except OSError as error:
             raise self._explained(error) from None
         if not data.endswith(b"\r\n"):
-            raise UnavailableError.for_now(f"{self.place} ended the connection")
+            raise UnavailableError.for_now(f"{self.place} closed the connection")
         return data[:-2]
 
     def _explained(self, error: OSError) -> FactoryWagerError:
         if isinstance(error, TimeoutError):
-            return self._deadline.error(f"{self.place} did not answer")
+            return self._deadline.error(f"{self.place} did not respond")
         if isinstance(error, TLS_ENDED):
-            return UnavailableError.for_now(f"{self.place} ended the connection")
+            return UnavailableError.for_now(f"{self.place} closed the connection")
         if isinstance(error, ssl.SSLError):
             return PlatformError(tls_failure(error, self.place))
-        return UnavailableError.for_now(f"{self.place} cannot be reached: {(error.strerror or 'no reason').lower()}")
+        return UnavailableError.for_now(
+            f"cannot connect to {self.place}: {(error.strerror or 'unknown error').lower()}"
+        )
 
 
 class ServerSession:

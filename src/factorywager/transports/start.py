@@ -61,8 +61,8 @@ def start(
         _started.append(ref(process, _started.remove))
         return process
     except (OSError, ValueError) as error:
-        why = (getattr(error, "strerror", None) or "an argument holds a null character").lower()
-        raise PlatformError(f"{name} cannot be run: {why}") from None
+        why = (getattr(error, "strerror", None) or "an argument contains a null character").lower()
+        raise PlatformError(f"cannot run {name}: {why}") from None
     finally:
         _starting.pop()
 
@@ -81,8 +81,8 @@ def run_at_terminal(command: Command) -> int:
     try:
         return subprocess.run(command.argv, env=environment, cwd=command.directory, check=False).returncode  # noqa: S603
     except OSError as error:
-        why = (error.strerror or "no reason is known").lower()
-        raise PlatformError(f"{os.path.basename(command.argv[0])} cannot be run: {why}") from None
+        why = (error.strerror or "unknown error").lower()
+        raise PlatformError(f"cannot run {os.path.basename(command.argv[0])}: {why}") from None
 
 
 def is_started(pid: int) -> bool:

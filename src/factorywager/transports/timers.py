@@ -194,7 +194,7 @@ def _build_command(module: str, *words: str) -> list[str]:
 
 def _require_home(directory: str | None) -> Path:
     if directory is None:
-        raise UnavailableError("there is no home directory for the timer's files", hint="set HOME")
+        raise UnavailableError("cannot write the timer's files: home directory not found", hint="set HOME")
     return Path(directory)
 
 

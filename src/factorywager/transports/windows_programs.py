@@ -51,9 +51,9 @@ def command_line(path: str, argv: Sequence[str]) -> str:
     name, is_batch = os.path.basename(path), _is_batch(path)
     for place, word in enumerate(argv):
         if "\0" in word:
-            raise _unsaid(name, place, "holds a null character, which ends a text on Windows")
+            raise _unsaid(name, place, "contains a null character")
         if is_batch and place and re.search("[\r\n]", word):
-            raise _unsaid(name, place, "has a line break, and cmd.exe, which runs batch files, takes none")
+            raise _unsaid(name, place, "contains a newline, which cmd.exe cannot pass to a batch file")
     if is_batch:
         words = "".join(f" {_for_cmd(word)}" for word in argv[1:])
         line = f'cmd.exe /e:ON /v:OFF /d /c "{_in_quotes(path)}{words}"'
@@ -61,13 +61,13 @@ def command_line(path: str, argv: Sequence[str]) -> str:
         line = " ".join(map(_for_c, argv))
     longest = _LONGEST_LINE_OF_CMD if is_batch else LONGEST_TEXT - 1
     if len(line) > longest:
-        raise PlatformError(f"{name} cannot be run: its arguments have more than {longest:,} characters together")
+        raise PlatformError(f"cannot run {name}: the command line is longer than {longest:,} characters")
     return line
 
 
 def _unsaid(name: str, place: int, why: str) -> PlatformError:
-    which = f"its argument {place}" if place else "its name"
-    return PlatformError(f"{name} cannot be run: {which} {why}")
+    which = f"argument {place}" if place else "the command name"
+    return PlatformError(f"cannot run {name}: {which} {why}")
 
 
 def _for_c(word: str) -> str:

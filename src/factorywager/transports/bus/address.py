@@ -44,8 +44,8 @@ def session_bus_addresses() -> list[Address]:
         if paths:
             return paths
         raise UnavailableError(
-            "the session bus address is of no kind that can be connected to",
-            hint="DBUS_SESSION_BUS_ADDRESS must begin with unix:path= or unix:abstract=",
+            "unsupported D-Bus session bus address",
+            hint="set DBUS_SESSION_BUS_ADDRESS to an address that starts with unix:path= or unix:abstract=",
         )
     runtime = os.environ.get("XDG_RUNTIME_DIR")
     if runtime:
@@ -61,10 +61,10 @@ def session_bus_addresses() -> list[Address]:
     own = f"{_RUNTIME}/{os.getuid()}" if hasattr(os, "getuid") else ""  # not on Windows
     if own and not runtime and os.path.exists(f"{own}/bus"):  # as in a job of cron's, or after `su`
         raise UnavailableError(
-            f"there is no session bus here, but one in {own}, which XDG_RUNTIME_DIR does not name",
-            hint=f"set XDG_RUNTIME_DIR={own}, or keep secrets in the vault (FACTORYWAGER_STORE=vault)",
+            f"no D-Bus session bus found: XDG_RUNTIME_DIR is not set, although a bus exists in {own}",
+            hint=f"set XDG_RUNTIME_DIR={own}, or use the vault instead of the keyring (FACTORYWAGER_STORE=vault)",
         )
-    raise UnavailableError("there is no session bus here", hint=NO_BUS_HINT)
+    raise UnavailableError("no D-Bus session bus found", hint=NO_BUS_HINT)
 
 
 def _sockets(address: str) -> Iterator[Address]:

@@ -131,7 +131,7 @@ class BlockingBus(Bus):
                 raise
             except BlockingIOError:
                 if not self._wait(_WRITE, deadline):
-                    error = deadline.error("the session bus took no data")
+                    error = deadline.error("the session bus did not accept any data")
                     self._end(gone())  # half a message is sent: the bus could not understand what follows
                     raise error from None
             except OSError:

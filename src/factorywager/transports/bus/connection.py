@@ -21,9 +21,10 @@ if TYPE_CHECKING:
     from .wire.received import Received
 
 CHUNK = 65536  # bytes asked of the socket at once
-_LOOK_HINT: Final = "try again; `fw doctor` examines the store"
+_LOOK_HINT: Final = "try again, or run `fw doctor` to check the store"
 NO_BUS_HINT: Final = (
-    "start one with `dbus-run-session -- $SHELL`, or keep secrets in the vault (FACTORYWAGER_STORE=vault)"
+    "start a session bus with `dbus-run-session -- $SHELL`, or use the vault instead of the keyring "
+    "(FACTORYWAGER_STORE=vault)"
 )
 
 
@@ -134,13 +135,13 @@ def graver(before: OSError, error: OSError) -> OSError:
 def unreachable(error: OSError) -> StoreError:
     """The error for a bus that is named and cannot be reached."""
     if error.errno in _ABSENT:
-        return UnavailableError(f"the session bus cannot be reached: {_text(error)}", hint=NO_BUS_HINT)
+        return UnavailableError(f"cannot connect to the session bus: {_text(error)}", hint=NO_BUS_HINT)
     if error.errno in _DENIED:
         return foreign()
     if error.errno in (errno.ECONNRESET, errno.EPIPE):
         return refused()
     hint = CLOSE_FILES if out_of_files(error.errno) else _LOOK_HINT
-    return PlatformError(f"the session bus cannot be reached: {_text(error)}", hint=hint, native=error.errno)
+    return PlatformError(f"cannot connect to the session bus: {_text(error)}", hint=hint, native=error.errno)
 
 
 def peer(connection: socket.socket) -> int | None:
@@ -164,23 +165,21 @@ def _text(error: OSError) -> str:
 def foreign() -> AccessDeniedError:
     """The error for a bus that belongs to another user: sudo and su keep its address and change the user."""
     return AccessDeniedError(
-        "the session bus does not accept this user",
-        hint="run as the user who owns the desktop session, without sudo; or use this user's own "
-        "vault (FACTORYWAGER_STORE=vault)",
+        "the session bus rejected the current user",
+        hint="run the command without sudo, as the user who owns the desktop session, or use the current user's vault "
+        "(FACTORYWAGER_STORE=vault)",
     )
 
 
 def refused() -> UnavailableError:
     """The error for a bus that ends the connection before it has accepted us; it does so when it has too many."""
-    return UnavailableError.for_now(
-        "the session bus closed the connection before it accepted this program", hint=_LOOK_HINT
-    )
+    return UnavailableError.for_now("the session bus closed the connection during authentication", hint=_LOOK_HINT)
 
 
 def gone() -> UnavailableError:
     """The error for a connection that ended while a caller waited."""
     return UnavailableError.for_now(
-        "the session bus closed the connection", hint="try again; `fw doctor` examines the store"
+        "the session bus closed the connection", hint="try again, or run `fw doctor` to check the store"
     )
 
 
@@ -192,8 +191,9 @@ def closed() -> UnavailableError:
 def left_to_parent() -> UnavailableError:
     """The error for what began in the parent process and goes on in a forked child: the connection is the parent's."""
     return UnavailableError.for_now(
-        "the connection to the session bus belongs to the parent process of this one", hint="begin again in the child"
+        "cannot use the parent process's session bus connection after a fork",
+        hint="retry the operation in the child process",
     )
 
 
-NO_ANSWER: Final = "the daemon did not answer"
+NO_ANSWER: Final = "the keyring service did not respond"

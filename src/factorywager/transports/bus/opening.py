@@ -41,7 +41,7 @@ def opened(deadline: Deadline) -> Flow[socket.socket]:
         try:
             yield from _authenticated(sock, address, deadline)
         except TimeoutError:
-            raise deadline.error("the session bus did not answer", unsent=True) from None
+            raise deadline.error("the session bus did not respond", unsent=True) from None
         except OSError as error:
             failure = graver(failure, error)
         else:
@@ -72,7 +72,7 @@ def _authenticated(sock: socket.socket, address: Address, deadline: Deadline) ->
         yield _Dial(sock, address.path, deadline)
         # root can read everything of ours in any case; no other user may be given anything
         if peer(sock) not in (None, os.geteuid(), 0):
-            raise PermissionError(errno.EACCES, "it belongs to another user")
+            raise PermissionError(errno.EACCES, "the bus is owned by another user")
         user = str(os.geteuid()).encode().hex().encode()
         answer = yield from _answer(sock, b"\0AUTH EXTERNAL " + user + b"\r\n", 1, deadline)
         if answer.startswith(b"REJECTED"):
@@ -83,7 +83,7 @@ def _authenticated(sock: socket.socket, address: Address, deadline: Deadline) ->
         if not accepted.startswith(b"OK ") or rest:  # REJECTED, and the mechanisms that the bus has instead
             raise foreign()
         if address.guid and accepted.split()[1:2] != [address.guid.encode()]:
-            raise ConnectionRefusedError(errno.ECONNREFUSED, "another bus has its address now")
+            raise ConnectionRefusedError(errno.ECONNREFUSED, "a different bus is now listening at this address")
         sock.setblocking(False)
         sock.sendall(b"BEGIN\r\n")  # seven bytes, after the bus has read everything before them
     except BaseException:

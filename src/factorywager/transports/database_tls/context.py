@@ -38,7 +38,7 @@ def create_tls_context(policy: TlsPolicy) -> ssl.SSLContext:
         context.minimum_version = max(context.minimum_version, ssl.TLSVersion[policy.min_version])
     if policy.max_version is not None:
         if ssl.TLSVersion[policy.max_version] < context.minimum_version:
-            raise ArgumentValueError("the maximum TLS version is below the minimum, which is at least TLSv1.2")
+            raise ArgumentValueError("the maximum TLS version is lower than the minimum version (TLSv1.2 or later)")
         context.maximum_version = ssl.TLSVersion[policy.max_version]
     return context
 
@@ -57,7 +57,7 @@ def _load_trusted(context: ssl.SSLContext, kind: str, source: str) -> None:
 def _require_file(path: str) -> None:
     """OpenSSL would wait forever on a named pipe."""
     if not os.path.isfile(path):
-        raise OSError(0, "not a regular file" if os.path.exists(path) else "no such file")
+        raise OSError(0, "not a regular file" if os.path.exists(path) else "file not found")
 
 
 def _is_pem(source: str) -> bool:
@@ -70,7 +70,7 @@ def _explain_failure(kind: str, source: str) -> Iterator[None]:
     try:
         yield
     except (ssl.SSLError, ValueError, TypeError):
-        advice = ", and needs its key (sslkey) and that key's password" if kind == "client certificate" else ""
-        raise ArgumentValueError(f"the {shown} cannot be used: it must be in PEM format{advice}") from None
+        advice = ", together with its key (sslkey) and the key's password" if kind == "client certificate" else ""
+        raise ArgumentValueError(f"cannot load the {shown}: expected PEM format{advice}") from None
     except OSError as error:
-        raise ArgumentValueError(f"the {shown} cannot be used: {(error.strerror or 'unreadable').lower()}") from None
+        raise ArgumentValueError(f"cannot load the {shown}: {(error.strerror or 'unreadable').lower()}") from None

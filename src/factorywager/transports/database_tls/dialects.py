@@ -43,7 +43,7 @@ class Dialect(NamedTuple):
             return
         for known in _LIBPQ_NAMES:
             if normalize_name(known) == normalize_name(name):
-                raise ArgumentValueError(f"a TLS option in {source} is misspelled; write {known}")
+                raise ArgumentValueError(f"misspelled TLS option in {source}; did you mean {known}?")
         raise LookupError(name)
 
     def needs_ca_file(self, name: str, text: str) -> bool:

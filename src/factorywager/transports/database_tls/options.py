@@ -146,7 +146,7 @@ def _parse_options(dialect: Dialect, options: Iterable[tuple[str, str]], source:
         except LookupError:
             raise ArgumentValueError(
                 f"{shown} in {source} is not a supported TLS option",
-                hint="correct or remove it; the documentation lists the supported options under Database TLS",
+                hint="fix or remove the option; see docs/reference/database-tls.md for the supported options",
             ) from None
         except ValueError as error:
             raise ArgumentValueError(f"{shown} in {source} has an unsupported value; use {error}") from None
@@ -252,7 +252,7 @@ def _build_policy(dialect: Dialect, settings: Settings) -> TlsPolicy:
     # libpq's default CA file is used if there is TLS, and does not require it.
     mode = _choose_mode(engine, settings, ca_implies_tls=engine != "postgresql")
     if mode == TlsMode.PREFER and engine in ("redis", "amqp"):
-        raise ArgumentValueError("this protocol cannot negotiate TLS, so `prefer` has no meaning; remove that option")
+        raise ArgumentValueError("this protocol cannot negotiate TLS, so `prefer` is not supported; remove that option")
     ca, cert, key = (settings.get(name) for name in ("ca", "cert", "key"))
     if engine != "postgresql" and settings.get("verify") is False and mode < TlsMode.VERIFY_CA:
         ca = None

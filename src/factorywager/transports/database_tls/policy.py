@@ -51,7 +51,7 @@ class TlsPolicy(NamedTuple):
             PlatformError: the policy requires it.
         """
         if self.mode >= TlsMode.REQUIRE:
-            raise PlatformError(f"{server} does not speak TLS, which the connection settings require")
+            raise PlatformError(f"{server} does not support TLS, but the connection settings require it")
 
     def allows_cleartext_password(self, *, encrypted: bool, local: bool) -> bool:
         """Whether a server may receive the password itself instead of a proof.

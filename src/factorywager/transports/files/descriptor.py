@@ -52,15 +52,17 @@ class Failures(NamedTuple):
         """
         number = error.errno or 0
         if number in _FULL:
-            return self.make(StorageFullError, f"there is no room to write {path}")
+            return self.make(StorageFullError, f"cannot write {path}: no space left")
         if number == errno.EROFS:
             return self.make(AccessDeniedError, f"{path} is on a read-only file system")
         if number in _DENIED:
-            return self._of_another(path, act) or self.make(AccessDeniedError, f"no permission to {act} {path}")
+            return self._of_another(path, act) or self.make(
+                AccessDeniedError, f"permission denied: cannot {act} {path}"
+            )
         if number == errno.ELOOP and not follows:
             return self.make(AccessDeniedError, f"{path} is a symbolic link")
         if number == errno.ENOENT or (number == errno.ENOTDIR and act == "read"):
-            return self.make(NotFoundError, f"{path}: there is no such file")
+            return self.make(NotFoundError, f"file not found: {path}")
         text = _TEXTS.get(number) or (error.strerror or "input/output error").lower()
         failure = self.make(PlatformError, f"{path}: {text}", native=number or None)
         if out_of_files(number):
@@ -77,7 +79,7 @@ class Failures(NamedTuple):
             try:
                 check_status(os.lstat(each), each, self)
             except AccessDeniedError as refused:
-                return refused if "belongs to" in refused.message else None
+                return refused if "is owned by" in refused.message else None
             except OSError:
                 continue
             return None
@@ -89,9 +91,9 @@ class Failures(NamedTuple):
 
 
 _TEXTS: Final = {
-    errno.ELOOP: "its symbolic links form a loop",
-    errno.ENOTDIR: "a part of its path is not a directory",
-    errno.ENXIO: "it is a socket, or a device that is not there",
+    errno.ELOOP: "too many levels of symbolic links",
+    errno.ENOTDIR: "part of the path is not a directory",
+    errno.ENXIO: "cannot open a socket or a missing device",
 }
 
 PLAIN: Final = Failures()
@@ -100,11 +102,11 @@ PLAIN: Final = Failures()
 def reason(error: OSError) -> str:
     """The reason why a file that a search came upon is not searched: a clause, without the path."""
     if error.errno in (errno.ENOENT, errno.ENOTDIR, errno.ESTALE):
-        return "vanished meanwhile"
+        return "vanished during the scan"
     if sys.platform == "darwin" and error.errno == errno.EPERM:  # file modes give EACCES
         return BLOCKED_BY_MACOS
     if error.errno in _DENIED:
-        return "not readable by you"
+        return "permission denied"
     if error.errno == errno.ELOOP:
         return "a symbolic link"
     return error.strerror or "not readable"

@@ -212,8 +212,8 @@ class FileDraft(NamedTuple):
             return True
         if standing is None or not (source(standing) or target(standing) or source(waiting) or target(waiting)):
             raise ConflictError(
-                f"{self.path} was changed while this program was interrupted",
-                hint=f"take what you need from {self.at}, then remove it",
+                f"{self.path} was modified after an earlier fw command was interrupted while replacing it",
+                hint=f"copy anything you still need from {self.at}, then delete that file",
             )
         return False
 
@@ -230,7 +230,7 @@ class FileDraft(NamedTuple):
 
     def _changed(self) -> ConflictError:
         return ConflictError(
-            f"{self.path} was changed by another program in the meantime, and was left as it is",
+            f"{self.path} was modified by another process, so it was not overwritten",
             hint=self.kind.failures.hints.get(ConflictError),
         )
 

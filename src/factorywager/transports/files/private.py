@@ -228,7 +228,7 @@ def read_private(path: str, into: memoryview, failures: Failures = PLAIN) -> os.
         while size < len(into) and (count := read_now(descriptor, into[size:])):
             size += count
         if size != min(found.st_size, len(into)):
-            raise OSError(errno.EIO, "it was changed while it was read")
+            raise OSError(errno.EIO, "the file changed while it was being read")
         return found
     except OSError as error:
         raise failures.of(error, path, "use", follows=False) from None
@@ -278,14 +278,14 @@ def check_status(found: os.stat_result, path: str, failures: Failures = PLAIN) -
         return  # st_mode means nothing there; the access list of the user's profile keeps others out
     if found.st_uid != os.geteuid():
         raise AccessDeniedError(
-            f"{path} belongs to user {found.st_uid}, not to you (user {os.geteuid()})",
+            f"{path} is owned by user {found.st_uid}, but you are user {os.geteuid()}",
             hint=_advice(found.st_uid, os.geteuid(), path),
             store=failures.store,
         )
     if found.st_mode & 0o077:
         raise AccessDeniedError(
-            f"others may use {path} (mode {stat.S_IMODE(found.st_mode):04o})",
-            hint=f"run: {_correction(found, path)}",
+            f"{path} is accessible to other users (mode {stat.S_IMODE(found.st_mode):04o})",
+            hint=f"run `{_correction(found, path)}`",
             store=failures.store,
         )
 
@@ -305,15 +305,15 @@ def _correction(found: os.stat_result, path: str) -> str:
 
 def _advice(owner: int, user: int, path: str) -> str:
     """The hint for a file of another user.  Root must not take it from its owner, who would be locked out."""
-    own = "or use a directory of your own with FACTORYWAGER_HOME"
+    own = "or set FACTORYWAGER_HOME to a directory that you own"
     if user == 0:
-        return f"run this as user {owner}, without sudo, {own}"
+        return f"run the command as user {owner} without sudo, {own}"
     from shlex import quote
 
     above = os.path.dirname(path)
     if os.path.isdir(above) and os.stat(above).st_uid == user:  # then everything in it should be this user's
         path = above
-    return f"run: sudo chown -R {user} {quote(path)}  {own}"
+    return f"run `sudo chown -R {user} {quote(path)}`, {own}"
 
 
 def discard(path: str) -> None:

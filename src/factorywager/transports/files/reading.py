@@ -75,20 +75,20 @@ def read_named(path: str, kind: FileKind, deadline: Deadline) -> Contents:
     try:
         mode = os.fstat(descriptor).st_mode
         if not stat.S_ISREG(mode) and not stat.S_ISFIFO(mode) and not stat.S_ISSOCK(mode):  # sshd's standard input
-            what = "a directory" if stat.S_ISDIR(mode) else "not a file"
-            raise ArgumentValueError(f"{path}: this is {what}", hint=kind.hint)
+            what = "a directory" if stat.S_ISDIR(mode) else "not a regular file"
+            raise ArgumentValueError(f"{path} is {what}", hint=kind.hint)
         while (size := read_into(descriptor, chunk, deadline)) is not None:
             if not size:
                 return Contents(bytes(raw), stat.S_ISREG(mode))
             raw += chunk[:size]
             if len(raw) > kind.longest:
-                raise TooLongError(f"{path}: {kind.noun} has at most {kind.longest:,} bytes")
+                raise TooLongError(f"{path} is too large: the limit for {kind.noun} is {kind.longest:,} bytes")
     except OSError as error:
         raise kind.failures.of(error, path, "read") from None
     finally:
         chunk[:] = bytes(len(chunk))
         os.close(descriptor)
-    raise deadline.error(f"{path} did not end")
+    raise deadline.error(f"could not finish reading {path}")
 
 
 def reading_named(path: str, kind: FileKind, deadline: Deadline) -> Flow[Contents]:
@@ -114,7 +114,7 @@ def open_named(path: str, kind: FileKind) -> int:
         raise kind.failures.of(error, path, "read") from None
     if not stat.S_ISREG(os.fstat(descriptor).st_mode):
         os.close(descriptor)
-        raise ArgumentValueError(f"{path}: this is not a file", hint=kind.hint)
+        raise ArgumentValueError(f"{path} is not a regular file", hint=kind.hint)
     return descriptor
 
 
@@ -176,18 +176,19 @@ def read_owned(path: str, longest: int, failures: Failures = PLAIN) -> bytes | N
     try:
         found = os.fstat(descriptor)
         if not stat.S_ISREG(found.st_mode):
-            raise failures.make(PlatformError, f"{path}: this is not a file")
+            raise failures.make(PlatformError, f"{path} is not a regular file")
         if sys.platform != "win32" and found.st_uid != os.geteuid():
             raise AccessDeniedError(
-                f"{path} belongs to user {found.st_uid}, not to you",
-                hint=f"run this as that user (in a container, `--user {found.st_uid}`), or make it yours with chown",
+                f"{path} is owned by another user (user {found.st_uid})",
+                hint=f"run the command as that user (in a container, pass `--user {found.st_uid}`), or change the "
+                f"file's owner with chown",
                 store=failures.store,
             )
         if os.name != "nt" and found.st_mode & stat.S_IWOTH:
             from shlex import quote
 
             raise AccessDeniedError(
-                f"every user may write {path}", hint=f"run: chmod o-w {quote(path)}", store=failures.store
+                f"{path} is writable by all users", hint=f"run `chmod o-w {quote(path)}`", store=failures.store
             )
         raw = bytearray(min(longest, found.st_size + 1))
         size = 0

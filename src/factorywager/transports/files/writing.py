@@ -69,7 +69,7 @@ def emerging(
     except BaseException as error:  # Ctrl-C too: it may hold values in the clear
         discard(at)
         if isinstance(error, FileExistsError):
-            raise ConflictError(f"{path}: there is such a file") from None
+            raise ConflictError(f"file already exists: {path}") from None
         if isinstance(error, OSError) and error.errno is not None:
             raise failures.of(error, path, "write to") from None
         raise
@@ -148,7 +148,7 @@ def _place_of_a_file(path: str) -> str:
     except OSError:
         return os.path.realpath(path)
     if not stat.S_ISREG(mode):
-        raise ArgumentValueError(f"{path}: this is {'a directory' if stat.S_ISDIR(mode) else 'not a file'}")
+        raise ArgumentValueError(f"{path} is {'a directory' if stat.S_ISDIR(mode) else 'not a regular file'}")
     return os.path.realpath(path)
 
 

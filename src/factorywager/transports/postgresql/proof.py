@@ -64,7 +64,7 @@ class PasswordProof:
         if self._scram is not None and not self.is_given:
             return self._continue_scram(self._scram, wanted, body)
         if self.is_given and wanted != messages.DONE:
-            raise PlatformError(f"{self._place} asks for a second login")
+            raise PlatformError(f"{self._place} unexpectedly requested authentication a second time")
         if not self.is_given:
             self._check_method(wanted)
         match wanted:
@@ -80,7 +80,9 @@ class PasswordProof:
             case messages.WANTS_SASL:
                 return self._begin_scram(body)
             case _:
-                raise PlatformError(f"{self._place} wants a login that is neither SCRAM nor MD5")
+                raise PlatformError(
+                    f"{self._place} requested an unsupported authentication method (only SCRAM and MD5 are supported)"
+                )
 
     def _check_method(self, wanted: int) -> None:
         allowed = self._policy.auth_methods
@@ -91,7 +93,7 @@ class PasswordProof:
 
     def _reject_unbound(self) -> None:
         if self._policy.channel_binding == "require":
-            raise PlatformError(f"{self._place} does not offer channel binding, which channel_binding=require demands")
+            raise PlatformError(f"{self._place} does not offer channel binding, but channel_binding=require is set")
 
     def _begin_scram(self, body: bytes) -> bytes:
         from .scram import Scram  # scramp is slow to import

@@ -61,7 +61,7 @@ class Scram:
             self._client.set_server_first(challenge.decode())
             return str(self._client.get_client_final()).encode()
         except (ScramException, ValueError):
-            raise PlatformError("the server's login is not SCRAM-SHA-256") from None
+            raise PlatformError("the server sent an invalid SCRAM-SHA-256 message") from None
 
     def check(self, answer: bytes) -> None:
         """

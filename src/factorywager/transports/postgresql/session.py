@@ -74,11 +74,11 @@ class PostgreSQL(ServerSession):
             kind, body = self._message(refusals)
             refusals.add(messages.REFUSED_BY_POOLER)  # from now on, the server answers to the password
             if kind != messages.AUTHENTICATION:
-                raise PlatformError(f"{self._stream.place} does not speak PostgreSQL's protocol")
+                raise PlatformError(f"{self._stream.place} does not appear to be a PostgreSQL server")
             answer = proof.answer(body)
             if answer is None:
                 if not proof.is_given:  # pg_hba.conf contains `trust`
-                    raise PlatformError(f"{self._stream.place} lets {login.user} in without a password")
+                    raise PlatformError(f"{self._stream.place} allows {login.user} to log in without a password")
                 return
             if answer:
                 self._stream.send(answer)
@@ -106,7 +106,7 @@ class PostgreSQL(ServerSession):
     def _message(self, refusals: Collection[str] = (messages.REFUSED,)) -> tuple[bytes, bytes]:
         kind, size = unpack("!cI", self._stream.read(5))
         if not 4 <= size <= _LONGEST:
-            raise UnavailableError.for_now(f"{self._stream.place} does not speak PostgreSQL's protocol")
+            raise UnavailableError.for_now(f"{self._stream.place} does not appear to be a PostgreSQL server")
         body = self._stream.read(size - 4)
         if kind != messages.ERROR:
             return kind, body

@@ -89,6 +89,6 @@ class DescriptorHolder:
 
 def _failed() -> PlatformError:
     return PlatformError(
-        "the process that holds the files in memory does not run",
-        hint="try again; `run --files folder` and `env-file` without `--link` need none",
+        "the helper process for in-memory files is not running",
+        hint="try again, or use `fw run --files folder` or `fw env-file` without --link, which do not need it",
     )

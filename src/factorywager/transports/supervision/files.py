@@ -70,8 +70,8 @@ class MemoryFiles:
             made = os.memfd_create(name, os.MFD_CLOEXEC | os.MFD_ALLOW_SEALING)
         except (AttributeError, OSError):
             raise PlatformError(
-                f"{name} cannot be delivered as a file without a name here",
-                hint="deliver it as one with a name (files=folder)",
+                f"cannot pass {name} as an anonymous in-memory file on this system",
+                hint="use files in a private directory instead (files=folder)",
             ) from None
         write_all(made, value)
         os.fchmod(made, mode)  # 0777 without that, which psql and ssh refuse
@@ -112,7 +112,9 @@ class FileLink:
 
     def __init__(self, path: str) -> None:
         if not hasattr(os, "memfd_create"):
-            raise PlatformError("this system has no files in memory", hint="serve a named pipe, as without this option")
+            raise PlatformError(
+                "this system does not support anonymous in-memory files", hint="omit --link to use a named pipe instead"
+            )
         if os.path.lexists(path):
             raise taken(path)
         self._path = os.path.abspath(path)
@@ -209,8 +211,8 @@ def _place(environment: Mapping[str, str]) -> str:
         if (ours or shared) and _kind(os.path.realpath(directory), mounts) in _IN_MEMORY:
             return directory
     raise PlatformError(
-        "there is no folder in memory here, and a value must not be written to a disk",
-        hint="deliver files without a name (files=memory)",
+        "no in-memory directory (tmpfs) is available, and secrets must not be written to disk",
+        hint="use anonymous in-memory files instead (files=memory)",
     )
 
 

@@ -44,7 +44,8 @@ class NamedPipe:
             os.mkfifo(self._path, 0o600)
         except AttributeError:
             raise PlatformError(
-                "this system has no named pipes with a path", hint="`fw run` starts a program with its values"
+                "this system does not support named pipes (FIFOs)",
+                hint="use `fw run` to pass the secrets as environment variables",
             ) from None
         except FileExistsError:
             raise taken(path) from None
@@ -92,9 +93,10 @@ def taken(path: str) -> ConflictError:
     """The error for a path that something has already."""
     if _is_pipe(path):
         return ConflictError(
-            f"{path} is a named pipe already", hint="another `fw env-file` may serve it; else remove it"
+            f"a named pipe already exists at {path}",
+            hint="check whether another `fw env-file` is using the pipe; if not, delete it",
         )
-    return ConflictError(f"{path} is there already", hint="it is never replaced: name another path, or move it away")
+    return ConflictError(f"file already exists: {path}", hint="choose another path, or move the existing file away")
 
 
 def _remove(path: str, spare: str) -> None:

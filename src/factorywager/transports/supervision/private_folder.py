@@ -34,7 +34,7 @@ def open_private_folder(
     """
     try:
         if sys.platform == "win32":
-            raise PlatformError("Windows has no folder in memory, and a value must not be written to a disk")
+            raise PlatformError("Windows has no in-memory directory, and secrets must not be written to disk")
         from .files import FolderFiles
 
         return FolderFiles(environment)

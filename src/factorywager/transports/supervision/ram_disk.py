@@ -44,7 +44,7 @@ def mount(folder: str) -> None:
         _ran([_DISKUTIL, "mount", "nobrowse", "-mountOptions", "rw,noatime", *place], deadline)
         while os.stat(folder).st_dev == os.stat(os.path.dirname(folder)).st_dev:  # still on the disk
             if deadline.remaining() == 0:
-                raise _failed("it was not mounted")
+                raise _failed("timed out waiting for the mount")
             time.sleep(_BETWEEN_LOOKS)
     except BaseException:
         _eject(device)
@@ -74,7 +74,7 @@ def _attached(deadline: Deadline) -> str:
         printed = _ran([_HDIUTIL, "attach", "-drivekey", "system-image=yes", "-nomount", _MEMORY], deadline)
     words = printed.split()  # some versions add spaces and tabs
     if not words:
-        raise _failed("there is no device")
+        raise _failed("no device was created")
     return os.fsdecode(words[0])
 
 
@@ -82,9 +82,9 @@ def _ran(argv: Sequence[str], deadline: Deadline) -> bytes:
     """What a command has printed."""
     finished = Run(Command(argv, os.environ), deadline).perform()
     if finished.status:
-        raise _failed(finished.complaint or f"{os.path.basename(argv[0])} ended with {finished.status}")
+        raise _failed(finished.complaint or f"{os.path.basename(argv[0])} exited with status {finished.status}")
     return finished.output
 
 
 def _failed(reason: str) -> PlatformError:
-    return PlatformError(f"macOS gives no folder in memory, and a value must not be written to a disk: {reason}")
+    return PlatformError(f"cannot create a RAM disk, and secrets must not be written to disk: {reason}")

@@ -104,9 +104,13 @@ class Supervisor:
         found = []
         for relay in self.relays:
             if relay.failure is not None:
-                found.append(f"descriptor {relay.target} cannot be written: {(relay.failure.strerror or '').lower()}")
+                found.append(
+                    f"cannot write to file descriptor {relay.target}: {(relay.failure.strerror or '').lower()}"
+                )
             if relay.broken is not None:
-                found.append(f"descriptor {relay.target} was closed: masking failed ({type(relay.broken).__name__})")
+                found.append(
+                    f"closed file descriptor {relay.target} because masking failed ({type(relay.broken).__name__})"
+                )
         return found
 
     def carry_on(self) -> None:

@@ -44,7 +44,7 @@ class WindowsFolder:
 
         base = _find_base()
         if base is None:
-            raise PlatformError("there is no folder for temporary files", hint="set LOCALAPPDATA")
+            raise PlatformError("cannot find a directory for temporary files", hint="set LOCALAPPDATA")
         self._lock: int | None = None
         self._cleaner = None
         self._path = os.path.join(base, f"run-{os.urandom(12).hex()}")
@@ -76,7 +76,7 @@ class WindowsFolder:
         if _INVALID.search(name):
             raise ArgumentValueError(
                 f"{name!r} is not a valid file name on Windows",
-                hint='choose another in factorywager.toml: `as = { file = "NAME" }`',
+                hint='choose another name in factorywager.toml: `as = { file = "NAME" }`',
             )
         path, draft = (os.path.join(self._path, each) for each in (name, os.urandom(8).hex()))
         try:
@@ -95,8 +95,8 @@ class WindowsFolder:
         try:
             if not _delete_folder(self._path, _PATIENCE):
                 warn(
-                    f"cannot delete {self._path} yet: another program has a file in it open; "
-                    "close that program, and `fw run` or `fw edit` deletes the folder next time",
+                    f"cannot delete {self._path} yet because another process has a file in it open; close that "
+                    f"process, and the next `fw run` or `fw edit` will delete the directory",
                     BestPracticeWarning,
                 )
         finally:

@@ -81,7 +81,7 @@ class WindowsRelay:
         try:
             self._filter_chunks()
         except Exception as error:  # noqa: BLE001 - on a thread; the program must not write unmasked
-            self.failure = f"descriptor {self._target} was closed: masking failed ({type(error).__name__})"
+            self.failure = f"closed file descriptor {self._target} because masking failed ({type(error).__name__})"
         finally:
             _winapi.CloseHandle(self._source)  # a program that still writes gets an error, as from a closed reader
 
@@ -128,7 +128,7 @@ class WindowsRelay:
         except OSError as error:
             if error.winerror not in GONE:
                 reason = (error.strerror or "").lower().rstrip(".")
-                self.failure = f"descriptor {self._target} cannot be written: {reason}"
+                self.failure = f"cannot write to file descriptor {self._target}: {reason}"
             return False
         return True
 

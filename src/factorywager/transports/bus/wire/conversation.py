@@ -124,7 +124,10 @@ def body(message: Received, types: str) -> tuple[Any, ...]:
 def expect(message: Received, types: str) -> None:
     """Raise `PlatformError` if a reply's values have other types than these."""
     if message.fields.get(SIGNATURE, "") != types:
-        raise PlatformError(f"the daemon answered with the types {signature(message)!r} where {types!r} was expected")
+        raise PlatformError(
+            f"unexpected reply from the keyring service: expected the D-Bus signature {types!r}, got "
+            f"{signature(message)!r}"
+        )
 
 
 class Exchange:
@@ -199,7 +202,7 @@ class Subscription:
     def _add(self, message: Received) -> None:
         self._size += len(message.raw)
         if len(self.messages) >= MOST_UNTAKEN or self._size > LARGEST_UNTAKEN:
-            raise PlatformError("the session bus sends more signals than this program can keep")
+            raise PlatformError("too many unprocessed signals from the session bus")
         self.messages.append(message)
         self._notify()
 

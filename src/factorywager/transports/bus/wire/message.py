@@ -126,14 +126,14 @@ class ValueReader:
             return self._variant(text, at, end, depth) if code == "v" else (text, at)
         reader = self._readers[code]
         if at + reader.size > end:
-            raise ValueError("a value ends behind its end")
+            raise ValueError("a value is truncated")
         (value,) = reader.unpack_from(self._raw, at)
         return (bool(value) if code == "b" else value), at + reader.size
 
     def _text(self, begin: int, length: int, end: int) -> tuple[str, int]:
         until = begin + length
         if until >= end or self._raw[until]:
-            raise ValueError("a text ends without a NUL")
+            raise ValueError("a string is not NUL-terminated")
         return self._raw[begin:until].decode(), until + 1
 
     def _variant(self, signature: str, at: int, end: int, depth: int) -> tuple[tuple[str, Any], int]:
@@ -149,7 +149,7 @@ class ValueReader:
         at = (at + 4 + alignment - 1) & -alignment
         until = at + length
         if until > end:
-            raise ValueError("an array ends behind its end")
+            raise ValueError("an array is truncated")
         if element == "y":
             return self._raw[at:until], until
         values = []
@@ -183,7 +183,7 @@ def _append(data: bytearray, wanted: Type, value: Any) -> None:
     data += bytes(-len(data) % ALIGNMENT[code])
     if code in ("s", "o"):
         if code == "o" and not _is_path(value):
-            raise PlatformError("the daemon sent an invalid object path")
+            raise PlatformError("the keyring service sent an invalid object path")
         text = value.encode()
         data += len(text).to_bytes(4, "little") + text + b"\0"
     elif code == "g":

@@ -75,16 +75,14 @@ class Received:
         """Raise `PlatformError` if the body continues behind ``end``: then a length in it was too short, and the values
         that were not read must not count as absent."""
         if end != len(self.raw):
-            raise PlatformError("the session bus sent a message that is longer than its contents")
+            raise PlatformError("the session bus sent a message with trailing data")
 
     def _parsed(self) -> tuple[tuple[Any, ...], int]:
         types = self.fields.get(SIGNATURE) or ""
         if not types:
             return (), self.start
         if len(self.raw) - self.start > LARGEST_BODY:
-            raise PlatformError(
-                f"the session bus sent a message of {len(self.raw)} bytes where a much smaller one is expected"
-            )
+            raise PlatformError(f"the session bus sent an unexpectedly large message ({len(self.raw)} bytes)")
         return ValueReader(self.raw, little_endian=self.little_endian).read(types, self.start, len(self.raw))
 
 
@@ -126,9 +124,9 @@ def _announced(begun: bytearray) -> int:
     body, header = _LENGTHS[begun[0]].unpack_from(begun)
     size: int = _PREFIX + ((header + 7) & ~7) + body
     if size > LARGEST_MESSAGE:
-        raise PlatformError(f"the session bus announced a message of {size} bytes")
+        raise PlatformError(f"the session bus announced a message that is too large ({size} bytes)")
     if header > LARGEST_HEADER:
-        raise PlatformError(f"the session bus announced a message with a header of {header} bytes")
+        raise PlatformError(f"the session bus announced a message header that is too large ({header} bytes)")
     return size
 
 
@@ -183,4 +181,4 @@ def _general_fields(raw: bytes) -> tuple[dict[int, Any], int]:
 
 def not_dbus(error: Exception) -> PlatformError:
     """The error for bytes that cannot be read.  It keeps only the cause's type, because the cause may quote them."""
-    return PlatformError(f"the session bus sent bytes that are not D-Bus ({type(error).__name__})")
+    return PlatformError(f"the session bus sent an invalid D-Bus message ({type(error).__name__})")
