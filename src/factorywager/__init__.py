@@ -103,7 +103,7 @@ def _without_pydantic(*_: object, **__: object) -> Any:
     from .model.installation import with_extra
 
     raise ModuleNotFoundError(
-        f"ProjectSource needs pydantic-settings: {with_extra('settings')}", name="pydantic_settings"
+        f"ProjectSource requires pydantic-settings; {with_extra('settings')}", name="pydantic_settings"
     )
 
 

@@ -94,7 +94,7 @@ def read_names(names: object, what: str = "names") -> list[str] | None:
     if names is None:
         return None
     if isinstance(names, (str, bytes, Mapping, Secret)) or not isinstance(names, Iterable):
-        raise ArgumentTypeError(f"Expected '{what}' to be several strings, such as a list")
+        raise ArgumentTypeError(f"Expected '{what}' to be a list or other iterable of strings")
     return [read_name(name) for name in names]
 
 
@@ -214,7 +214,9 @@ class _Awaited(Request[Secret]):
     def perform(self) -> Secret:
         if hasattr(self._made, "close"):
             self._made.close()  # else Python warns that it was never awaited
-        raise ArgumentTypeError("Expected 'make' to return the value: a coroutine function needs AsyncSecrets")
+        raise ArgumentTypeError(
+            "Expected 'make' to be a regular function; use AsyncSecrets to pass a coroutine function"
+        )
 
     async def perform_async(self) -> Secret:
         return _read_made(await self._made)
@@ -251,7 +253,7 @@ def read_number(number: object) -> int:
         ArgumentTypeError: it is not a whole number, or is below one.
     """
     if not isinstance(number, int) or isinstance(number, bool) or number < 1:
-        raise ArgumentTypeError("Expected 'number' to be a whole number above zero")
+        raise ArgumentTypeError("Expected 'number' to be a positive integer")
     return number
 
 
@@ -292,5 +294,5 @@ def read_seconds(what: str, given: object) -> float:
     if not isinstance(given, (int, float)):
         given = float(given)  # a `Fraction`, or a number of numpy's
     if not given > 0:
-        raise ArgumentValueError(f"Expected '{what}' to be a number of seconds above zero")
+        raise ArgumentValueError(f"Expected '{what}' to be a positive number of seconds")
     return given if given < 1e300 else float("inf")  # an integer may be longer than a float

@@ -95,7 +95,7 @@ class SecretsBody:
         offline: float | None = None,
     ) -> None:
         if not (store is None or isinstance(store, str) or hasattr(store, "get") or hasattr(store, "choose")):
-            raise ArgumentTypeError("Expected 'store' to be the name of a store, or a store")
+            raise ArgumentTypeError("Expected 'store' to be a store name or a store object")
         observers = read_observers(observers)
         if timeout is not None:
             timeout = read_seconds("timeout", timeout)
@@ -179,8 +179,8 @@ class SecretsBody:
         """
         if not isinstance(self._given["store"], (str, NoneType)):
             raise TypeError(
-                f"{type(self).__name__} cannot be pickled with a store object, which belongs to this process: "
-                "pass the store's name, such as store='vault'"
+                f"cannot pickle a {type(self).__name__} that was created with a store object; pass the store's name "
+                f"instead, such as store='vault'"
             )
         return partial(type(self), **self._given), ()
 
@@ -395,5 +395,5 @@ def revealed_many(operations: Operations, service: str, flow: Flow[Several[Secre
             texts.unreadable[name] = error
     for reason in texts.unreadable.values():
         forget(reason)  # it is raised when the program asks for that name
-        warn(f"left out: {reason}", UnreadableWarning)
+        warn(f"skipped an unreadable secret: {reason}", UnreadableWarning)
     return texts

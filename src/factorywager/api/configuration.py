@@ -157,7 +157,7 @@ class ConfigBody(BoundBody):
         """
         wanted = read_names(names)
         if wanted is None:
-            raise ArgumentTypeError("Expected 'names' to be several strings, such as a list")
+            raise ArgumentTypeError("Expected 'names' to be a list or other iterable of strings")
         return self._resolve_each(wanted)
 
     def _resolve_each(self, names: Sequence[str]) -> Flow[dict[str, str]]:

@@ -45,7 +45,10 @@ class Database(NamedTuple):
         .. versionadded:: 1.4
         """
         if not is_port(self.port):
-            raise CorruptError("db-port is not a port number", hint="store it again with `fw store-db`")
+            raise CorruptError(
+                "the stored db-port is not a valid port number",
+                hint="run `fw store-db` to store the connection settings again",
+            )
         return f"postgresql://{_encoded(self.user)}@{_authority(self.host)}:{self.port}/{_encoded(self.database)}"
 
     def url(self) -> Secret:
@@ -80,11 +83,11 @@ def checked(field: str, text: str) -> str:
         ArgumentValueError: it is empty, or not of the field's kind.
     """
     if not text:
-        raise ArgumentValueError(f"the {field} is empty")
+        raise ArgumentValueError(f"the {field} must not be empty")
     if field == "port" and not is_port(text):
-        raise ArgumentValueError("the port is not a number from 1 to 65535")
+        raise ArgumentValueError("invalid port: expected a number from 1 to 65535")
     if field == "host" and (not text.isprintable() or " " in text):
-        raise ArgumentValueError("the host contains a space or a control character")
+        raise ArgumentValueError("invalid host: it contains a space or a control character")
     return text
 
 
@@ -103,8 +106,8 @@ def from_url(url: Secret) -> dict[str, str]:
     place, more, _ = rest.partition("?")
     if scheme not in ("postgresql", "postgres") or more or "#" in place:
         raise ArgumentValueError(
-            "the URL is not postgresql://USER:PASSWORD@HOST:PORT/DATABASE: nothing was stored",
-            hint="`fw set NAME` stores any other URL whole",
+            "invalid URL: expected postgresql://USER:PASSWORD@HOST:PORT/DATABASE; nothing was stored",
+            hint="to store any other URL as a single secret, run `fw set NAME`",
         )
     authority, _, path = place.partition("/")
     address = authority.rpartition("@")[2]
@@ -146,9 +149,9 @@ def load(
     if missing:
         raise operations.error(
             NotFoundError,
-            f"there is no {', no '.join(missing)}",
+            f"database settings not found: {', '.join(missing)}",
             service,
-            hint="store them with `fw store-db`",
+            hint="run `fw store-db` to store them",
         )
     from ..operations.follow import follow
 
@@ -213,7 +216,7 @@ def find_url(operations: Operations, service: str, services: Collection[str] = (
         return Database(**texts, password=password).url()
     except CorruptError as error:
         variable = standard_names.variable_of(service, "db-port")
-        hint = f"store it again with `fw store-db --service {service}`, or correct {variable}"
+        hint = f"run `fw store-db --service {service}` to store the connection settings again, or fix {variable}"
         raise operations.error(CorruptError, error.message, Ref(service, "db-port"), hint=hint) from None
     finally:
         password.wipe()

@@ -25,8 +25,8 @@ def get(operations: Operations, ref: Ref, *, follows: bool = False) -> Flow[str 
     if value is None:
         return None
     warn(
-        f"there is no {ref}, so {earlier} is used, as in version 1.3: store the value with `fw set "
-        f"{typed(ref)}`, or pass service={earlier.service!r}",
+        f"{ref} was not found, so {earlier} is used instead, as in version 1.3. Run `fw set {typed(ref)}` to store "
+        f"the secret, or pass service={earlier.service!r}",
         FutureWarning,
     )
     return operations.text(earlier, (yield from follow(operations, value)) if follows else value)
@@ -44,4 +44,4 @@ def store(operations: Operations, ref: Ref, value: Secret) -> Flow[None]:
     yield from operations.set(ref, value)
     if stays:
         done = "was deleted" if deletes else "was stored"
-        warn(f"{ref} {done}; {earlier}, which version 1.3 used in its place, is unchanged", FutureWarning)
+        warn(f"{ref} {done}, but {earlier}, which version 1.3 used instead, was not changed", FutureWarning)

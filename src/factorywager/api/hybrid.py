@@ -77,16 +77,16 @@ def hybrid(
     if found is not None:
         place, value = found
         if failure is not None:
-            text = f"{ref} is taken from ${place.split()[-1]} because the store failed: {failure}"
+            text = f"using ${place.split()[-1]} for {ref} because the store failed: {failure}"
             warn(text, UnreadableWarning)
         return (yield from follow(operations, value, None if place == _STORE else (ref.service, *services)))
     if failure is not None:
         raise failure
     raise operations.error(
         NotFoundError,
-        f"found neither in {' nor in '.join(each.place for each in tried)}",
+        f"not found in {' or '.join(each.place for each in tried)}",
         ref,
-        hint=f"store it with `fw set {typed(ref)}`, or set {variables[0]}",
+        hint=f"run `fw set {typed(ref)}` to store it, or set {variables[0]}",
     )
 
 
@@ -110,8 +110,8 @@ def _set(variable: str) -> Flow[Secret | None]:
     try:
         return Secret(value) if value else None
     except ArgumentValueError:
-        text = f"the environment variable {variable} is not UTF-8 text"
-        raise CorruptError(text, hint="set it to text, or unset it") from None
+        text = f"the environment variable {variable} is not valid UTF-8"
+        raise CorruptError(text, hint="set it to UTF-8 text, or unset it") from None
 
 
 def all_of(flows: Mapping[str, Flow[T]]) -> Flow[dict[str, T]]:
@@ -133,7 +133,7 @@ def all_of(flows: Mapping[str, Flow[T]]) -> Flow[dict[str, T]]:
         raise missing[0]
     raise NotFoundError(
         "\n  ".join([f"{len(missing)} values are missing:", *(f"{each.name}: {each.message}" for each in missing)]),
-        hint="store each with `fw set`, or set its variable",
+        hint="store each one with `fw set`, or set its environment variable",
         store=missing[0].store,
         service=missing[0].service,
     )

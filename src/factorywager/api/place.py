@@ -71,5 +71,5 @@ def found_project(files: Sequence[str], load: Callable[[str | None], Project]) -
         return load(None)
     except NotFoundError as error:
         if files:
-            error.message += f"; nor is there one for {files[0]}"
+            error.message += f" (also searched from {files[0]})"
         raise

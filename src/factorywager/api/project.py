@@ -68,7 +68,7 @@ class ProjectCall:
     def __init__(self, where: Where) -> None:
         unknown = set(where) - {"directory", "profile", "secrets", "timeout", "mint"}
         if unknown:
-            raise ArgumentTypeError(f"there is no argument {sorted(unknown)[0]!r}")
+            raise ArgumentTypeError(f"unexpected keyword argument {sorted(unknown)[0]!r}")
         directory = where.get("directory")
         self._directory = None if directory is None else os.fspath(directory)
         self._files = program_files() if directory is None else ()  # now: another thread may look for the project
@@ -85,7 +85,7 @@ class ProjectCall:
             NotFoundError: there is no project.
             ArgumentValueError: the project's files have a mistake.
         """
-        made: Resolver = yield Work(self._made, Deadline(self._timeout), "the project's files could not be read")
+        made: Resolver = yield Work(self._made, Deadline(self._timeout), "could not read the project's manifest")
         return made
 
     def _made(self) -> Resolver:
@@ -133,7 +133,7 @@ def resolve(name: str, where: Where) -> Flow[str]:
     """The value of one declaration."""
     found = yield from resolve_all([name], where)
     if name not in found:
-        raise NotFoundError(f"{name} is not required, and has no value", hint=f"`fw setup {name}` asks for it")
+        raise NotFoundError(f"the optional variable {name} has no value", hint=f"run `fw setup {name}` to enter one")
     return found[name]
 
 
@@ -153,7 +153,7 @@ def find(names: Sequence[str] | None, where: Where) -> Flow[ProjectValues]:
     """The values that `resolve_all` returns, and which of them are secrets."""
     call = ProjectCall(where)
     if isinstance(names, str):
-        raise ArgumentTypeError("Expected 'names' to be several strings, such as a list")
+        raise ArgumentTypeError("Expected 'names' to be a list or other iterable of strings")
     resolver = yield from call.resolver()
     try:
         wanted = admitted(resolver, names)
@@ -200,13 +200,13 @@ def admitted(resolver: Resolver, names: Sequence[str] | None) -> list[str]:
     for name in names:
         if resolver.manifest.declarations[name].delivery == "broker":
             raise AccessDeniedError(
-                f"{name} is delivered in requests alone, so no program has the value itself",
-                hint="start the program with `fw run --broker`",
+                f"{name} is only available through the broker, so your code cannot read its value",
+                hint="start your app with `fw run --broker`",
             )
         if name not in there:
             raise AccessDeniedError(
-                f"{name} is never delivered; it is only used to build other values",
-                hint="change its `deliver` in the project's file if programs need it",
+                f"{name} is only used to build other values, so your code cannot read it",
+                hint="to make it readable, change its `deliver` key in factorywager.toml",
             )
     return list(dict.fromkeys(names))
 
@@ -339,7 +339,10 @@ def _set(environment: MutableMapping[str, str], name: str, outcome: ValueOutcome
     elif sys.platform == "linux":
         environment[file.variable] = _in_memory(file.name, file.mode, outcome.value)
     else:
-        warn(f"{name} is delivered as a file, which load() cannot do here: use `fw run`", FallbackWarning)
+        warn(
+            f"skipped {name}: load() cannot deliver a secret as a file on this platform; use `fw run` instead",
+            FallbackWarning,
+        )
 
 
 def _in_memory(name: str, mode: int, value: Secret) -> str:

@@ -158,7 +158,7 @@ class RotationBody(BoundBody):
 
     def _last(self, journals: Sequence[Journal[Rotated]], name: str) -> Journal[Rotated]:
         if not journals:
-            raise NotFoundError("there is no rotation of it", service=self._service, name=name)
+            raise NotFoundError("no rotation found for this secret", service=self._service, name=name)
         return journals[-1]
 
 

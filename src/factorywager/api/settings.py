@@ -102,8 +102,8 @@ def _instance(model: type[T], fields: list[SettingsField], outcomes: Mapping[str
     missing = [each.variable for each in fields if each.required and outcomes[each.variable].value is None]
     if missing:
         raise NotFoundError(
-            f"{', '.join(missing)}: not required by the project, but by {model.__name__}, and there is no value",
-            hint="give the field a default, or declare it required",
+            f"no value for {', '.join(missing)}: required by {model.__name__}, but optional in the manifest",
+            hint="give the field a default, or make the variable required in factorywager.toml",
         )
     is_pydantic = hasattr(model, "model_fields")
     values = {
@@ -117,7 +117,7 @@ def _instance(model: type[T], fields: list[SettingsField], outcomes: Mapping[str
         if not hasattr(error, "errors"):
             raise
         wrong = [f"{'.'.join(map(str, each['loc']))} ({each['type']})" for each in error.errors(include_input=False)]
-    raise CorruptError(f"values that {model.__name__} does not take: {', '.join(wrong)}")
+    raise CorruptError(f"invalid values for {model.__name__}: {', '.join(wrong)}")
 
 
 # --- fields ---------------------------------------------------------------------------------
@@ -142,7 +142,7 @@ def fields_of(model: type[Any], declared: Collection[str]) -> list[SettingsField
     from typing import get_type_hints
 
     if not dataclasses.is_dataclass(model):
-        raise ArgumentTypeError(f"{model.__name__} is neither a dataclass nor a pydantic model")
+        raise ArgumentTypeError(f"Expected a dataclass or a pydantic model, not {model.__name__}")
     types = get_type_hints(model)
     nothing = dataclasses.MISSING
     return [
@@ -206,7 +206,7 @@ def _converted(field: SettingsField, outcome: ValueOutcome) -> Any:
     if origin is Literal:
         if value in get_args(wanted):
             return value
-        raise CorruptError(f"the value of {outcome.name} is none of those that its field allows")
+        raise CorruptError(f"the value of {outcome.name} is not one of the field's Literal choices")
     if not isinstance(origin, type) or isinstance(value, origin):
         return value
     with suppress(ValueError, ArithmeticError):  # their texts may have the value
@@ -231,8 +231,8 @@ def _made(outcome: ValueOutcome, wanted: type[Any], text: str, value: Any) -> An
     if kind_of(outcome) == "duration" and wanted in (timedelta, int):
         return timedelta(seconds=value) if wanted is timedelta else int(value)
     raise ArgumentTypeError(
-        f"{outcome.name} is of the type {kind_of(outcome)}, and the field is of the type {wanted.__name__}",
-        hint="change the declaration's type, or the field's",
+        f"type mismatch: {outcome.name} is declared as {kind_of(outcome)}, but the field's type is {wanted.__name__}",
+        hint="change the type in factorywager.toml, or the field's annotation",
     )
 
 
@@ -246,7 +246,7 @@ def _checked(outcome: ValueOutcome, make: str, text: str) -> Any:
     try:
         return KINDS[make].convert(text, {})
     except InvalidError as error:
-        raise CorruptError(f"the value of {outcome.name} {error}, which its field demands") from None
+        raise CorruptError(f"the value of {outcome.name} does not match the field's type: it {error}") from None
 
 
 _MADE: Mapping[str, str] = {"int": "int", "float": "float", "bool": "bool"}

@@ -90,7 +90,7 @@ class SyncBody(BoundBody):
         self._prefix = prefix
         self._owner = self._service if owner is None else read_name(owner)
         if other is self._secrets and self._there == self._service:
-            raise ArgumentValueError("a service cannot be in step with itself", hint="name another store, or service")
+            raise ArgumentValueError("cannot sync a service with itself", hint="specify a different store or service")
 
     @verb
     def plan(self, **allowed: Unpack[Allowed]) -> Flow[SyncPlan]:
@@ -168,9 +168,9 @@ def _consent(allowed: Allowed) -> Consent:
 
     unknown = allowed.keys() - set(Consent._fields)
     if unknown:
-        raise ArgumentTypeError(f"there is no argument {min(unknown)!r}")
+        raise ArgumentTypeError(f"unexpected keyword argument {min(unknown)!r}")
     if any(isinstance(names, str) for names in allowed.values()):
-        raise ArgumentTypeError("Expected several names, such as a list")
+        raise ArgumentTypeError("Expected a list of names, not a single string")
     return Consent(**allowed)
 
 

@@ -18,33 +18,33 @@ def analysis(store: str, results: Mapping[str, Measurement]) -> list[str]:
     """
     one, fifty = results["library.get"].median, results["library.get_many_50"].median
     said = [
-        f"The specification promises 0.4 - 1.2 µs for one secret and 80 - 180 µs for fifty. "
-        f"Measured here, on the {store} store: {quantity(one)} and {quantity(fifty)}."
+        f"On the {store} store, reading one secret takes {quantity(one)} and reading fifty takes {quantity(fifty)}. "
+        f"The design targets are 0.4 - 1.2 µs and 80 - 180 µs."
     ]
     ping = results.get(PING_KEY)
     if ping is not None:
         said.append(
-            f"The store is another process. The shortest request and reply, a Ping, takes {quantity(ping.median)}, "
-            f"and no read can be faster than that. One read takes {significant(one / ping.median)} times as long, "
-            f"and fifty together {significant(fifty / ping.median)} times."
+            f"The store runs in another process, so no read can be faster than a D-Bus Ping, which takes "
+            f"{quantity(ping.median)}. One read takes {significant(one / ping.median)} times as long, and a batch of "
+            f"fifty {significant(fifty / ping.median)} times as long."
         )
     environ = results["environ.get"].median
     said.append(
-        f"The promised figures are those of a copy in the program's memory: os.environ[…] takes {quantity(environ)}. "
-        f"A read from the store takes {significant(one / environ)} times as long."
+        f"The targets match an in-memory lookup: os.environ[…] takes {quantity(environ)}. Reading from the store "
+        f"takes {significant(one / environ)} times as long."
     )
     said.append(_cached(results))
     dotenv = results.get("dotenv.parse_50")
     if dotenv is not None:
         said.append(
-            f"Parsing a .env file of fifty lines takes {quantity(dotenv.median)} and leaves the values on the disk; "
-            f"reading fifty secrets from the store takes {significant(fifty / dotenv.median)} times as long."
+            f"Parsing a 50-line .env file takes {quantity(dotenv.median)}, but leaves plaintext on disk. Reading "
+            f"fifty secrets from the store takes {significant(fifty / dotenv.median)} times as long."
         )
     cold, empty = results.get("library.process"), results.get("python.process")
     if cold is not None and empty is not None:
         said.append(
-            f"In practice, start-up dominates: a new interpreter that imports this library and reads one secret takes "
-            f"{quantity(cold.median)}, {quantity(empty.median)} of which are the interpreter's own."
+            f"In practice, startup time dominates: starting Python, importing this library and reading one secret "
+            f"takes {quantity(cold.median)}, of which Python itself needs {quantity(empty.median)}."
         )
     return said
 
@@ -52,7 +52,7 @@ def analysis(store: str, results: Mapping[str, Measurement]) -> list[str]:
 def _cached(results: Mapping[str, Measurement]) -> str:
     one, fifty = (results[f"library.cached_{what}"].median for what in ("get", "get_many_50"))
     return (
-        f"Only a cache in the program can match that. This library's cache is off by default (cache=60 turns it on), "
-        f"keeps values in locked memory and drops them when the store reports a change: {quantity(one)} for one secret "
-        f"and {quantity(fifty)} for fifty."
+        f"Only an in-process cache comes close: with cache=60, one secret takes {quantity(one)} and fifty take "
+        f"{quantity(fifty)}. The cache is off by default. It keeps values in locked memory and drops them when the "
+        f"store reports a change."
     )

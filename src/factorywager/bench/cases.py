@@ -112,8 +112,8 @@ class Bench(Cases):
         """
         measurements, failed = yield from measure(self.cases, Rounds(rounds, _TURN), on_progress)
         if failed and not {each.case.key for each in measurements} >= _NEEDED:
-            hint = "does another program delete them?"
-            raise PlatformError("entries vanished while they were measured", hint=hint, store=self.store)
+            hint = "check whether another process is deleting them"
+            raise PlatformError("the test secrets disappeared during the benchmark", hint=hint, store=self.store)
         return BenchOutcome(measurements, [*self.absent, *failed])
 
     def clear(self) -> Flow[int]:
@@ -156,7 +156,7 @@ class Bench(Cases):
             self.add(peers.bun(service, _FIFTY, ("get", "all_50", "set"), os.environ))
             self.add(peers.python_keyring(service, 1, os.environ))
         else:
-            reason = f"reads the Secret Service only, and this is the {self.store} store"
+            reason = f"only works with the Secret Service, not the {self.store} store"
             self.add(*[Absent(peer.name, reason) for peer in (peers.BUN, peers.PYTHON_KEYRING, peers.SECRET_TOOL)])
 
     def _add_floor(self) -> None:
@@ -166,7 +166,7 @@ class Bench(Cases):
             self.stack.callback(floor.close)
             self.add(floor.ping(), floor.get_secret(service, names[0]), floor.get_secrets(service, names))
         except CaseError as error:
-            self.add(Absent("the daemon's own answers", f"failed: {error}"))
+            self.add(Absent("raw D-Bus calls", f"failed: {error}"))
 
     def _add_processes(self) -> None:
         launcher = Launcher(os.environ)

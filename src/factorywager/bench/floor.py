@@ -39,7 +39,7 @@ class Floor:
         try:
             self._socket: socket.socket = blocking.run(opened(Deadline(_TIMEOUT)))
         except StoreError as error:
-            raise CaseError(f"the bus refused the connection ({type(error).__name__})") from None
+            raise CaseError(f"cannot connect to the session bus ({type(error).__name__})") from None
         self._socket.settimeout(_TIMEOUT)
         self._frames = Frames()
         self._serial = 0
@@ -70,7 +70,7 @@ class Floor:
         searches = [api.search(api.attributes(Ref(service, name))) for name in wanted]
         found = [api.found(self._ask(search))[0] for search in searches]
         if not all(found):
-            raise CaseError("the daemon has no such unlocked item")
+            raise CaseError("the Secret Service item is missing or locked")
         return [paths[0] for paths in found]
 
     def _ask(self, call: MethodCall) -> Received:
@@ -81,11 +81,11 @@ class Floor:
             while data := self._socket.recv(_CHUNK):
                 for message in self._frames.add(data):
                     if message.kind == ERROR:
-                        raise CaseError("the daemon answered with an error")
+                        raise CaseError("the Secret Service returned an error")
                     if message.kind == METHOD_RETURN:
                         return message
         except (OSError, StoreError) as error:  # includes timeouts
-            raise CaseError(f"the daemon did not answer ({type(error).__name__})") from None
+            raise CaseError(f"no reply from the Secret Service ({type(error).__name__})") from None
         raise CaseError("the bus closed the connection")
 
     def _case(self, key: str, group: str, who: str, call: MethodCall, secrets: int = 1) -> Case:

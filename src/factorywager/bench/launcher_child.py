@@ -58,6 +58,6 @@ for line in sys.stdin:
         taken, peak, status = run(argv)
         runs.append([taken, peak])
         failed = failed or status
-    answer = f'"error": "ended with status {failed}"' if failed else f'"runs": {runs}'
+    answer = f'"error": "exited with status {failed}"' if failed else f'"runs": {runs}'
     sys.stdout.write(f"{{{answer}}}\n")
     sys.stdout.flush()

@@ -34,7 +34,7 @@ class _Cases:
     def check_complete(self, found: int, wanted: Sequence[str]) -> None:
         """Raises: CaseError: fewer entries were found than were asked for."""
         if found != len(wanted):
-            raise CaseError(f"found {found} of {len(wanted)} entries")
+            raise CaseError(f"found only {found} of {len(wanted)} test secrets")
 
 
 class BlockingCases(_Cases):
@@ -86,7 +86,7 @@ class BlockingCases(_Cases):
 
     def _get(self) -> None:
         if self._secrets.get(self.service, self.next_name()) is None:
-            raise CaseError("an entry is missing")
+            raise CaseError("a test secret is missing")
 
     def _get_many(self, wanted: Sequence[str]) -> None:
         self.check_complete(len(self._secrets.get_many(self.service, wanted)), wanted)
@@ -132,7 +132,7 @@ class AsyncCases(_Cases):
 
     async def _get(self) -> None:
         if await self._secrets.get(self.service, self.next_name()) is None:
-            raise CaseError("an entry is missing")
+            raise CaseError("a test secret is missing")
 
     def _run(self, operation: Callable[[], Awaitable[None]], count: int) -> list[float]:
         async def measure() -> list[float]:

@@ -28,7 +28,7 @@ def main(service: str, size: int) -> None:
 
     def get() -> None:
         if backend.get_password(service, next(turn)) is None:
-            raise CaseError("an entry is missing")
+            raise CaseError("a test secret is missing")
 
     def fifty() -> None:
         for _ in range(50):

@@ -10,7 +10,7 @@ from typing import Any
 
 from .measure import Absent, Measurement, Unit
 
-TABLE_HEADS = ("what", "who", "median", "p10 - p90", "relative to ours")
+TABLE_HEADS = ("what", "who", "median", "p10 - p90", "relative to fw")
 TIMES = "\N{MULTIPLICATION SIGN}"
 
 

@@ -82,9 +82,9 @@ class Answering:
         while b"\n" not in self._buffer:
             size = self._child.read(chunk, deadline)
             if size is None:
-                raise CaseError(f"no answer within {_TIMEOUT:g} s")
+                raise CaseError(f"timed out after {_TIMEOUT:g} s")
             if not size:
-                raise CaseError(f"ended with status {self._child.wait(Deadline(_GRACE))}")
+                raise CaseError(f"exited with status {self._child.wait(Deadline(_GRACE))}")
             self._buffer += chunk[:size]
         line, _, self._buffer = self._buffer.partition(b"\n")
         answer: dict[str, Any] = json.loads(line)

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 _NAME: Final = "token"
 _LINE: Final = "_factorywager_line"  # the attribute with an exception's line
-_NO_KEYRING: Final = "there is no keyring here, so the token is kept in an encrypted file"
+_NO_KEYRING: Final = "no system keyring found, so the token is stored in an encrypted file"
 
 
 @contextmanager
@@ -85,7 +85,7 @@ class Account:
             secret = session.run(session.operations.get(self._ref))
             if secret is None:
                 program = os.path.basename(sys.argv[0])
-                raise NotFoundError("you are not logged in", hint=f"`{program} login` asks for a token")
+                raise NotFoundError("you are not logged in", hint=f"run `{program} login` to log in")
             return session.operations.text(self._ref, secret)
 
     def login(self) -> None:

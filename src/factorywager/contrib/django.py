@@ -65,7 +65,7 @@ def database(name: str = "DATABASE_URL", *, service: str | None = None, **option
     def made() -> dict[str, Any]:
         with suppress(ValueError):  # whose text and frames may have the password
             return dict(dj_database_url.parse(_value(name, service, file), **options))
-        raise ImproperlyConfigured(f"the value of {name} is not the URL of a database")
+        raise ImproperlyConfigured(f"{name} is not a valid database URL")
 
     return _now_or_later(made)
 
@@ -93,5 +93,7 @@ def _value(name: str, service: str | None, file: str) -> str:
         hint = f" ({error.hint})" if error.hint else ""
         raise ImproperlyConfigured(f"{error}{hint}") from error
     if found is None:
-        raise ImproperlyConfigured(f"{service}/{name} is not in the store (`fw set --service {service} {name}`)")
+        raise ImproperlyConfigured(
+            f"secret {service}/{name} not found; run `fw set --service {service} {name}` to store it"
+        )
     return found

@@ -90,7 +90,7 @@ class Keyring(KeyringBackend):
             PasswordDeleteError: there is none, or it was not removed.
         """
         if not self._run(self._passwords().delete(service, username or ""), PasswordDeleteError):
-            raise PasswordDeleteError("there is no such password")
+            raise PasswordDeleteError("password not found")
 
     def _passwords(self) -> Passwords:
         from ..tools.passwords import Passwords

@@ -28,7 +28,7 @@ usage: factorywager-keyring get SERVICE USER
        factorywager-keyring set SERVICE USER < FILE
        factorywager-keyring del SERVICE USER
 
-Answers as python-keyring's `keyring` does, from the store of factorywager.
+A replacement for python-keyring's `keyring` command that uses the FactoryWager store.
 """
 
 
@@ -69,7 +69,7 @@ def _answer(argv: Sequence[str]) -> int:
         if options.verb == "get" and options.mode == "creds":
             return _show_credential(passwords, options.service, options.user, as_json=options.output == "json")
         if options.user is None:
-            raise ArgumentValueError("USER is missing", hint="`factorywager-keyring --help` shows what it takes")
+            raise ArgumentValueError("missing argument USER", hint="run `factorywager-keyring --help` for usage")
         if options.verb == "get":
             return _show_password(passwords, options.service, options.user, as_json=options.output == "json")
         act = _store if options.verb == "set" else _remove
@@ -121,8 +121,8 @@ def _check_lines(service: str, user: str, password: str) -> None:
 
     if any(len(text.splitlines()) > 1 for text in (user, password)):
         raise CorruptError(
-            "the password has several lines, which this form cannot show",
-            hint="ask with --output=json",
+            "the password or user name contains a newline, which plain output cannot represent",
+            hint="use --output=json",
             service=service,
             name=user,
         )
@@ -163,5 +163,5 @@ def _remove(passwords: Passwords, service: str, user: str) -> int:
     from ..flow.blocking import run
 
     if not run(passwords.delete(service, user)):
-        raise NotFoundError("there is no such password", service=service, name=user)
+        raise NotFoundError("password not found", service=service, name=user)
     return 0

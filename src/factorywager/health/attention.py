@@ -76,7 +76,7 @@ def attention(
     for info in infos:
         ref = Ref(info.service, info.name)
         if info.expires is not None and info.expires <= now + _SOON:
-            ends = "it expired on" if info.expires <= now else "it expires on"
+            ends = "expired on" if info.expires <= now else "expires on"
             found.append(Needy(AttentionReason.DUE, ref, f"{ends} {info.expires.astimezone():%Y-%m-%d}"))
         elif ref in due:
             found.append(Needy(AttentionReason.DUE, ref, due[ref]))
@@ -85,7 +85,7 @@ def attention(
         if ref in unused:
             found.append(Needy(AttentionReason.UNUSED, ref, unused[ref]))
         if info.expires is None and ref not in governed:
-            found.append(Needy(AttentionReason.FREE, ref, "it has no date for its replacement"))
+            found.append(Needy(AttentionReason.FREE, ref, "no expiry or rotation date is set"))
     order = list(AttentionReason)
     return sorted(found, key=lambda each: (order.index(each.why), each.ref))
 
@@ -115,4 +115,4 @@ def unused(
             left.difference_update(event.refs)
     if left and not reaches:
         return None
-    return {ref: f"no program has read it since {since.astimezone():%Y-%m-%d}" for ref in left}
+    return {ref: f"not read since {since.astimezone():%Y-%m-%d}" for ref in left}

@@ -16,7 +16,8 @@ from ..model import Ref, Secret
 from ..model.locked import LockedBuffer
 from ..model.operation import Verb
 from ..model.ref import DOCTOR
-from ..model.settings import SETTINGS, Origin, Settings, describe
+from ..model.settings import PREFIX, SETTINGS, Origin, Settings, describe
+from ..model.suggestions import suggest_name
 from ..operations import Operations
 from ..stores.abilities import Diagnoses, Diagnosis
 from ..stores.provider import AUTO, is_native, works_here
@@ -67,9 +68,9 @@ def examine(
     sections["auto"] = [(yield from _choice(settings, registry, operations.terms()))]
     began = time.perf_counter()
     failure = yield from _round_trip(operations)
-    took = f"wrote, read back and deleted an entry in {1000 * (time.perf_counter() - began):.0f} ms"
+    took = f"wrote, read and deleted a test secret in {1000 * (time.perf_counter() - began):.0f} ms"
     if operations.caller.rehearsing:
-        took = "would take an entry"
+        took = "would accept a test secret"
     name = operations.name
     sections[ROUND_TRIP] = [
         Diagnosis("ok", name, took) if failure is None else Diagnosis("problem", name, failure.message, failure.hint)
@@ -107,14 +108,18 @@ def _offline(operations: Operations, offline: Offline) -> Flow[list[Diagnosis]]:
     try:
         copy = offline.copy((yield from operations.serving(terms)), terms)
         if copy is None:
-            return [Diagnosis("ok", "copy", f"none is made: the {operations.name} store names no server")]
+            return [Diagnosis("ok", "copy", f"not used, because the {operations.name} store has no server address")]
         entries, latest = yield from copy.latest(terms)
     except FactoryWagerError as error:
         return [Diagnosis("problem", "copy", error.message, error.hint)]
     if not entries:
-        return [Diagnosis("ok", "copy", "nothing has been read yet")]
-    read = f"{entries} entries, the last one read on {datetime.fromtimestamp(latest, UTC):%Y-%m-%d %H:%M} UTC"
-    return [Diagnosis("ok", "copy", f"{read}; each serves for {offline.seconds:g} s, sealed in {copy.directory}")]
+        return [Diagnosis("ok", "copy", "empty; no secrets have been read yet")]
+    read = f"{entries} cached, last updated {datetime.fromtimestamp(latest, UTC):%Y-%m-%d %H:%M} UTC"
+    return [
+        Diagnosis(
+            "ok", "copy", f"{read}; each secret is usable for {offline.seconds:g} s; encrypted in {copy.directory}"
+        )
+    ]
 
 
 def _migrations(operations: Operations) -> Flow[list[Diagnosis]]:
@@ -135,9 +140,9 @@ def _migrations(operations: Operations) -> Flow[list[Diagnosis]]:
             continue
         files = ", ".join(file.path or file.title for file in journal.items)
         left = remaining_drafts(journal)
-        beside = f"; {', '.join(left)} may hold values in the clear" if left else ""
+        beside = f"; {', '.join(left)} may contain plaintext secrets" if left else ""
         short = journal.identity[-8:]
-        hint = f"`fw migrate --resume --run {short}` continues it, `fw migrate --undo --run {short}` takes it back"
+        hint = f"run `fw migrate --resume --run {short}` to finish it, or `fw migrate --undo --run {short}` to undo it"
         found.append(Diagnosis("problem", short, f"a migration of {files} was interrupted{beside}", hint))
     done = len(journals) - len(found)
     return [*found, Diagnosis("ok", "records", f"{done} can be undone" if done else "none")]
@@ -161,13 +166,15 @@ def _integration(tool: str, path: str, *, startable: bool) -> Flow[list[Diagnosi
     from ..tools.integrations.states import remarks
 
     if not startable:
-        hint = f"install factorywager for this user, or take it back: `fw integrate {tool} --undo`"
-        return [Diagnosis("problem", tool, f"{path} names a program that is not in PATH", hint)]
+        hint = f"install factorywager for this user, or run `fw integrate {tool} --undo` to remove the integration"
+        return [Diagnosis("problem", tool, f"{path} refers to a credential helper that is not on PATH", hint)]
     try:
         found = yield from remarks(tool)
     except FactoryWagerError as error:
         return [Diagnosis("problem", tool, error.message, error.hint)]
-    return [Diagnosis("note", tool, *each) for each in found] or [Diagnosis("ok", tool, "asks the store")]
+    return [Diagnosis("note", tool, *each) for each in found] or [
+        Diagnosis("ok", tool, "gets its credentials from the store")
+    ]
 
 
 def _helpers() -> list[Diagnosis]:
@@ -180,11 +187,12 @@ def _helpers() -> list[Diagnosis]:
         Diagnosis(
             "note",
             f"{each.tool} {each.place}".strip(),
-            f"was not answered on {datetime.fromtimestamp(each.time, UTC):%Y-%m-%d %H:%M} UTC: {each.code}",
-            "docs/reference/errors.md explains the code",
+            f"the credential helper failed on {datetime.fromtimestamp(each.time, UTC):%Y-%m-%d %H:%M} UTC with "
+            f"{each.code}",
+            "look up the error code in docs/reference/errors.md",
         )
         for each in latest(5)
-    ] or [Diagnosis("ok", "helpers", "every tool that asked was answered")]
+    ] or [Diagnosis("ok", "helpers", "no recent failures")]
 
 
 def _providers(registry: Registry) -> list[Diagnosis]:
@@ -195,7 +203,7 @@ def _providers(registry: Registry) -> list[Diagnosis]:
     found += [Diagnosis("ok", name, f"{each.summary} (stores.toml)") for name, each in registry.commanded().items()]
     for each in registry.installed():
         if each.shadowed:
-            text = f"not used: {each.package} gives its provider the name of a built-in store"
+            text = f"ignored: the provider from {each.package} has the same name as a built-in store"
             found.append(Diagnosis("note", each.name, text, f"update or uninstall {each.package}"))
             continue
         try:
@@ -244,7 +252,7 @@ def _has_desktop() -> bool:
 
 def _unneeded(found: Diagnosis) -> Diagnosis:
     """A problem of a store that a machine without a desktop does not have and does not need."""
-    return found._replace(state="ok", detail=f"{found.detail}; without a desktop it is not needed")
+    return found._replace(state="ok", detail=f"{found.detail} (not needed without a desktop session)")
 
 
 def origins(settings: Settings) -> list[Sourced]:
@@ -271,12 +279,12 @@ def _system(operations: Operations) -> list[Diagnosis]:
         else Diagnosis(
             "note",
             "locked memory",
-            "the system refuses it; secrets may reach swap",
-            None if os.name == "nt" else "raise `ulimit -l`",
+            "not available, so secrets may be written to swap",
+            None if os.name == "nt" else "raise the limit with `ulimit -l`",
         ),
-        Diagnosis("ok", "prompts", "may be shown")
+        Diagnosis("ok", "prompts", "enabled")
         if operations.interactive
-        else Diagnosis("ok", "prompts", "are never shown (no terminal or display, or switched off)"),
+        else Diagnosis("ok", "prompts", "disabled (no terminal or display, or turned off)"),
         _ready(),
         *check_powershell(),
     ]
@@ -298,9 +306,9 @@ def _ready() -> Diagnosis:
 
 def _surroundings() -> list[Diagnosis]:
     return [
-        Diagnosis("ok" if place.advice is None else "note", place.name, f"recognized by {place.mark}", place.advice)
+        Diagnosis("ok" if place.advice is None else "note", place.name, f"detected from {place.mark}", place.advice)
         for place in here()
-    ] or [Diagnosis("ok", "surroundings", "no container, WSL, SSH, CI or the like")]
+    ] or [Diagnosis("ok", "surroundings", "no container, WSL, SSH session or CI detected")]
 
 
 def _settings(settings: Settings) -> list[Diagnosis]:
@@ -308,8 +316,13 @@ def _settings(settings: Settings) -> list[Diagnosis]:
     for setting, row in zip(SETTINGS, origins(settings), strict=True):
         origin = describe(setting, row.origin)
         found.append(Diagnosis("ok", setting.name, f"{row.value or 'not set'} ({origin})"))
-    hint = "compare it with docs/reference/environment.md"
-    return found + [Diagnosis("note", name, "is not a setting of this version", hint) for name in settings.unknown()]
+    return found + [_diagnose_unknown(name) for name in settings.unknown()]
+
+
+def _diagnose_unknown(variable: str) -> Diagnosis:
+    near = suggest_name(variable.removeprefix(PREFIX), (each.variable.removeprefix(PREFIX) for each in SETTINGS))
+    hint = f"did you mean {PREFIX}{near}?" if near else "check the spelling against docs/reference/environment.md"
+    return Diagnosis("note", variable, "unknown environment variable; it is ignored", hint)
 
 
 def _choice(settings: Settings, registry: Registry, terms: Terms) -> Flow[Diagnosis]:
@@ -342,5 +355,5 @@ def _round_trip(operations: Operations) -> Flow[FactoryWagerError | None]:
     except FactoryWagerError as error:
         return error
     if not same:
-        return PlatformError("did not return what was written")
-    return None if deleted else PlatformError("reports an existing entry as missing when it is deleted")
+        return PlatformError("the test secret was read back with a different value")
+    return None if deleted else PlatformError("the test secret was reported as missing when it was deleted")

@@ -16,8 +16,8 @@ def check_powershell() -> list[Diagnosis]:
     if not may_be_powershell():
         return []
     if _has_hook_run():
-        return [Diagnosis("ok", "PowerShell", "the built-in alias `fw` is removed")]
-    detail = "`fw` is PowerShell's alias of Format-Wide, so `fw import` and `fw scan` do nothing there"
+        return [Diagnosis("ok", "PowerShell", "the built-in `fw` alias has been removed")]
+    detail = "in PowerShell, `fw` is an alias for Format-Wide, so commands like `fw import` silently do nothing"
     return [Diagnosis("problem", "PowerShell", detail, f"add this line to $PROFILE: `{HOOK_LINE}`")]
 
 

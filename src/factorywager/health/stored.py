@@ -45,14 +45,14 @@ def examine(operations: Operations, settings: Settings, registry: Registry = PRO
         except (CorruptError, ArgumentValueError) as error:
             found.append(Diagnosis("problem", what, " ".join(error.message.split()), error.hint, True))
         except FactoryWagerError as error:
-            found.append(Diagnosis("note", what, f"cannot be checked: {error.message}", error.hint))
+            found.append(Diagnosis("note", what, f"could not be checked: {error.message}", error.hint))
     found += [
-        Diagnosis("problem", "projects", f"{path} is damaged", f"move {path} away; {remedy}", True)
+        Diagnosis("problem", "projects", f"{path} is damaged", f"move {path} elsewhere, {remedy}", True)
         for damaged, remedy in (
-            (trust.damaged(), "then `fw allow` in the project's folder writes it anew"),
+            (trust.damaged(), "then run `fw allow` in the project directory to recreate it"),
             (
                 folders.damaged(),
-                "then `fw init` in the folder makes a project's file",
+                "then run `fw init` in the project directory to create a manifest",
             ),
         )
         for path in damaged
@@ -66,9 +66,9 @@ def _audit_log(on: Callable[..., Flow[Any]]) -> Flow[list[Diagnosis]]:
     if state is None:
         return []
     verdict = yield from on(state.store, lambda keeper: verify(keeper, path, state))
-    hint = "`fw audit verify` shows more; with `--accept` it records that this is known"
+    hint = "run `fw audit verify` for details, and add `--accept` to acknowledge the damage"
     return [Diagnosis("problem", "audit log", str(fault), hint, True) for fault in verdict.faults] or [
-        Diagnosis("ok", "audit log", f"{verdict.records:,} records, all of them unchanged")
+        Diagnosis("ok", "audit log", f"intact (records verified: {verdict.records:,})")
     ]
 
 
@@ -79,9 +79,9 @@ def _team(on: Callable[..., Flow[Any]]) -> Flow[list[Diagnosis]]:
     if not os.path.exists(path):
         return []
     team = yield from on("team", lambda operations: Teams(operations).status())
-    hint = "`fw team repair` takes it from git's last commit"
+    hint = "run `fw team repair` to restore it from the last git commit"
     return [Diagnosis("problem", "team", each, hint, True) for each in team.damaged] or [
-        Diagnosis("ok", "team", f"every line of {path} can be read")
+        Diagnosis("ok", "team", f"{path} is intact")
     ]
 
 
@@ -95,11 +95,11 @@ def _project() -> Flow[list[Diagnosis]]:
     except NotFoundError:
         return []
     files.base()
-    return [Diagnosis("problem", "project", str(each), "correct that line", True) for each in files.problems]
+    return [Diagnosis("problem", "project", str(each), "fix that line", True) for each in files.problems]
 
 
 def _stores() -> Flow[list[Diagnosis]]:
     from ..stores.command.provider import providers
 
     yield from ()
-    return [Diagnosis("ok", "stores.toml", f"it names {', '.join(found)}")] if (found := providers()) else []
+    return [Diagnosis("ok", "stores.toml", f"defines {', '.join(found)}")] if (found := providers()) else []

@@ -29,7 +29,7 @@ def field_of(stored: bytes, pointer: str) -> bytes:
     for step in pointer.split("/")[1:]:
         found = _step(found, step.replace("~1", "/").replace("~0", "~"))
         if found is _MISSING:
-            raise InvalidError(f"is a document without the field {pointer}")
+            raise InvalidError(f"has no field {pointer}")
     if found is None:
         raise InvalidError(f"has null in the field {pointer}")
     if isinstance(found, str):
@@ -39,7 +39,7 @@ def field_of(stored: bytes, pointer: str) -> bytes:
     try:
         return text.encode()
     except UnicodeEncodeError:
-        raise InvalidError(f"has half of a surrogate pair in the field {pointer}") from None
+        raise InvalidError(f"has invalid Unicode (an unpaired surrogate) in the field {pointer}") from None
 
 
 def _sections(stored: bytes) -> Any:
@@ -50,7 +50,7 @@ def _sections(stored: bytes) -> Any:
     try:
         parser.read_string(stored.decode())
     except (Error, ValueError):
-        raise InvalidError("is neither JSON nor INI, so it has no fields") from None
+        raise InvalidError("is not JSON or INI, so a field cannot be selected") from None
     return {name: dict(section) for name, section in parser.items()}
 
 

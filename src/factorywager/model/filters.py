@@ -67,4 +67,4 @@ def check_length(characters: int) -> None:
         TooLongError: a text that contains values may not have so many characters.
     """
     if characters > _LONGEST:
-        raise TooLongError(f"a text with its values would have more than {_LONGEST:,} characters")
+        raise TooLongError(f"the text would exceed {_LONGEST:,} characters after substituting values")

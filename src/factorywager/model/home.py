@@ -53,7 +53,7 @@ def default_home(settings: Settings | None = None) -> str:
         return os.path.realpath(given or _data_directory(os.environ) or _user_home())
     except OSError as error:  # a relative path, and the working directory is gone
         raise UnavailableError(
-            f"the vault's directory cannot be found: {(error.strerror or 'unknown error').lower()}",
+            f"cannot determine the vault directory: {(error.strerror or 'unknown error').lower()}",
             hint="set FACTORYWAGER_HOME to an absolute path",
             store=_STORE,
         ) from None
@@ -75,8 +75,8 @@ def _user_home() -> str:
     home = user_home()
     if home is None:
         raise UnavailableError(
-            "this user has no home directory to keep a vault in",
-            hint="set FACTORYWAGER_HOME to a directory of your own",
+            "cannot determine the vault directory: the current user has no home directory",
+            hint="set FACTORYWAGER_HOME to a directory that you own",
             store=_STORE,
         )
     return home

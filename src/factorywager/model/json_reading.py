@@ -22,9 +22,9 @@ def read(text: str) -> Any:
     try:
         document, end = scan(text, 0)
     except StopIteration:
-        raise ValueError("the text is not a JSON document") from None
+        raise ValueError("invalid JSON") from None
     if text[end:].strip(" \t\n\r"):
-        raise ValueError("there is more behind the JSON document")
+        raise ValueError("unexpected data after the JSON document")
     return document
 
 

@@ -90,7 +90,7 @@ def _mapped(length: int, flags: int) -> mmap.mmap:
     try:
         return mmap.mmap(-1, length, flags=flags)
     except OSError:  # Python raises this where a program expects what it gets for every other object
-        raise MemoryError(f"there is no memory for {length} bytes") from None
+        raise MemoryError(f"cannot allocate {length} bytes") from None
 
 
 def _lock(mapping: mmap.mmap) -> bool:
@@ -266,11 +266,11 @@ class LockedBuffer:
     def view(self) -> memoryview:
         """The bytes, writable.  Callers of the library get ``Secret.lease`` instead."""
         if self._view is None:
-            raise SecretReleasedError("this secret was wiped", hint="read it from the store again")
+            raise SecretReleasedError("this secret has been wiped from memory", hint="read it from the store again")
         if os.getpid() != self._pid:
             raise SecretReleasedError(
-                "this secret belongs to the parent process: memory that holds secrets is wiped at fork",
-                hint="read it from the store again in the child",
+                "this secret was read in the parent process, and secrets are wiped from memory on fork",
+                hint="read it from the store again in the child process",
             )
         return self._view
 

@@ -155,9 +155,11 @@ class Operation(NamedTuple):
             from .ref import Ref, listing
 
             done = next((done for verb, done in _DONE.items() if verb in self.verb.name), "changed")
-            error.message += f", and it may be {done} all the same"
+            error.message += f"; the secret may still have been {done}"
             if self.service is not None:
-                error.hint = f"look before you try again: {listing(error.store, Ref(self.service, ''))}, and since when"
+                error.hint = (
+                    f"before retrying, {listing(error.store, Ref(self.service, ''))} and when they last changed"
+                )
 
     def __str__(self) -> str:
         where = "/".join(part for part in (self.service, ", ".join(self.names)) if part)

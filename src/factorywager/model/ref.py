@@ -142,7 +142,7 @@ def listing(store: str, missing: Ref) -> str:
     from .shell import quote_argument
 
     where = f"--store {quote_argument(store)} --service {quote_argument(missing.service)}"
-    return f"`fw list {where}` shows what there is"
+    return f"run `fw list {where}` to see the stored secrets"
 
 
 def entry_name(variable: str) -> str:

@@ -21,7 +21,9 @@ SCHEME: Final = "fw://"
 LONGEST: Final = 4096  # bytes; a longer value is not taken for a reference
 
 _RESERVED: Final = {"?": "%3F", "#": "%23", "@": "%40"}
-_FORM: Final = f"a reference is {SCHEME}[PROVIDER@]SERVICE/NAME[?version=NUMBER&field=/POINTER], percent-encoded"
+_FORM: Final = (
+    f"use the form {SCHEME}[PROVIDER@]SERVICE/NAME[?version=NUMBER&field=/POINTER], with each part percent-encoded"
+)
 _LETTERS: Final = frozenset("abcdefghijklmnopqrstuvwxyz0123456789-")  # of a provider's name
 
 
@@ -111,18 +113,20 @@ def _said(query: str) -> dict[str, str]:
     for part in query.split("&"):
         key, _, value = part.partition("=")
         if key in said or key not in ("version", "field"):
-            raise CorruptError("this reference has an unknown or repeated parameter", hint=_FORM)
+            raise CorruptError("invalid reference: unknown or repeated parameter", hint=_FORM)
         said[key] = value
     version = said.get("version", "1")
     if not version.isascii() or not version.isdecimal() or not 0 < len(version) < 19 or int(version) == 0:
-        raise CorruptError("the version of this reference is not a number from 1 on", hint=_FORM)
+        raise CorruptError("invalid reference: the version must be a positive integer", hint=_FORM)
     if "field" in said:
         try:
             said["field"] = _decoded(said["field"])
         except UnicodeDecodeError:
             raise _none() from None
         if not is_pointer(said["field"]):
-            raise CorruptError("the field of this reference is not a JSON pointer", hint=f"it begins with /; {_FORM}")
+            raise CorruptError(
+                "invalid reference: the field must be a JSON pointer", hint=f"start the field with a slash, and {_FORM}"
+            )
     return said
 
 
@@ -133,11 +137,11 @@ def is_pointer(text: str) -> bool:
 
 
 def _none() -> CorruptError:
-    return CorruptError("this is not a reference to an entry", hint=_FORM)
+    return CorruptError("invalid secret reference", hint=_FORM)
 
 
 def _reserved(character: str) -> CorruptError:
     return CorruptError(
-        f"this reference holds a {character!r}, which is reserved",
-        hint=f"in a service or a name, write it as {_RESERVED[character]}; {_FORM}",
+        f"invalid reference: {character!r} is a reserved character",
+        hint=f"write it as {_RESERVED[character]} in a service or name, and {_FORM}",
     )

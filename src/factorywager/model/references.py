@@ -54,19 +54,19 @@ def mentioned(text: str) -> Sequence[str | Mention]:
         match = _MENTION.match(text, begin.start())
         if match is None:
             raise CorruptError(
-                f"what begins at character {begin.start() + 1} is not a reference to an entry",
-                hint=f"a reference is {SCHEME}SERVICE/NAME, both percent-encoded",
+                f"invalid secret reference at character {begin.start() + 1}",
+                hint=f"use the form {SCHEME}SERVICE/NAME, with both parts percent-encoded",
             )
         filters = tuple(filter(None, match[2].split("|")))
         if unknown_in(filters) is not None:
             raise CorruptError(
-                f"the reference at character {begin.start() + 1} has an unknown filter",
-                hint=f"filters are {KNOWN}",
+                f"unknown filter in the reference at character {begin.start() + 1}",
+                hint=f"use one of these filters: {KNOWN}",
             )
         if not filters and text[match.end() : match.end() + 1] in ("?", "#", "@", "/"):
             raise CorruptError(
-                f"it is not clear where the reference at character {begin.start() + 1} ends",
-                hint="within a URL, write |percent after it",
+                f"cannot tell where the reference at character {begin.start() + 1} ends",
+                hint="inside a URL, add |percent after the reference",
             )
         parts += [text[at : begin.start()], Mention(parse(match[1]), filters)]
         at = match.end()

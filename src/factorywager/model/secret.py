@@ -79,7 +79,10 @@ class Secret:
             return str(self._buffer.view, "utf-8")
         except UnicodeDecodeError:  # it carries all bytes in its `object`, so it must not be the next one's context
             pass
-        raise CorruptError("the value is not UTF-8 text", hint="another program wrote it: read its bytes with lease()")
+        raise CorruptError(
+            "the value is not valid UTF-8",
+            hint="another application probably stored binary data; read the raw bytes with lease()",
+        )
 
     @contextmanager
     def lease(self) -> Iterator[memoryview]:
@@ -160,7 +163,7 @@ class Secret:
         return self
 
     def __reduce__(self) -> tuple[object, ...]:
-        raise TypeError("a Secret cannot be pickled: that would write its value out")
+        raise TypeError("cannot pickle a Secret, because that would expose its value")
 
     @classmethod
     def __get_pydantic_core_schema__(cls, source: Any, handler: Any) -> Any:
@@ -171,7 +174,7 @@ class Secret:
             try:
                 return value if isinstance(value, cls) else cls(value)
             except ArgumentTypeError:  # pydantic would let a TypeError through, past its own ValidationError
-                raise PydanticCustomError("secret_type", "Input should be text or a Secret") from None
+                raise PydanticCustomError("secret_type", "Input should be a string or a Secret") from None
 
         return core_schema.no_info_plain_validator_function(
             validate,

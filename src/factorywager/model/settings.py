@@ -48,48 +48,46 @@ class Setting:
         self.variable = PREFIX + name.upper()
 
 
-STORE: Final = Setting("store", "the store to use if a program or command names none", "auto")
-SERVICE: Final = Setting(
-    "service", "the service the command line works on, in place of a project's own", DEFAULT_SERVICE
+STORE: Final = Setting("store", "the store to use when none is specified", "auto")
+SERVICE: Final = Setting("service", "the service that commands use, instead of the project's service", DEFAULT_SERVICE)
+INTERACTIVE: Final = Setting("interactive", "`0`: never prompt; `1`: allow prompts even without a terminal or display")
+HOME: Final = Setting("home", "the directory that contains the vault")
+VAULT_KEY_FILE: Final = Setting(
+    "vault_key_file", "path of the vault's key file, if it is not in the vault directory", public=False
 )
-INTERACTIVE: Final = Setting(
-    "interactive", "`0`: never show a prompt; `1`: allow prompts even without a terminal or display"
-)
-HOME: Final = Setting("home", "the directory of the vault")
-VAULT_KEY_FILE: Final = Setting("vault_key_file", "the vault's key file, if it is not beside the vault", public=False)
 VAULT_PASSPHRASE_FILE: Final = Setting(
-    "vault_passphrase_file", "a file that holds the vault's passphrase, for machines without people", public=False
+    "vault_passphrase_file",
+    "path of a file that contains the vault's passphrase, for unattended machines",
+    public=False,
 )
 VAULT_MODE: Final = Setting(
     "vault_mode",
-    "`key-file`, `passphrase` or `sealed`: how the vault's key is kept; a vault that is otherwise is refused",
+    "`key-file`, `passphrase` or `sealed`: how the vault's key must be protected; a vault in another mode is rejected",
 )
 TEAM_IDENTITY_FILE: Final = Setting(
     "team_identity_file",
-    "the private key, age's or SSH's, that opens a team's file, if no store keeps it",
+    "path of the age or SSH private key that decrypts the team file, if the key is not in a store",
     public=False,
 )
-PROFILE: Final = Setting(
-    "profile", "the profiles of the project's file that hold, with commas between them, weakest first"
-)
+PROFILE: Final = Setting("profile", "comma-separated list of active profiles; later ones override earlier ones")
 REASON: Final = Setting(
-    "reason", "the reason for reading a project's values, for profiles that require one; observers receive it"
+    "reason", "why the secrets are being read, for profiles that require a reason; passed to observers"
 )
 HISTORY: Final = Setting(
     "history",
-    "keep the values that are replaced in an OS store: `0`: never; `1`: for programs too, not only the command line",
+    "whether to keep previous versions in the keyring: `0` never; `1` for library calls as well as commands",
 )
 OFFLINE: Final = Setting(
     "offline",
-    "how long a value that was read from a server may be used again if the server cannot be reached, such as `8h`",
+    "how long cached values from a remote store may be used while it is unreachable, such as `8h`",
 )
 ALLOW_DISK: Final = Setting(
-    "allow_disk", "`1`: like `--allow-disk` for every `run` and `edit`; `0`: fail instead of asking"
+    "allow_disk", "`1`: pass `--allow-disk` to every `run` and `edit`; `0`: fail instead of asking"
 )
 READY: Final = Setting(  # `ready/client.c` reads it
-    "ready", "`0`: start Python for each command, and no process that is ready for the next"
+    "ready", "`0`: disable the daemon"
 )
-DEBUG: Final = Setting("debug", "`1`: show the traceback of an unexpected error", "0")
+DEBUG: Final = Setting("debug", "`1`: show a traceback for unexpected errors", "0")
 
 # The memory of the shell's hook, which sets it; it is not a setting.
 HOOK_STATE: Final = "FACTORYWAGER_HOOK"
@@ -205,7 +203,7 @@ class Settings:
         """
         path, origin = self.find(VAULT_KEY_FILE)
         if path and "\n" in path:
-            raise _unusable(VAULT_KEY_FILE, origin, "a path without a line break")
+            raise _unusable(VAULT_KEY_FILE, origin, "a path without a newline")
         return path
 
     @property
@@ -264,7 +262,7 @@ class Settings:
 
         seconds = seconds_of(text)
         if not seconds:
-            raise _unusable(OFFLINE, origin, "a span such as 15m, 8h or 2d")
+            raise _unusable(OFFLINE, origin, "a duration such as 15m, 8h or 2d")
         return seconds
 
     @property
@@ -317,4 +315,4 @@ def describe(setting: Setting, origin: Origin) -> str:
 def _unusable(setting: Setting, origin: Origin, expected: str) -> ArgumentValueError:
     """The error for a text that is not of the setting's type; the text itself is not repeated."""
     name = setting.variable if origin == "environment" else describe(setting, origin)
-    return ArgumentValueError(f"{name} is not usable", hint=f"expected {expected}; an empty value counts as not set")
+    return ArgumentValueError(f"invalid value for {name}", hint=f"use {expected}, or leave it empty")

@@ -49,10 +49,10 @@ def redirect_input(command: str, file: str = "FILE") -> str:
 def format_clock_advice() -> str:
     """How to set a wrong clock."""
     if sys.platform == "win32":
-        return "set it: `w32tm /resync`, as an administrator"
+        return "run `w32tm /resync` as an administrator to sync the clock"
     if sys.platform == "darwin":
-        return "set it: `sudo sntp -sS time.apple.com`"
-    return "set it: `timedatectl set-ntp true`"
+        return "run `sudo sntp -sS time.apple.com` to sync the clock"
+    return "run `timedatectl set-ntp true` to sync the clock"
 
 
 def _quote_for_windows(word: str) -> str:

@@ -23,14 +23,14 @@ def require_storable(raw: Secret) -> Secret:
     with raw.bytes as view:
         if not view:
             problem = ArgumentValueError(
-                "the value is empty: nothing was stored", hint="`fw delete NAME` deletes an entry"
+                "the value is empty; nothing was stored", hint="to delete a secret, run `fw delete NAME`"
             )
         elif not is_utf8(view):
-            hint = "encode binary values, as base64 or hex"
+            hint = "encode binary data as base64 or hex first"
             if sorted(view[:2]) == [0xFE, 0xFF]:  # the byte-order mark
-                how = "in Notepad, by saving it as UTF-8" if os.name == "nt" else "with: iconv -f UTF-16 -t UTF-8"
-                hint = f"convert it from UTF-16, for instance {how}"
-            problem = ArgumentValueError("the value is not UTF-8 text: nothing was stored", hint=hint)
+                how = "by saving it as UTF-8 in Notepad" if os.name == "nt" else "with `iconv -f UTF-16 -t UTF-8`"
+                hint = f"convert it from UTF-16, for example {how}"
+            problem = ArgumentValueError("the value is not valid UTF-8; nothing was stored", hint=hint)
         elif 0 in view:
             problem = ArgumentValueError(HAS_NUL)
     if problem is not None:

@@ -44,10 +44,11 @@ class StoredFormat(NamedTuple):
         if isinstance(found, str) and found.isdecimal():
             found = int(found)
         if type(found) is not int or found < 1:
-            raise CorruptError(f"{self.what}: damaged, it names no format", store=store)
+            raise CorruptError(f"{self.what}: damaged (invalid format version)", store=store)
         if found > self.number:
             raise UnavailableError.for_now(
-                f"{self.what}: made by a later version of factorywager (format {found}, this one reads {self.number})",
+                f"{self.what}: written by a newer version of factorywager (format {found}; this version supports up "
+                f"to {self.number})",
                 hint="upgrade factorywager",
                 store=store,
             )

@@ -61,9 +61,9 @@ def _touched(declaration: Declaration) -> list[str]:
     if not said:
         return []
     driver = said.get("driver")
-    found = ["a person creates the new value"] if driver == "by-hand" else []
-    found += [f"{driver}, which accepts the value"] if driver not in (None, "by-hand") else []
-    found += [f"{other}, which has it too" for other in said.get("also", ())]
+    found = ["manual: you enter the new value"] if driver == "by-hand" else []
+    found += [f"updates {driver}"] if driver not in (None, "by-hand") else []
+    found += [f"also updates {other}" for other in said.get("also", ())]
     if declaration.overlap is not None:
         found.append(f"the old value stays valid for {declaration.overlap}")
     if declaration.window is not None:

@@ -15,7 +15,7 @@ from ..model import Info, Ref
 from ..model.shell import quote_argument
 from ..operations import Operations
 from ..stores.provider import is_alone
-from .overview import Overview, with_copies
+from .overview import UNUSED_NOT_CHECKED, Overview, with_copies
 
 if TYPE_CHECKING:
     from ..broker.uses import Use
@@ -78,16 +78,16 @@ class Gathering:
     def parts(self) -> Iterator[tuple[str, Flow[None]]]:
         """Each part, under its name; they are to be run in this order."""
         yield "entries", self._entries()
-        yield "the project", self._project()
-        yield "refused requests", self._refused()
+        yield "the manifest", self._project()
+        yield "blocked requests", self._refused()
         yield "leaks", self._leaks()
-        yield "the team", self._team()
-        yield "copies", self._copies()
-        yield "readers", self._readers()
+        yield "the team file", self._team()
+        yield "plaintext copies", self._copies()
+        yield "usage", self._readers()
 
     def miss(self, part: str, error: FactoryWagerError) -> None:
         """Note that a part has failed."""
-        self._say(f"{part}: {error}")
+        self._say(f"could not check {part}: {error}")
 
     def _add(self, **parts: object) -> None:
         self.overview = self.overview._replace(**parts)  # type: ignore[arg-type]
@@ -154,7 +154,7 @@ class Gathering:
             variables=variables,
             absent=absent,
             by_hand=by_hand,
-            due={ref: f"it {due.said(now)}" for ref, due in dates.items() if due.at <= now},
+            due={ref: due.said(now) for ref, due in dates.items() if due.at <= now},
             governed=frozenset(dates),
         )
 
@@ -191,11 +191,11 @@ class Gathering:
             if leak.is_revoked or not (overview.is_everywhere or leak.ref.service in overview.services):
                 continue
             entry = overview.words(leak.ref)
-            seen = f"on {leak.found:%Y-%m-%d}: {leak.where}"
+            seen = f"leaked on {leak.found:%Y-%m-%d} ({leak.where})"
             if leak.is_open:
-                present[leak.ref] = f"`fw rotate {entry} --leaked` replaces it; others may have seen it {seen}"
+                present[leak.ref] = f"{seen}; run `fw rotate {entry} --leaked` to replace it"
             else:
-                detail = f"`fw revoke {entry}` ends the old value; others may have seen it {seen}"
+                detail = f"a previous version {seen}; run `fw revoke {entry}` to revoke it"
                 replaced.append((leak.ref, detail))
         self._add(leaked=present, replaced=replaced)
 
@@ -216,14 +216,14 @@ class Gathering:
             if resolver is not None and not is_here:
                 yield from self._compare(resolver, operations)
         except FactoryWagerError as error:  # in a clone of somebody who is no member yet
-            self._say(f"what a former member of the team could read is not known: {error}")
+            self._say(f"could not check what removed team members had access to: {error}")
             return
         finally:
             if not is_here:
                 operations.close()
-        overview = self.overview._replace(option=overview.option or f" --store {STORE}")
+        overview = self.overview._replace(option=overview.option or f" --store {STORE}", variables={})
         known = [
-            (ref, f"`fw rotate {overview.words(ref)} --leaked` replaces it; a former member could read it")
+            (ref, f"a removed team member had access; run `fw rotate {overview.words(ref)} --leaked` to replace it")
             for ref in team.exposed
         ]
         self._add(replaced=[*overview.replaced, *known])
@@ -238,7 +238,7 @@ class Gathering:
         found = yield from copies.find_differences(manifest.declarations.values())
         self._add(differing=[(each.pair.own, each.detail) for each in found])
         leaks = yield from recorded(team, (yield from team.list()))
-        self._add_leaks(leaks, self.overview._replace(option=f" --store {team.name}"))
+        self._add_leaks(leaks, self.overview._replace(option=f" --store {team.name}", variables={}))
 
     def _copies(self) -> Flow[None]:
         """Search the paths that the user has named, and add what stands there."""
@@ -262,7 +262,7 @@ class Gathering:
         since = self.overview.now - self.subject.unused
         events = yield from log_since(self.subject.another, since.timestamp())
         if events is None:
-            self._say("what is unused is not known: `fw audit on` records it from then on")
+            self._say(f"{UNUSED_NOT_CHECKED}: run `fw audit on` to start tracking usage")
             return
         counter = UsageCounter(self.overview.now)
         does_reach = reaches(directory(), since.timestamp())
@@ -270,10 +270,10 @@ class Gathering:
         self._add(usage=counter.found(), unused=found)
         if found is None:
             day = f"{since.astimezone():%Y-%m-%d}"
-            self._say(f"what is unused is not known: the audit log does not go back to {day}")
+            self._say(f"{UNUSED_NOT_CHECKED}: the audit log does not go back to {day}")
 
 
 def _refusal(use: Use) -> str:
     times = {1: "once", 2: "twice"}.get(use.times, f"{use.times:,} times")
-    command = f"factorywager rule add {use.name} {quote_argument(use.request)}"
-    return f"`{command}` allows it; {use.request} was refused {times}"
+    command = f"fw rule add {use.name} {quote_argument(use.request)}"
+    return f"{use.request} was blocked {times}; run `{command}` to allow it"

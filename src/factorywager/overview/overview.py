@@ -5,16 +5,19 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence, Set
 from datetime import datetime
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from ..health.attention import AttentionReason, Needy, attention
 from ..model import Info, Ref
+from ..model.ref import entry_name
 from ..model.shell import quote_argument
 from ..scan.finding import words_of
 
 if TYPE_CHECKING:
     from ..scan.scan import Report
     from .usage import Usage
+
+UNUSED_NOT_CHECKED: Final = "unused secrets were not checked"  # starts an item of `unknown`
 
 
 class OverviewParts(NamedTuple):
@@ -101,10 +104,23 @@ class Overview(OverviewParts):
         """The entries that need somebody."""
         return [each for each in self.found if each.why is not AttentionReason.FREE]
 
+    def get_name(self, ref: Ref) -> str:
+        """The name that the user knows: the project's variable, if the secret has one."""
+        return self.variables.get(ref, ref.name)
+
+    def get_label(self, ref: Ref) -> str:
+        """The same, with the service where the name alone could mean another secret."""
+        return self.get_name(ref) if ref in self.variables or ref.service in self.services[:1] else str(ref)
+
+    def get_argument(self, ref: Ref) -> str:
+        """The name to pass to a command without ``--service``: the variable, if it is named after the secret."""
+        name = self.get_name(ref)
+        return name if entry_name(name) == ref.name else ref.name
+
     def words(self, ref: Ref) -> str:
         """An entry as a command takes it here: by its name alone, if that is enough."""
         is_plain = ref.service == next(iter(self.services), None) and not ref.name.startswith("-")
-        name = quote_argument(ref.name) if is_plain else words_of(*ref)
+        name = quote_argument(self.get_argument(ref)) if is_plain else words_of(*ref)
         return f"{name}{self.option}"
 
 
@@ -117,7 +133,7 @@ def with_copies(overview: Overview, findings: Sequence[Mapping[str, Any]]) -> Ov
     leaked = dict(overview.leaked)
     for finding in findings:
         line = "" if finding["line"] is None else f":{finding['line']}"
-        what = "an old value" if finding["replaced"] else "it"
+        what = "plaintext copy of a previous version" if finding["replaced"] else "plaintext copy"
         for entry in finding["entries"]:
-            leaked.setdefault(Ref(entry["service"], entry["name"]), f"{what} stands in {finding['path']}{line}")
+            leaked.setdefault(Ref(entry["service"], entry["name"]), f"{what} in {finding['path']}{line}")
     return overview._replace(leaked=leaked, is_searched=True)

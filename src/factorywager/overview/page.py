@@ -16,7 +16,7 @@ from ..model import Info, Ref
 from ..transports.files.writing import rehearse_over, write_over
 from .overview import Overview
 from .usage import DAYS, Usage
-from .wording import answer, unknown
+from .wording import LABELS, answer, unknown
 
 _PATIENCE: Final = 10.0  # seconds for the file
 _BARS: Final = 30
@@ -81,36 +81,35 @@ class _Page:
         yield '<!DOCTYPE html>\n<html lang="en"><head><meta charset="utf-8">'
         yield '<meta name="viewport" content="width=device-width,initial-scale=1">'
         yield f'<meta http-equiv="Content-Security-Policy" content="{_POLICY}">'
-        yield f"<title>{self._text(title)} - factorywager status</title><style>{_STYLE}</style></head><body>"
+        yield f"<title>{self._text(title)} - fw status</title><style>{_STYLE}</style></head><body>"
         yield f"<h1>{self._foreign(title)}</h1>"
         yield f'<p class="{"soon" if needy else "good"}">{self._text(answer(overview))}</p>'
-        yield f'<p class="quiet">{overview.now.astimezone():%Y-%m-%d %H:%M}. This page has no value.</p>'
+        yield f'<p class="quiet">{overview.now.astimezone():%Y-%m-%d %H:%M}. This report contains no secret values.</p>'
         if needy:
-            yield "<h2>What needs somebody</h2><table><thead><tr><th>entry<th>why<th></tr></thead><tbody>"
+            yield "<h2>Needs attention</h2><table><thead><tr><th>secret<th>problem<th>details</tr></thead><tbody>"
             yield from map(self._needy, needy)
             yield "</tbody></table>"
         for service, infos in groupby(overview.entries, lambda info: info.service):
             yield f"<h2>{self._foreign(service)}</h2><table class='all'><thead>"
-            yield f"<tr><th>entry<th>value set<th>expires<th>reads in {DAYS} days<th>last read</tr></thead><tbody>"
+            yield f"<tr><th>secret<th>last changed<th>expires<th>reads in {DAYS} days<th>last read</tr></thead><tbody>"
             yield from map(self._entry, infos)
             yield "</tbody></table>"
         if notes := unknown(overview):
-            yield "<h2>What is not known</h2>"
+            yield "<h2>Not checked</h2>"
             yield from (f'<p class="quiet">{self._sentence(note)}</p>' for note in notes)
         yield "</body></html>"
 
     def _needy(self, needy: Needy) -> str:
         tone = _TONES.get(needy.why, "soon")
-        why = f'<td class="{tone}">{needy.why.value}'
-        return f"<tr><td>{self._foreign(needy.ref.name)}{why}<td>{self._sentence(needy.detail)}</tr>"
+        why = f'<td class="{tone}">{LABELS[needy.why]}'
+        return (
+            f"<tr><td>{self._foreign(self._overview.get_name(needy.ref))}{why}<td>{self._sentence(needy.detail)}</tr>"
+        )
 
     def _entry(self, info: Info) -> str:
         overview = self._overview
         ref = Ref(info.service, info.name)
-        variable = overview.variables.get(ref)
-        name = self._foreign(info.name) + (
-            f'<br><small class="quiet">{self._text(variable)}</small>' if variable else ""
-        )
+        name = self._foreign(overview.get_name(ref))
         is_near = info.expires is not None and info.expires <= overview.now + _SOON
         expires = f'<td class="{"soon" if is_near else ""}">{_day(info.expires)}'
         usage = overview.usage.get(ref)

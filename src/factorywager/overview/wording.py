@@ -8,43 +8,76 @@ from typing import Final
 
 from ..health.attention import AttentionReason
 from ..project.location import here, may_have_project
-from .overview import Overview
+from .overview import UNUSED_NOT_CHECKED, Overview
 
-_MOST_SERVICES: Final = 3  # named in a note
+_MOST_NAMED: Final = 3  # services or variables in a note
 _MANY: Final = 10  # entries; fewer are soon made anew
 _OLD: Final = timedelta(days=30)  # since the last backup
 
+LABELS: Final = {**{why: why.value for why in AttentionReason}, AttentionReason.REFUSED: "blocked"}  # JSON has `value`
+
 
 def answer(overview: Overview) -> str:
-    """The number of entries, and of those that need attention, as far as that is known."""
-    where = f"the {overview.store} store"
+    """The result in one line: ``shop: 5 secrets, no problems found.``"""
+    where = f"{overview.store} store"
     if not overview.is_everywhere:
-        where = f"{' and '.join(overview.services)} ({overview.store})"
+        is_project = overview.project and len(overview.services) == 1
+        where = overview.project if is_project else " and ".join(overview.services)
+        where += f" (store: {overview.store})" if overview.option else ""
+    gaps = ", but the scan was incomplete" if overview.report is not None and overview.report.has_gaps else ""
+    return f"{where}: {counted(len(overview.entries))}, {describe_outcome(overview)}{gaps}."
+
+
+def describe_outcome(overview: Overview) -> str:
+    """``no problems found``, or ``2 need attention``."""
     needy = len({each.ref for each in overview.needy})
-    outcome = "nothing needs you" if not needy else f"{needy} {'needs' if needy == 1 else 'need'} you"
-    known = {"copies": overview.is_searched, "unused entries": overview.unused is not None}
-    unknown = [what for what, is_known in known.items() if not is_known]
-    missing = f"; not looked for: {', '.join(unknown)}" if unknown else ""
-    return f"{counted(len(overview.entries))} in {where}: {outcome}{missing}"
+    return f"{needy} {'needs' if needy == 1 else 'need'} attention" if needy else "no problems found"
 
 
-def notes(overview: Overview) -> list[str]:
-    """What else is worth a line."""
-    return [*_free(overview), *_elsewhere(overview), *_unsaved(overview), *unknown(overview)]
+def notes(overview: Overview, *, verbose: bool = False) -> list[str]:
+    """The lines after the result.  Optional checks that did not run share one line, unless ``verbose``."""
+    if verbose:
+        lines = [*_free(overview), *_elsewhere(overview), *unknown(overview)]
+    else:
+        failed = [each for each in overview.unknown if not each.startswith(UNUSED_NOT_CHECKED)]
+        lines = [*_list_unscanned(overview), *failed, *_summarize_unchecked(overview)]
+    return [*_list_absent(overview), *_unsaved(overview), *lines]
+
+
+def _list_absent(overview: Overview) -> list[str]:
+    """Required variables without a stored secret; another source may have them, which only `fw check` finds out."""
+    more = len(overview.absent) - _MOST_NAMED
+    names = ", ".join(overview.absent[:_MOST_NAMED]) + (f" and {more} more" if more > 0 else "")
+    return [f"Required but not in this store: {names}. Run `fw check` to see what is missing."] if names else []
+
+
+def _summarize_unchecked(overview: Overview) -> list[str]:
+    others = 0 if overview.is_everywhere else sum(overview.elsewhere.values())
+    checks = {
+        "plaintext copies": overview.is_searched,
+        "unused secrets": overview.unused is not None,
+        "other services": not others,
+    }
+    skipped = [what for what, is_done in checks.items() if not is_done]
+    return [f"Not checked: {', '.join(skipped)} (see --verbose)."] if skipped else []
+
+
+def _list_unscanned(overview: Overview) -> list[str]:
+    report = overview.report
+    return [] if report is None else [f"{each.path} was not scanned: {each.why}" for each in report.unsearched]
 
 
 def unknown(overview: Overview) -> list[str]:
     """What could not be found out, and why."""
-    report = overview.report
-    unsearched = [] if report is None else [f"{each.path} was not searched: {each.why}" for each in report.unsearched]
+    unsearched = _list_unscanned(overview)
     if not overview.is_searched:
-        unsearched = [f"copies in plain text were not searched for: `fw status .{overview.option}` does"]
+        unsearched = [f"plaintext copies were not checked: run `fw status .{overview.option}` to scan this directory"]
     return [*unsearched, *overview.unknown]
 
 
 def counted(entries: int) -> str:
-    """``1 entry``, ``2 entries``."""
-    return f"{entries:,} {'entry' if entries == 1 else 'entries'}"
+    """``1 secret``, ``2 secrets``."""
+    return f"{entries:,} {'secret' if entries == 1 else 'secrets'}"
 
 
 def _free(overview: Overview) -> list[str]:
@@ -52,10 +85,10 @@ def _free(overview: Overview) -> list[str]:
     entries = sum(each.why is AttentionReason.FREE for each in overview.found)
     if not entries:
         return []
-    how = f"`fw set NAME --expires 90d{overview.option}` sets one"
+    how = f"run `fw set NAME --expires 90d{overview.option}` to set one"
     if may_have_project(here()):
-        how = "rotate_after under [defaults] in the project's file sets one"
-    return [f"{counted(entries)} without a date for {'its' if entries == 1 else 'their'} replacement: {how}"]
+        how = "set rotate_after under [defaults] in factorywager.toml"
+    return [f"no expiry or rotation date for {counted(entries)}: {how}"]
 
 
 def _elsewhere(overview: Overview) -> list[str]:
@@ -63,21 +96,24 @@ def _elsewhere(overview: Overview) -> list[str]:
     entries = Counter(overview.elsewhere)
     if overview.is_everywhere or not entries:
         return []
-    named = ", ".join(f"{service} ({number})" for service, number in entries.most_common(_MOST_SERVICES))
-    more = len(entries) - _MOST_SERVICES
+    named = ", ".join(f"{service} ({number})" for service, number in entries.most_common(_MOST_NAMED))
+    more = len(entries) - _MOST_NAMED
     also = f" and {more} more" if more > 0 else ""
     everything = f"`fw status --all{overview.option}`"
-    return [f"{counted(entries.total())} in other services: {named}{also}; {everything} reports on all"]
+    return [f"{counted(entries.total())} in other services: {named}{also}; run {everything} to include them"]
 
 
 def _unsaved(overview: Overview) -> list[str]:
     """A note on lost entries; else a reminder, if there are many entries and some changed after an old backup."""
     if overview.spared is not None:
-        return [f"later backups lack entries of {overview.spared}: `fw vault restore` it, or delete it"]
+        return [
+            f"The backup {overview.spared} has secrets that newer backups lack. Restore it with `fw vault restore`, "
+            f"or delete it."
+        ]
     saved = overview.saved
     if saved is not None and saved > overview.now - _OLD:
         return []
     if overview.listed < _MANY or not overview.unsaved:
         return []
-    why = "have no backup" if saved is None else f"changed after the last backup, of {saved.astimezone():%Y-%m-%d}"
-    return [f"{counted(overview.unsaved)} {why}: `fw vault backup FILE{overview.option}` makes one"]
+    why = "not backed up" if saved is None else f"changed since the last backup on {saved.astimezone():%Y-%m-%d}"
+    return [f"{counted(overview.unsaved)} {why}. Run `fw vault backup FILE{overview.option}` to create a backup."]

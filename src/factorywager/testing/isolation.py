@@ -57,8 +57,8 @@ class IsolatedSecrets:
     def _refuse(self, what: str) -> NoReturn:
         self.attempts.append(what)
         raise UnavailableError(
-            f"isolated_secrets keeps this test from {what}",
-            hint="let the program choose its store by name or by FACTORYWAGER_STORE, not make one itself",
+            f"isolated_secrets blocked this test from accessing {what}",
+            hint="select the store by name or with FACTORYWAGER_STORE instead of creating a store object",
         )
 
 
@@ -92,7 +92,7 @@ def isolated(home: str | os.PathLike[str] | None = None) -> Iterator[IsolatedSec
             made.store.clear()
     if made.attempts:
         tried = ", ".join(dict.fromkeys(made.attempts))
-        raise AssertionError(f"this test tried to reach {tried}; isolated_secrets refused it")
+        raise AssertionError(f"this test tried to access {tried}, which isolated_secrets blocked")
 
 
 def _environment(home: Path) -> dict[str, str]:

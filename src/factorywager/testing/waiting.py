@@ -18,6 +18,6 @@ def eventually(condition: Callable[[], T], what: str, *, within: float = PATIENC
     pace = threading.Event()  # never set: a bounded pause between two looks, not a wait for something
     while not (result := condition()):
         if time.monotonic() > give_up:
-            raise AssertionError(f"{what}: not within {within:g} s")
+            raise AssertionError(f"timed out after {within:g} s waiting for: {what}")
         pace.wait(0.005)
     return result

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 Way: TypeAlias = Literal["at once", "asks", "completed", "terminal"]
 """How a command runs: at once; after the user has read it; after the user has completed it; or with the terminal."""
 
-_COMMAND: Final = re.compile(r"`factorywager ([^`]+)`")
+_COMMAND: Final = re.compile(r"`fw ([^`]+)`")
 _PERSON: Final = ("rule add", "vault unlock", "allow", "setup", "edit")  # these ask at a terminal
 
 

@@ -1,7 +1,8 @@
-"""Measures the chosen store, and compares it with the environment, a `.env` file and similar tools that are installed.
+"""Benchmark the current store.
 
-It uses made-up values in a service of its own with a random name, and deletes them at the end, also after Ctrl-C. The
-cases take turns, so that other load on the machine affects all of them alike.
+Compares the store with environment variables, a `.env` file and any similar tools that are installed. The benchmark
+writes test secrets to a temporary service and deletes them afterwards, even after Ctrl-C. Cases are interleaved, so
+other load on the machine affects them all equally.
 """
 
 from __future__ import annotations
@@ -34,8 +35,10 @@ def _rounds(text: str) -> int:
 
 
 class Options(RehearsedOptions):
-    rounds: int = option("--rounds", "N", "how often each case is measured (default: 20)", read=_rounds, default=20)
-    svg: str | None = option("--svg", "FILE", "also write a chart to FILE", read=file_to_write)
+    rounds: int = option(
+        "--rounds", "N", "number of times to measure each case (default: 20)", read=_rounds, default=20
+    )
+    svg: str | None = option("--svg", "FILE", "also write an SVG chart to FILE", read=file_to_write)
 
 
 def run(session: Session, options: Options) -> Result[Benchmark]:
@@ -58,7 +61,7 @@ def run(session: Session, options: Options) -> Result[Benchmark]:
         lambda: cast("Benchmark", document),
         table=Table(report.TABLE_HEADS, report.rows(results)),
         text="\n".join(["", *chart.bars(results), "", *meaning]),
-        note=[f"left out: {each.name} ({each.reason})" for each in absent],
+        note=[f"Skipped {each.name} ({each.reason})" for each in absent],
     )
 
 
@@ -72,8 +75,8 @@ def _announced(session: Session, options: Options, bench: Bench) -> Result[Bench
     document = report.document(__version__, session.store, options.rounds, [], [], analysis=[])
     return Result(
         lambda: cast("Benchmark", document),
-        note=f"this would measure the {session.store} store in {options.rounds} rounds, with made-up entries in "
-        f"{bench.service}; nothing was measured",
+        note=f"Would benchmark the {session.store} store in {options.rounds} rounds, using test secrets in "
+        f"{bench.service}. Nothing was measured.",
     )
 
 
@@ -86,12 +89,12 @@ def _measured(session: Session, bench: Bench, rounds: int) -> BenchOutcome:
         try:
             session.run(bench.clear())
         except StoreError:
-            session.output.warning(f"entries of {bench.service} may be left over")
+            session.output.warning(f"could not clean up; test secrets may remain in the service {bench.service}")
             raise
 
     with cleaning_up(clear):
         session.run(bench.prepare())
-        session.output.note(f"measuring {len(bench.cases)} cases on the {session.store} store, in {rounds} rounds")
+        session.output.note(f"Measuring {len(bench.cases)} cases on the {session.store} store in {rounds} rounds")
         return session.run(bench.measure(rounds, show))
 
 

@@ -29,7 +29,7 @@ def without_values(redactor: Redactor, record: LogRecord) -> LogRecord:
     try:
         return _without_values(redactor, record)
     except Exception as error:  # noqa: BLE001 - nothing may cost a line of the log, or show a value
-        text = f"(hidden: its values could not be searched for, because of {type(error).__name__})"
+        text = f"(message hidden: redaction failed with {type(error).__name__})"
         clean = copy(record)
         vars(clean).update({name: text for name, value in vars(record).items() if value and name not in _OWN})
         clean.args, clean.exc_info, clean.exc_text, clean.stack_info = (), None, None, None

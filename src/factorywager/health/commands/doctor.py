@@ -1,8 +1,10 @@
-"""Checks the system and each store, and suggests fixes for what does not work.
+"""Diagnose problems with your setup and suggest fixes.
 
-`--all` also shows what is in order, the settings, and which store `auto` chooses.  To check the chosen store, it
-writes, reads and deletes a temporary entry there.  The exit status is 0, or that of the error that keeps the chosen
-store from working, or 14 if something that is stored cannot be read.
+Checks the system and every store. The current store is tested by writing, reading and deleting a temporary secret.
+Use `--all` to also see the checks that passed, your settings, and which store `auto` selects.
+
+Exits with 0 if the current store works, with the status of its error if it does not, or with 14 if stored data is
+damaged.
 """
 
 from __future__ import annotations
@@ -23,9 +25,21 @@ if TYPE_CHECKING:
 
 _COLOURS = {"ok": GREEN, "note": YELLOW, "problem": RED}
 
+# Sections and checks keep their names in the JSON document; people see these.
+_TITLES = {
+    "surroundings": "environment",
+    "providers": "available stores",
+    "auto": "automatic store selection",
+    doctor.ROUND_TRIP: "read/write test",
+    "offline": "offline cache",
+    "records": "internal records",
+    "helpers": "credential helpers",
+}
+_CHECKS = {"ready": "daemon", "surroundings": "environment", "choice": "selected", "copy": "cache"}
+
 
 class Options(RehearsedOptions):
-    all: bool = flag("--all", help="also show what is in order")
+    all: bool = flag("--all", help="also show the checks that passed")
 
 
 def run(session: Session, options: Options) -> Result[Examination]:
@@ -34,7 +48,7 @@ def run(session: Session, options: Options) -> Result[Examination]:
     if report.failure is not None:
         status = report.failure.exit_status
     sections = report.sections if options.all else doctor.concerns(report)
-    lines = [line for title, findings in sections.items() for line in _lines(title, findings)]
+    lines = [line for title, findings in sections.items() if findings for line in _lines(title, findings)]
     return Result(
         lambda: {
             "store": session.store,
@@ -52,20 +66,23 @@ def run(session: Session, options: Options) -> Result[Examination]:
                 for title, findings in report.sections.items()
             },
         },
-        answer=f"the {session.store} store {_state(report)}",
+        answer=f"The {session.store} store {_state(report)}.",
         text="\n".join(lines) if lines else None,
+        note=() if lines else "No problems found. Run `fw doctor --all` to see every check.",
         status=status,
     )
 
 
 def _state(report: doctor.Examination) -> str:
     if report.failure is not None:
-        return "does not work"
-    return "works, but something that is stored cannot be read" if report.damaged else "works"
+        return "is not working"
+    return "works, but some stored data is damaged" if report.damaged else "works"
 
 
 def _lines(title: str, findings: Sequence[Diagnosis]) -> list[str]:
-    lines = [painted(title, BOLD)]
+    lines = [painted(_TITLES.get(title, title), BOLD)]
+    if title != "settings":
+        findings = [each._replace(what=_CHECKS.get(each.what, each.what)) for each in findings]
     width = max((len(finding.what) for finding in findings), default=0)
     below = width + 13 if width < 28 else 11  # where a narrow terminal shows what does not fit
     for finding in findings:

@@ -44,12 +44,12 @@ class Measured(TypedDict):
     key: str
     group: str
     who: str
-    secrets: Annotated[int, Schema(minimum=1, description="how many one sample is about")]
+    secrets: Annotated[int, Schema(minimum=1, description="number of secrets in each sample")]
     unit: Literal["ns", "bytes"]
     samples: Annotated[int, Schema(minimum=1)]
-    median: Annotated[float, Schema(description="of the samples, for all their secrets together")]
-    p10: Annotated[float, Schema(description="a tenth of the samples is below")]
-    p90: Annotated[float, Schema(description="a tenth of the samples is above")]
+    median: Annotated[float, Schema(description="median of the samples; each sample covers all of its secrets")]
+    p10: Annotated[float, Schema(description="10th percentile of the samples")]
+    p90: Annotated[float, Schema(description="90th percentile of the samples")]
 
 
 class LeftOut(TypedDict):
@@ -70,7 +70,7 @@ class Goal(TypedDict):
     bound: float
     at_least: bool
     value: float | None
-    reached: Annotated[bool | None, Schema(description="null if a case was left out")]
+    reached: Annotated[bool | None, Schema(description="null if a case was skipped")]
 
 
 class Benchmark(TypedDict):
@@ -81,7 +81,9 @@ class Benchmark(TypedDict):
     rounds: int
     results: list[Measured]
     absent: list[LeftOut]
-    goals: Annotated[list[Goal], Schema(description="empty, except from the project's own benchmarks/")]
+    goals: Annotated[
+        list[Goal], Schema(description="always empty, except in the output of the repository's benchmarks/")
+    ]
     analysis: list[str]
 
 
@@ -101,7 +103,7 @@ class SceneShown(TypedDict):
 
     title: str
     command: str
-    call: Annotated[str, Schema(description="the same in Python; empty if there is none")]
+    call: Annotated[str, Schema(description="the equivalent Python call, or an empty string")]
     said: list[str]
 
 

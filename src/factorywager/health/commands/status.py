@@ -1,15 +1,17 @@
-"""Shows the entries that need attention: due, leaked, different in the team file, refused to a request, or unused.
+"""Show the secrets that need attention.
 
-An entry is due if it expires within two weeks, or by the date in the project's file.  Copies in plain text are searched
-for only in the PATHs that you name; the exit status is 21 if something there cannot be searched.  Unused entries are
-known only if the audit log is on.  Entries without a date for their replacement are counted; `--json` lists them.
+A secret needs attention if it is due for rotation, has leaked, differs from the team file, was used in a request that
+the broker blocked, or is unused. It is due when it expires within two weeks or has reached the rotation date set in
+factorywager.toml. Unused secrets are only detected while the audit log is on (`fw audit on`).
 
-`--html` also writes all entries into a page for others, without a value.
+Pass one or more PATHs to also scan them for plaintext copies. Exits with 21 if part of a PATH could not be scanned.
+
+`--html` writes a report that you can share: it has names and dates, but no values. `--json` also lists the secrets
+that have no expiry or rotation date.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
 from ...cli.options import ReadingOptions, RehearsedOptions, file_to_write, flag, option, remaining
@@ -19,28 +21,30 @@ from ...cli.session import Session
 from ...cli.spans import iso, span
 from ...cli.statuses import UNSEARCHED
 from ...overview.current import UNUSED, gathering
-from ...overview.wording import answer, notes, unknown
-from ...scan.document import coverage, stated
-from ..attention import AttentionReason, Needy
+from ...overview.wording import LABELS, answer, notes, unknown
+from ...scan.document import coverage, left_out
+from ..attention import AttentionReason
 
 if TYPE_CHECKING:
     from ...history.commands.documents import Standing
+    from ...overview.overview import Overview
 
 _MOST: Final = 8  # rows of one kind, so that all fits on a screen
 
 
 class Options(RehearsedOptions, ReadingOptions):
-    paths: tuple[str, ...] = remaining("PATH", "search here for copies in plain text")
-    all: bool = flag("--all", help="report on the entries of every service")
+    paths: tuple[str, ...] = remaining("PATH", "files or directories to scan for plaintext copies")
+    all: bool = flag("--all", help="include the secrets of all services")
+    verbose: bool = flag("--verbose", help="explain what was not checked, and how to check it")
     unused: int = option(
         "--unused",
-        "SPAN",
-        "report entries that no program has read for this long (default: 90d)",
+        "DURATION",
+        "report secrets that have not been read for this long (default: 90d)",
         read=span,
         default=UNUSED,
     )
     html: str | None = option(
-        "--html", "FILE", "also write a page with all entries to FILE, without a value", read=file_to_write
+        "--html", "FILE", "also write an HTML report, without values, to FILE", read=file_to_write
     )
 
 
@@ -48,15 +52,17 @@ def run(session: Session, options: Options) -> Result[Standing]:
     found = gathering(session, everywhere=options.all, unused=options.unused, paths=options.paths)
     overview = session.run(found.all())
     needy, report = overview.needy, overview.report
+    gaps = [] if report is None else left_out(coverage(report))
+    scanned = [f"The scan skipped {', '.join(gaps)}."] if gaps else []
     written = []
     if options.html is not None:
         from ...overview.page import html, rehearse, write
 
         page = html(overview, shown)
         session.run(rehearse(options.html) if options.dry_run else write(options.html, page))
-        written = [f"{options.done('wrote', 'write')} {options.html}"]
+        written = [f"{options.done('wrote', 'write').capitalize()} {options.html}"]
     elif options.dry_run:
-        written = ["this would change nothing: it only looks"]
+        written = ["Nothing would change: this command is read-only."]
     return Result(
         lambda: {
             "store": overview.store,
@@ -68,18 +74,18 @@ def run(session: Session, options: Options) -> Result[Standing]:
             "unknown": unknown(overview),
             "backup": iso(overview.saved),
         },
-        answer=answer(overview) if report is None else stated(answer(overview), coverage(report)),
-        table=Table(("WHY", "ENTRY", "DETAIL"), _rows(needy)) if needy else None,
-        note=[*notes(overview), *written],
+        answer=answer(overview),
+        table=Table(("SECRET", "PROBLEM", "DETAILS"), _rows(overview)) if needy else None,
+        note=[*scanned, *notes(overview, verbose=options.verbose), *written],
         status=UNSEARCHED if report is not None and report.has_gaps else 0,
     )
 
 
-def _rows(found: Sequence[Needy]) -> list[tuple[str, str, str]]:
+def _rows(overview: Overview) -> list[tuple[str, str, str]]:
     rows = []
     for why in AttentionReason:
-        these = [each for each in found if each.why is why]
-        rows += [(why.value, str(each.ref), each.detail) for each in these[:_MOST]]
+        these = [each for each in overview.needy if each.why is why]
+        rows += [(overview.get_label(each.ref), LABELS[why], each.detail) for each in these[:_MOST]]
         if len(these) > _MOST:
-            rows.append((why.value, f"and {len(these) - _MOST} more", "--json shows all"))
+            rows.append((f"and {len(these) - _MOST} more", LABELS[why], "use --json to see all"))
     return rows

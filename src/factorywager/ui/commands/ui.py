@@ -1,7 +1,9 @@
-"""Opens a screen with all entries: what needs you stands on top, and a key for each thing you do.
+"""Browse and manage secrets in a terminal UI.
 
-Each key shows the command that it runs.  The screen needs a terminal and the package Textual.  A screen reader reads
-`fw status`, which says the same as text.
+Secrets that need attention are listed first. Move with j and k or the arrow keys, filter with /, press ? for help and
+q to quit. Every action shows the command that it runs, and asks before changing anything.
+
+With a screen reader, use `fw status --all`, which prints the same findings as plain text.
 """
 
 from __future__ import annotations
@@ -21,7 +23,7 @@ class Options(CommonOptions):
 def run(session: Session, options: Options) -> Result[None]:
     if not (os.isatty(0) and os.isatty(1)) or os.environ.get("TERM") == "dumb":
         raise InteractionNotAllowedError(
-            "there is no terminal that shows a screen", hint="`fw status --all` says the same as text"
+            "`fw ui` requires an interactive terminal", hint="run `fw status --all` for a plain-text summary"
         )
     for name in [name for name in os.environ if name.startswith("TEXTUAL")]:
         del os.environ[name]  # with some of them, Textual writes what is typed and shown into a file
@@ -32,7 +34,7 @@ def run(session: Session, options: Options) -> Result[None]:
             raise
         from ...model.installation import with_extra
 
-        raise UnavailableError("the screen needs the package Textual", hint=with_extra("ui")) from None
+        raise UnavailableError("the terminal UI requires the Textual package", hint=with_extra("ui")) from None
     app = OverviewApp(options)
     app.run()
     if app.failure is not None:
