@@ -100,8 +100,8 @@ class Containment:
             self._bubblewrap = find("bwrap", {"PATH": _PLACES})
         except PlatformError:
             raise PlatformError(
-                "--contain needs bubblewrap, which is not installed",
-                hint="install the package bubblewrap, or leave --contain out",
+                "--contain requires bubblewrap, which is not installed",
+                hint="install it (for example, `apt install bubblewrap`), or run without --contain",
             ) from None
         self.network = PrivateNetwork([self._bubblewrap, *_APART, *_system(), "--", "true"])
         self._mounts: dict[str, Sequence[str]] = {}
@@ -118,8 +118,8 @@ class Containment:
         home = os.path.realpath(user_home() or "/")
         if _has(project.root, home):
             raise ArgumentValueError(
-                f"a command in {project.root} would see all of your home directory",
-                hint="give the project a directory of its own, or leave --contain out",
+                f"cannot sandbox the project in {project.root}: it contains your whole home directory",
+                hint="move the project to its own directory, or run without --contain",
             )
         self._mounts = {project.root: ("--bind", project.root, project.root)}
         said = project.manifest.agents.get("files", ())
@@ -169,8 +169,9 @@ class Containment:
             real = os.path.realpath(path)
             if not os.path.isabs(path) or _has(real, home) or any(_has(each, real) for each in _private()):
                 raise ArgumentValueError(
-                    f"a contained command must not see {path}, which agents.files names",
-                    hint="name what it needs, such as ~/.cache",
+                    f"cannot share {path} with the sandbox: it is a relative path, or would expose your whole home "
+                    "directory, your secrets or your session's sockets",
+                    hint="in `files` under [agents], list only what the command needs, for example ~/.cache",
                 )
             if not os.path.exists(real):
                 continue
@@ -198,7 +199,8 @@ class Containment:
             return
         if os.path.islink(path):
             raise ArgumentValueError(
-                f"{path} is a link, which a contained command could replace", hint="put the file itself there"
+                f"cannot protect {path} in the sandbox: it is a symbolic link, which the command could replace",
+                hint="replace the link with the file it points to",
             )
         self._cover(path, ("--ro-bind", path, path))
 
@@ -232,11 +234,11 @@ class Containment:
                     return
                 hidden = hidden or real
         if hidden is None:
-            raise NotStartedError(f"{name}: there is no such command", NOT_FOUND)
+            raise NotStartedError(f"command not found: {name}", NOT_FOUND)
         raise NotStartedError(
-            f"{name} is {hidden}, which a contained command does not see",
+            f"cannot run {name}: {hidden} is outside the sandbox",
             NOT_EXECUTABLE,
-            'name its directory under [agents] in the project\'s file: files = ["DIRECTORY:ro"]',
+            'add its directory under [agents] in factorywager.toml: files = ["DIRECTORY:ro"]',
         )
 
 

@@ -69,12 +69,12 @@ def reached(placeholder: bytes, engine: str, credentials: Iterable[Credential]) 
     known = (each for each in credentials if compare_digest(each.placeholder.encode(), placeholder))
     credential = next(known, None)
     if credential is None:
-        raise Refusal(403, "this password is not the placeholder of a variable")
+        raise Refusal(403, "the password is not a placeholder from this broker")
     if credential.value is None:
         raise not_stored(credential, "")
     database = database_of(credential.value)
     if database is None or database.engine != engine:
-        raise Refusal(403, f"{credential.name} is not the URL of one server of {engine}")
+        raise Refusal(403, f"{credential.name} is not a {engine} URL with a single server")
     if database.request not in map(str, credential.requests):
         raise no_rule(credential, "", database.host, database.port, "", "")
     return credential, database

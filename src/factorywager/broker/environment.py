@@ -77,8 +77,7 @@ def authorities(environment: Mapping[str, str]) -> Authorities:
             paths.append(path)
             found.update(dict.fromkeys(certificates))
         else:
-            verb = "names" if len(variables) == 1 else "name"
-            warnings.append(f"{' and '.join(variables)} {verb} {path}, where no certificate can be read")
+            warnings.append(f"cannot read any certificate from {path} (set in {' and '.join(variables)})")
     if os.name == "nt":
         from .windows_roots import read_roots
 
@@ -90,7 +89,7 @@ def authorities(environment: Mapping[str, str]) -> Authorities:
                 found.update(dict.fromkeys(certificates))
                 break
         else:
-            warnings.append("this system's authorities were not found: name their file in SSL_CERT_FILE")
+            warnings.append("cannot find the system's CA certificates; set SSL_CERT_FILE to your CA bundle")
     for directory in environment.get("SSL_CERT_DIR", "").split(os.pathsep):
         if directory and directory not in map(os.path.dirname, paths):  # a system's has each of its bundle again
             found.update(dict.fromkeys(_read(directory)))
@@ -177,10 +176,16 @@ def refuse(command: str) -> None:
     """
     if command in _GIVING:
         _refuse(
-            command, "gives no values to a program behind the broker", "send its placeholder, which is in the variable"
+            command,
+            "is disabled under `fw run --broker` because it would reveal secrets",
+            "use the placeholder in the environment variable; the broker replaces it in allowed requests",
         )
     if command in _DECIDING:
-        _refuse(command, "is not for a program behind the broker", "a person runs it in another terminal")
+        _refuse(
+            command,
+            "is disabled under `fw run --broker`",
+            "run it in another terminal; if you are an agent, ask the user to do so",
+        )
 
 
 def _refuse(command: str, why: str, hint: str) -> NoReturn:

@@ -88,7 +88,7 @@ def admitted(request: Request, credentials: Iterable[Credential]) -> Admitted:
     if not named:  # HTTP/1.0
         headers.insert(0, (b"Host", request.server.encode()))
     elif named not in ([request.host], [f"{request.host}:{request.port}"]):
-        raise Refusal(421, f"this connection is to {request.server}")
+        raise Refusal(421, f"the request's host does not match this connection, which is to {request.server}")
     filling = _Filling(request, credentials)
     target = filling.target()
     filled: Headers = [filling.header(*each) for each in headers]
@@ -117,11 +117,11 @@ class _Filling:
         self.signer = None if self._aws is None else self._aws.signer(each for _, each in self._known)
 
     def target(self) -> str:
-        self._filled(unquote_to_bytes(self._path), place="the path")
+        self._filled(unquote_to_bytes(self._path), place="the URL path")
         pairs = self._query.split("&")
         for at, pair in enumerate(pairs):
             key, _, text = pair.partition("=")
-            self._filled(unquote_to_bytes(key), place="the name of a parameter")
+            self._filled(unquote_to_bytes(key), place="a query parameter name")
             plain = unquote_to_bytes(text.replace("+", " "))
             filled = self._filled(plain, parameter=key)
             if filled is not plain:
@@ -131,7 +131,7 @@ class _Filling:
     def header(self, name: bytes, value: bytes) -> tuple[bytes, bytes]:
         lower = name.lower()
         if lower in _NO_PLACE:
-            self._filled(value, place=f"the header {lower.decode()}")
+            self._filled(value, place=f"the {lower.decode()} header")
         elif lower == b"authorization" and (login := _BASIC.fullmatch(value)):
             plain = b64decode(login[2] + b"==")
             filled = self._filled(plain)

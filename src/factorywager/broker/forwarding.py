@@ -25,7 +25,10 @@ from .streams import LONGEST_HEAD, Stream, tunnel
 from .values import Values
 
 _LONGEST_SIGNED: Final = 1 << 24  # bytes of a body whose hash is in its signature; DynamoDB takes as many
-_UNREADABLE: Final = {431: "the head of this request is too long", 501: "only the transfer coding `chunked` is known"}
+_UNREADABLE: Final = {
+    431: "the request headers are too large",
+    501: "unsupported transfer encoding: only `chunked` is supported",
+}
 _NO_ASCII: Final = re.compile(rb"[\x80-\xff]")  # curl sends a URL as it was typed, which h11 does not take
 _QUIET: Final = 5  # seconds in which a client that has its answer sends nothing more of its body
 
@@ -109,7 +112,7 @@ class Forwarding:
         except h11.RemoteProtocolError as error:
             if http.our_state in (h11.IDLE, h11.SEND_RESPONSE):
                 status = error.error_status_hint
-                await self.refuse(Refusal(status, _UNREADABLE.get(status, "this is not HTTP/1.1")))
+                await self.refuse(Refusal(status, _UNREADABLE.get(status, "invalid HTTP/1.1 request")))
                 self._client.stream.end()
                 with suppress(TimeoutError):  # a connection that ends with unread bytes takes the answer with it
                     async with asyncio.timeout(_QUIET):
@@ -274,7 +277,7 @@ class Forwarding:
                     await client.stream.write(b"".join(ready))
                     return
             else:
-                raise h11.RemoteProtocolError("the server is out of turn")
+                raise h11.RemoteProtocolError("unexpected message from the server")
 
     def _restored(
         self, event: h11.Response | h11.InformationalResponse, request: Request, restorer: Restorer | None
@@ -304,9 +307,9 @@ class Forwarding:
         if self._client.http.our_state is not h11.SEND_RESPONSE or (has_ended and not is_new):
             self._client.stream.break_off()  # a kept connection may end at any time: clients try again
             return False
-        fault = "ended the connection without an answer" if has_ended else "sent what is not HTTP"
+        fault = "closed the connection without a response" if has_ended else "sent an invalid HTTP response"
         if server.stream.alert:  # such as a client certificate, which the broker has not
-            fault = f"ended the connection: {server.stream.alert}"
+            fault = f"closed the connection: {server.stream.alert}"
         return await self.refuse(Refusal(502, f"{request.host} {fault}"), request, sending)
 
     async def _finished(self, sending: asyncio.Task[None] | None) -> bool:

@@ -181,7 +181,7 @@ class Http2:
             server.tell_settings(frame, client)
             self._greeted.set()
         elif isinstance(frame, PushPromiseFrame):
-            raise InvalidFrameError("an answer without a request")
+            raise InvalidFrameError("unexpected server push")
         elif isinstance(frame, HeadersFrame):
             fields: Headers = server.fields(frame)
             if exchange is not None:  # else the client has given the request up
@@ -276,7 +276,7 @@ def _request(fields: Headers, host: str, port: int) -> Request:
     named = dict(each for each in fields if each[0].startswith(b":"))
     target = named.get(b":path", b"")
     if b":method" not in named or not _TARGET.fullmatch(target):
-        raise Refusal(400, "this is not a request")
+        raise Refusal(400, "invalid HTTP/2 request")
     headers = [each for each in fields if not each[0].startswith(b":")]
     if b":authority" in named:  # a header of the same name has to say the same
         of_server = (b"host", named[b":authority"])

@@ -64,7 +64,7 @@ class Http2Peer:
             while len(self._received) >= at + _BEFORE:
                 frame, length = Frame.parse_frame_header(memoryview(self._received)[at : at + _BEFORE])
                 if length > PIECE:
-                    raise InvalidFrameError("a longer frame than was agreed")
+                    raise InvalidFrameError("frame exceeds the maximum size")
                 received = Received(frame, self._received[at : at + _BEFORE + length])
                 if len(received.body) < length:
                     break
@@ -138,9 +138,9 @@ def _joined(head: HeadersFrame | None, frame: Frame) -> HeadersFrame:
     if head is None and isinstance(frame, HeadersFrame):
         return frame
     if head is None or not isinstance(frame, ContinuationFrame) or frame.stream_id != head.stream_id:
-        raise InvalidFrameError("a part of a head is missing")
+        raise InvalidFrameError("incomplete header block")
     head.data += frame.data
     head.body_len += _BEFORE + len(frame.data)
     if head.body_len > LONGEST_HEAD:
-        raise InvalidFrameError("the head of a request or answer is too long")
+        raise InvalidFrameError("header block is too large")
     return head

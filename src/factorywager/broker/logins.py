@@ -41,7 +41,7 @@ class Logins:
             rule = parse_host(server)
         except (ValueError, KeyError, TypeError, AttributeError) as error:
             reason = f": {server} {error}" if isinstance(error, InvalidError) else ""
-            raise Refusal(400, f"this is not a login{reason}") from None
+            raise Refusal(400, f"invalid credentials from the credential helper{reason}") from None
         before = self._known.get((name, server))
         if before is None:
             from .placeholder import placeholder  # loads all forms of tokens

@@ -40,7 +40,7 @@ class Opening:
         if find_spec("h11") is None:
             from ..model.installation import with_extra
 
-            raise UnavailableError("the broker needs an implementation of HTTP", hint=with_extra("broker"))
+            raise UnavailableError("the broker requires the `broker` extra", hint=with_extra("broker"))
         proxy, _ = named_proxy(os.environ)
         if proxy:
             parsed(proxy, "HTTPS_PROXY")

@@ -178,7 +178,7 @@ async def _logged_in(
             await server.stream.write(answer)
             continue
         if not proof.is_accepted and kind not in messages.BEFORE_LOGIN:
-            raise PlatformError(f"{database.request} began a session without completing the login")
+            raise PlatformError(f"{database.request} started a session without completing authentication")
         await client.write(messages.message(kind, body))
         if kind == messages.KEY:
             key = body

@@ -83,7 +83,7 @@ class BrokerProcess:
         except OSError:
             line = ""
         if not line:
-            raise PlatformError("the broker has not started", hint="FACTORYWAGER_DEBUG=1 shows the reason")
+            raise PlatformError("the broker failed to start", hint="run again with FACTORYWAGER_DEBUG=1 to see why")
         self._companion.settle()
         answer = json.loads(line)
         if "error" in answer:

@@ -25,13 +25,13 @@ from ..tools.placeholders import HOST
 try:
     import h11
 except ImportError:
-    raise UnavailableError("the broker needs an implementation of HTTP", hint=with_extra("broker")) from None
+    raise UnavailableError("the broker requires the `broker` extra", hint=with_extra("broker")) from None
 
 from .certificates import Authority
 from .credential import Credential, Credentials
 from .exchange import Request
 from .forwarding import Forwarding, Peer
-from .refusal import Refusal
+from .refusal import Refusal, name_command
 from .routes import Routes
 from .streams import Stream, accept_clients, tunnel
 from .values import Values
@@ -139,7 +139,9 @@ class Broker:
         if error is not None:  # a fault of this program; an error's text could quote a request
             last = traceback.extract_tb(error.__traceback__)[-1]
             what = f"{type(error).__name__} in {last.name}, line {last.lineno} of {last.filename}"
-            task.get_loop().call_exception_handler({"message": f"the broker ended a connection: {what}"})
+            task.get_loop().call_exception_handler(
+                {"message": f"the broker closed a connection after an internal error: {what}"}
+            )
 
     async def _serve(self, stream: Stream, values: Values) -> None:
         """Answer one client."""
@@ -179,7 +181,7 @@ class Broker:
                     continue
                 if scheme.lower() == b"basic" and hmac.compare_digest(password, self.password.encode()):
                     return
-        raise Refusal(407, "this proxy needs the password that HTTPS_PROXY has")
+        raise Refusal(407, "proxy authentication required: use the password in HTTPS_PROXY")
 
     async def _check_server(self, host: str, port: int, values: Values) -> None:
         for look_again in (True, False):
@@ -187,7 +189,8 @@ class Broker:
                 return
             if look_again:
                 await values.doubted()
-        raise Refusal(403, f"the project's file refuses hosts that it does not name, such as {host}")
+        fix = f"add it to `hosts` under [agents] in factorywager.toml, then run `{name_command()} allow`"
+        raise Refusal(403, f"{host} is not an allowed host; {fix}")
 
     async def _connect(self, client: Peer, request: Request, values: Values) -> None:
         """Lead a client to a server, or answer in the server's place."""
@@ -276,7 +279,7 @@ def _address(found: re.Match[str] | None) -> tuple[str, int]:
     """The server that a client asks a proxy for."""
     port = int(found["port"] or 443) if found is not None else 0
     if found is None or not 0 < port < 65536:
-        raise Refusal(400, "this is a proxy, which needs CONNECT with a host and a port, or a URL")
+        raise Refusal(400, "invalid proxy request: expected CONNECT with a host and port, or an absolute URL")
     return found["host"].strip("[]").lower(), port
 
 
@@ -287,7 +290,7 @@ def _of_url(request: Request) -> Request:
         Refusal: it is for no URL with https.
     """
     if request.target.lower().startswith("http://"):
-        raise Refusal(403, "http:// is not sent through the broker; use https://")
+        raise Refusal(403, "the broker does not forward http:// requests; use https://")
     found = _URL.fullmatch(request.target)
     host, port = _address(found)
     target = (found and found["target"]) or "/"

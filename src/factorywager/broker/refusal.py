@@ -68,9 +68,14 @@ def no_rule(credential: Credential, method: str, host: str, port: int, path: str
     """The refusal of a request that no rule allows; it names the rule that is missing, if there can be one."""
     request = described(method, host, port, path, parameter)
     if credential.is_login:
-        return Refusal(403, f"the login for {credential.requests[0]} is for no other server: {request}")
+        return Refusal(403, f"the credentials for {credential.requests[0]} cannot be sent to another server: {request}")
     if is_unclear(path) and any(rule.path and rule.reaches(host, port) for rule in credential.requests):
-        return Refusal(403, "this path can be read in two ways", name=credential.variable, request=request)
+        return Refusal(
+            403,
+            "the URL path is ambiguous, so it cannot be checked against the rules",
+            name=credential.variable,
+            request=request,
+        )
     if path.endswith("/info/refs"):  # git's first request; the next ones are for other paths of the repository
         repository = described(method, host, port, path.removesuffix("/info/refs"))
         missing = f"{repository.partition(' ')[2]}/**"
@@ -85,31 +90,36 @@ def no_rule(credential: Credential, method: str, host: str, port: int, path: str
     return Refusal(403, words, command, name=credential.variable, request=request)
 
 
+def name_command() -> str:
+    """The name of our command in advice that the user pastes into any shell.  In PowerShell, `fw` is Format-Wide."""
+    return "factorywager" if os.name == "nt" else "fw"
+
+
 def spell_rule_command(name: str, rule: str) -> str:
     """The command that adds a rule; empty if a shell of this system would run or expand a part of it.
 
     The user pastes it into another terminal, so `quote_argument`, which looks at this process's shell, does not fit.
     """
     if os.name != "nt":
-        return f"factorywager rule add {name} {quote(rule)}"
+        return f"fw rule add {name} {quote(rule)}"
     return "" if _SPECIAL_ON_WINDOWS.search(rule) else f'factorywager rule add {name} "{rule}"'
 
 
 def not_stored(credential: Credential, request: str) -> Refusal:
-    words = f"{credential.name} is not stored yet; run: factorywager set {credential.name}"
+    words = f"{credential.name} is not stored yet; run: {name_command()} set {credential.name}"
     return Refusal(403, words, name=credential.variable, request=request)
 
 
 def misplaced(credential: Credential, place: str, request: str) -> Refusal:
-    words = f"{credential.name} in {place}, where no credential belongs"
+    words = f"{credential.name} cannot be sent in {place}"
     return Refusal(403, words, name=credential.variable, request=request)
 
 
 def signed_for_aws(credential: Credential, request: str) -> Refusal:
-    words = "the broker cannot sign this request to AWS again; use a lease"
+    words = "the broker cannot re-sign this kind of AWS request; use a lease with --give instead"
     return Refusal(403, words, name=credential.variable, request=request)
 
 
 def unsendable(credential: Credential, request: str) -> Refusal:
-    words = f"{credential.name} has a line break or a space at its end, which no header can carry"
+    words = f"{credential.name} cannot be sent in a header: it contains a newline or ends with a space"
     return Refusal(403, words, name=credential.variable, request=request)

@@ -60,7 +60,9 @@ class Routes:
         try:
             trust(context, self._trusted)
         except OSError:
-            raise Refusal(502, "a certificate among your authorities, such as SSL_CERT_FILE names, is faulty") from None
+            raise Refusal(
+                502, "your CA bundle contains an invalid certificate; check SSL_CERT_FILE and similar variables"
+            ) from None
         return context
 
     async def connect(self, host: str, port: int, *, protocol: str = "", direct: bool = False) -> Stream:
@@ -86,7 +88,7 @@ class Routes:
                 if protocol:
                     await stream.secure(self._context(protocol), host)
                     if protocol == "h2" and stream.protocol != protocol:
-                        raise Refusal(502, f"{host} does not speak HTTP/2, which this request needs")
+                        raise Refusal(502, f"{host} does not support HTTP/2, which this request requires")
                 return stream
         except BaseException as error:
             if stream is not None:
@@ -99,7 +101,7 @@ class Routes:
     async def _open(self, host: str, port: int) -> Stream:
         if self._places is not None:
             if (host, port) not in self._places:
-                raise Refusal(502, f"{host}:{port} is not among the places that can be reached")
+                raise Refusal(502, f"{host}:{port} is not in the list of reachable servers")
             host, port = "127.0.0.1", self._places[host, port]
         loop = asyncio.get_running_loop()
         _, stream = await loop.create_connection(Stream, host, port, happy_eyeballs_delay=0.25)  # RFC 8305
@@ -120,10 +122,10 @@ async def _ask(proxy: Proxy, stream: Stream, host: str, port: int) -> None:
             if answer is h11.NEED_DATA:
                 http.receive_data(await stream.read())
     except h11.RemoteProtocolError:
-        raise Refusal(502, f"the proxy {proxy.host}:{proxy.port} did not answer in HTTP") from None
+        raise Refusal(502, f"the proxy {proxy.host}:{proxy.port} sent an invalid HTTP response") from None
     if not 200 <= answer.status_code < 300:
         said = f"{answer.status_code} {answer.reason.decode('ascii', 'replace')}".strip()
-        raise Refusal(502, f"the proxy {proxy.host}:{proxy.port} does not lead to {host}: {said}")
+        raise Refusal(502, f"the proxy {proxy.host}:{proxy.port} did not connect to {host}: {said}")
     stream.put_back(http.trailing_data[0])
 
 
@@ -141,13 +143,13 @@ def refusing(host: str) -> Iterator[None]:
 def _words(error: OSError, host: str) -> str:
     """Why a server cannot be reached, as a clause."""
     if isinstance(error, TimeoutError):
-        return f"{host} did not answer within {_PATIENCE} seconds"
+        return f"timed out after {_PATIENCE} seconds waiting for {host}"
     if isinstance(error, (ConnectionResetError, *TLS_ENDED)):
-        return f"{host} ended the connection"
+        return f"{host} closed the connection"
     if isinstance(error, ssl.SSLError):
         return tls_failure(error, host)
     # `asyncio` has words of its own for the system's errors, and no number if several addresses failed
     reason = error.strerror
     if error.errno is not None and error.errno > 0 and os.name != "nt":  # C's `strerror` knows none of Winsock's
         reason = os.strerror(error.errno)
-    return f"{host} cannot be reached: {(reason or 'no address of it answers').lower().rstrip('.')}"
+    return f"cannot connect to {host}: {(reason or 'all of its addresses failed').lower().rstrip('.')}"

@@ -36,7 +36,7 @@ def hook_key(environment: Mapping[str, str] = os.environ) -> bytes:
     """
     state = state_directory(environment)
     if state is None:
-        raise UnavailableError("this user has no home directory for the hook's key")
+        raise UnavailableError("cannot store the shell hook's key: no home directory found")
     path = os.path.join(state, "hook", "key")
     raw = bytearray(_SIZE)
     if read_private(path, memoryview(raw)) is None:
@@ -54,7 +54,7 @@ def stamp(shell: int, environment: Mapping[str, str] = os.environ) -> str:
     """
     state = state_directory(environment)
     if state is None:
-        raise UnavailableError("this user has no home directory for the hook's stamp")
+        raise UnavailableError("cannot store the shell hook's timestamp: no home directory found")
     path = os.path.join(state, "hook", f"stamp-{shell}")
     make_directory(os.path.dirname(path))
     write_over(path, b"", 0o600)
@@ -70,7 +70,7 @@ def changes(environment: Mapping[str, str] = os.environ) -> str:
     """
     path = changes_path(environment)
     if path is None:
-        raise UnavailableError("this user has no home directory for the hook's files")
+        raise UnavailableError("cannot store the shell hook's state: no home directory found")
     if not os.path.exists(path):
         make_directory(os.path.dirname(path))
         write_over(path, b"", 0o600)

@@ -48,7 +48,7 @@ class LeaseRenewal:
             if self._again is None:
                 run(self.leases.renew())
                 continue
-            for source in run(self.leases.renew("the command gets a new one")):
+            for source in run(self.leases.renew("requesting a new one for the command")):
                 self.leases.outdate(source)
                 self._replace(self._again)
                 run(self.leases.end_outdated())
@@ -64,6 +64,8 @@ class LeaseRenewal:
                 if error.message != told:
                     told = error.message
                     hint = f"; {error.hint}" if error.hint else ""
-                    self.leases.report(f"the command keeps what it has: {told}{hint}")
+                    self.leases.report(
+                        f"cannot replace the lease, so the command keeps its current values: {told}{hint}"
+                    )
             if self._ended.wait(_BEFORE_NEXT_TRY):
                 return

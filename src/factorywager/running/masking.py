@@ -60,7 +60,7 @@ class Masking:
         speed = max(1, round(1 / (_PER_MEGABYTE + _PER_VALUE * len(self._values))))
         from ..model.installation import with_extra
 
-        slow = f"without the extra `scan`, what the command prints passes at some {speed} MB a second"
+        slow = f"without the `scan` extra, masking limits the command's output to about {speed} MB/s"
         return f"{slow}; {with_extra('scan')}"
 
     def masker(self, stream: str) -> Masker:

@@ -43,7 +43,7 @@ class PassFolders:
     def __init__(self, environment: Mapping[str, str] = os.environ) -> None:
         self._root = environment.get("PASSWORD_STORE_DIR") or f"{user_home()}{os.sep}.password-store"
         if not os.path.exists(f"{self._root}{os.sep}.gpg-id"):
-            raise NotFoundError("pass has no folder yet", hint="make one for your GPG key: `pass init KEY`")
+            raise NotFoundError("the pass store is not initialized", hint="run `pass init KEY` with your GPG key")
         self._store = CommandStore("pass", _COMMANDS)
 
     def add(self, ref: Ref, value: Secret, terms: Terms) -> Flow[str | None]:
@@ -59,14 +59,18 @@ class PassFolders:
         place = f"{self._root}{os.sep}{own}.gpg"
         if _exists(place):
             try:
-                return None if (yield from self._store.get(own, terms)) == value else "pass has another value there"
+                return (
+                    None
+                    if (yield from self._store.get(own, terms)) == value
+                    else "already exists in pass with a different value"
+                )
             except PlatformError:
-                return "pass has an entry of this name, and does not decrypt it without a terminal"
+                return "already exists in pass, which needs a terminal to decrypt it for comparison"
         try:
             yield from self._store.set(own, value, terms, PLAIN)
         except PlatformError as error:
             return error.message
-        return None if _exists(place) else "pass did not write it"
+        return None if _exists(place) else "pass did not save the secret"
 
 
 def _escaped(text: str) -> str:

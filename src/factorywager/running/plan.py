@@ -124,10 +124,13 @@ def _find_named(resources: RunResources, project: Project, name: str) -> _Comman
     session, request = resources.session, resources.request
     said = project.manifest.commands.get(name)
     if said is None:
+        from ..model.suggestions import suggest_name
+
         known = ", ".join(f"@{each}" for each in project.manifest.commands)
-        raise ArgumentValueError(
-            f"the project has no command @{name}", hint=f"it has {known}" if known else "it has none"
-        )
+        hint = f"use one of: {known}" if known else f"define it under [commands.{name}]"
+        if near := suggest_name(name, project.manifest.commands):
+            hint = f"did you mean @{near}?"
+        raise ArgumentValueError(f"no command named @{name} in factorywager.toml", hint=hint)
     profile = said.get("profile")
     if profile and not session.settings.profiles:
         project = current.project_of(session, [profile])
@@ -138,7 +141,7 @@ def _find_named(resources: RunResources, project: Project, name: str) -> _Comman
         *project.source_files,
         *filter(None, [trust.record(project)]),
     ]
-    trust.require(project, f"its command @{name} is not run")
+    trust.require(project, f"@{name} was not run")
     masks, how = bool(said.get("mask")), said.get("watch", "no")
     if how != "no":
         resources.start_watch(how, said.get("signal") or ("SIGTERM" if how == "restart" else "SIGHUP"))
@@ -200,9 +203,11 @@ def _check_unread(parent: Mapping[bytes, bytes]) -> list[str]:
     if imported:
         raise NotFoundError(
             f"factorywager.toml is missing, so the command would not get {', '.join(imported)}",
-            hint="restore factorywager.toml, or write it again with `fw import`",
+            hint="restore factorywager.toml, or run `fw import` to recreate it",
         )
-    return ["the references in .env were not read: `run --env-file .env` reads them"] if referring else []
+    return (
+        ["the references in .env were not resolved; use `fw run --env-file .env` to resolve them"] if referring else []
+    )
 
 
 def _prepare(

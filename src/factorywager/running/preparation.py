@@ -85,11 +85,14 @@ def prepare(
         name for name in own.keys() & written.keys() if ambient is parent or own[name] != written[name]
     ):
         names = ", ".join(name.decode(errors="backslashreplace") for name in ignored)
-        warn(f"the project's file declares {names}, so no file of variables sets them", BestPracticeWarning)
+        warn(
+            f"ignoring {names} from --env-file: variables declared in factorywager.toml take precedence",
+            BestPracticeWarning,
+        )
     written = {name: value for name, value in written.items() if name not in own}
     outer = {name: value for name, value in parent.items() if name not in written and name not in own}
     wanted = references(outer, "the environment", whole=False)
-    wanted |= references(written, "the file")
+    wanted |= references(written, "the env file")
     known = () if project is None else project.known
     hidden = _withheld(wish, {*wanted, *written, *own, *known}, parent)
     left = []
@@ -126,9 +129,10 @@ def _variables(path: str, parent: Mapping[bytes, bytes], deadline: Deadline) -> 
 
     if path == STDIN:
         raise ArgumentValueError(
-            "standard input is the command's, so no file can be read from it", hint="name a file, or <(a command)"
+            "--env-file cannot read standard input, which is passed to the command",
+            hint="specify a file, or use process substitution: --env-file <(COMMAND)",
         )
-    kind = FileKind("a .env file", 1 << 24, hint="name a file of variables, such as .env")
+    kind = FileKind("a .env file", 1 << 24, hint="specify a file of NAME=value lines, such as .env")
     raw = (yield from reading_named(path, kind, deadline)).raw
     ambient = {
         name.decode("utf-8", "surrogateescape"): value.decode("utf-8", "surrogateescape")
@@ -152,13 +156,13 @@ def _withheld(wish: Wish, given: Collection[bytes], parent: Mapping[bytes, bytes
     unknown = [*(only - {*given}), *(besides - {*given, *parent})]
     if unknown:
         names = ", ".join(sorted(name.decode(errors="backslashreplace") for name in unknown))
-        raise ArgumentValueError(f"there is no such variable: {names}", hint=_near(unknown, given))
+        raise ArgumentValueError(f"unknown variable: {names}", hint=_near(unknown, given))
     return frozenset((({*given} - only) if only else set()) | besides)
 
 
 def _near(unknown: Sequence[bytes], given: Collection[bytes]) -> str | None:
-    from difflib import get_close_matches
+    from ..model.suggestions import suggest_name
 
     names = [name.decode(errors="backslashreplace") for name in given]
-    near = get_close_matches(unknown[0].decode(errors="backslashreplace"), names, n=1)
-    return f"did you mean {near[0]}?" if near else None
+    near = suggest_name(unknown[0].decode(errors="backslashreplace"), names)
+    return f"did you mean {near}?" if near else None

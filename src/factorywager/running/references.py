@@ -35,8 +35,8 @@ def references(variables: Mapping[bytes, bytes], where: str, *, whole: bool = Tr
                 raise
         elif whole and at > 0 and not value[at - 1 : at].isalnum():
             raise ArgumentValueError(
-                f"{_text(name)} in {where} has a reference within a longer text, which would stay as it is",
-                hint="let the whole value be a reference, or compose the text in factorywager.toml",
+                f"{_text(name)} in {where} has a reference inside a longer value, where it cannot be resolved",
+                hint="make the reference the whole value, or compose the value in factorywager.toml",
             )
     return found
 
@@ -95,7 +95,7 @@ def resolved(operations: Operations, wanted: Mapping[bytes, Reference]) -> Flow[
     try:
         for variable, reference in wanted.items():
             if (failure := read.failures.get(reference)) is not None:
-                failure.message = f"{_text(variable)} could not be read: {failure.message}"
+                failure.message = f"cannot read {_text(variable)}: {failure.message}"
                 raise failure
         missing = {_text(name): each for name, each in wanted.items() if each not in read.values}
         if missing:
@@ -113,9 +113,9 @@ def _in_environment(operations: Operations, reference: Reference, value: Secret)
     if b"\0" in text:
         raise operations.error(
             CorruptError,
-            "the value has a null character, which no environment can hold",
+            "the value contains a NUL byte, which is not allowed in an environment variable",
             reference.ref,
-            hint="deliver it as a file: `as` in factorywager.toml",
+            hint="pass it as a file: declare it with `as` in factorywager.toml",
         )
     return text
 

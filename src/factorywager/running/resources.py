@@ -134,7 +134,9 @@ class RunResources:
             )
         for path in self.request.env_file:
             if os.path.exists(path) and not os.path.isfile(path):
-                raise ArgumentValueError(f"{path} can be read only once, so it cannot be watched", hint="name a file")
+                raise ArgumentValueError(
+                    f"cannot watch {path}: not a regular file", hint="specify a regular file, or run without --watch"
+                )
 
         def again() -> CommandInput:
             given = self._plan(self).given
@@ -208,7 +210,7 @@ class RunResources:
             if others_value != value:
                 raise ConflictError(
                     f"{other} and {file.variable} would both be written to the file {file.name}",
-                    hint='give one of them another name in factorywager.toml: `as = { file = "NAME" }`',
+                    hint='give one of them a different file name in factorywager.toml: `as = { file = "NAME" }`',
                 )
             paths[spelled(file.variable)] = os.fsencode(path)
         return paths

@@ -53,7 +53,7 @@ class SupervisedCommand:
             except NotStartedError as error:
                 if earlier is None:
                     raise
-                self._output.failure(f"{error}; the command is started as it was", error.hint)
+                self._output.failure(f"{error}; restarting the previous command with its previous values", error.hint)
                 (program, given), earlier = earlier, None
                 continue
             if masking is not None:
@@ -64,7 +64,7 @@ class SupervisedCommand:
             earlier = program, given
             given = self._watch.take()
             program = self._program(given)
-            self._output.note(f"{given.argv[0]}: restarted, because its values have changed")
+            self._output.note(f"restarted {given.argv[0]} because its variables changed")
 
     def end(self, supervisor: Supervisor, status: int) -> int:
         """Report lost output and masked values, then end as the command did; returns the exit status."""
@@ -77,7 +77,9 @@ class SupervisedCommand:
         if sys.platform != "win32":
             status = end_as(status)
         elif supervisor.has_cut_output:
-            self._output.warning("the command left a process running; its further output cannot be masked, and is lost")
+            self._output.warning(
+                "the command left a background process running; its further output cannot be masked and is discarded"
+            )
         return status or int(bool(lost))  # the command cannot know that its output was lost
 
     def _masking(self, prepared: Prepared) -> Masking:

@@ -25,8 +25,8 @@ def drop_in(values: Mapping[str, bytes], deadline: Deadline, environment: Mappin
         finished = Run(command, deadline, given=value).perform()
         if finished.status != 0:
             raise PlatformError(
-                f"{name} cannot be encrypted: {finished.complaint or f'systemd-creds ended with {finished.status}'}",
-                hint="the machine's key is root's: run it as root",
+                f"cannot encrypt {name}: {finished.complaint or f'systemd-creds exited with status {finished.status}'}",
+                hint="run this as root; only root can read the machine's encryption key",
             )
         parts.append(finished.output.decode())
     return "".join(parts)

@@ -10,8 +10,9 @@ import re
 from collections.abc import Mapping
 from typing import Final
 
-from ..model.filters import KNOWN, filtered, unknown_in
+from ..model.filters import FILTERS, KNOWN, filtered, unknown_in
 from ..model.named_tuple import NamedTuple
+from ..model.suggestions import suggest_name
 
 _PLACE: Final = re.compile(r"\{\{\{\{|\{\{(.*?)\}\}|\{\{", re.DOTALL)
 _INNER: Final = re.compile(r"\s*(fw://[^\s|{}]+|[A-Za-z_][A-Za-z0-9_]*)\s*((?:\|\s*[a-z0-9]*\s*)*)")
@@ -62,14 +63,16 @@ def parse(text: str) -> list[str | Hole]:
         line = text.count("\n", 0, match.start()) + 1
         column = match.start() - text.rfind("\n", 0, match.start())
         if match[1] is None:
-            raise TemplateError("{{ has no }}; write {{{{ for the two characters themselves", line, column)
+            raise TemplateError("unclosed {{; write {{{{ for a literal {{", line, column)
         inner = _INNER.fullmatch(match[1])
         if inner is None:
-            raise TemplateError("this is neither {{ NAME }} nor {{ fw://SERVICE/NAME }}", line, column)
+            raise TemplateError("invalid expression: expected {{ NAME }} or {{ fw://SERVICE/NAME }}", line, column)
         filters = tuple(each.strip() for each in inner[2].split("|")[1:])
         unknown = unknown_in(filters)
         if unknown is not None:
-            raise TemplateError(f"there is no filter {unknown!r}; there are {KNOWN}", line, column)
+            near = suggest_name(unknown, FILTERS)
+            advice = f"did you mean {near}?" if near else f"available filters: {KNOWN}"
+            raise TemplateError(f"unknown filter {unknown!r}; {advice}", line, column)
         parts.append(Hole(inner[1], filters, line, column))
     parts.append(text[at:])
     return [part for part in parts if part]

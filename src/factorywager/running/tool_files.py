@@ -26,7 +26,7 @@ from .preparation import OF_NPM, Prepared
 if TYPE_CHECKING:
     from ..transports.supervision.files import MemoryFiles
 
-_KIND: Final = FileKind("npm's configuration", 1 << 20)
+_KIND: Final = FileKind("an npm configuration file", 1 << 20)
 _SETTING: Final = b"npm_config_"
 _LOGIN: Final = b"npm_config_//"
 _GLOBAL: Final = b"npm_config_globalconfig"
@@ -56,8 +56,8 @@ def check(found: Mapping[bytes, bytes]) -> None:
     for name, value in found.items():
         if name.lower().startswith(OF_NPM) and len(value.splitlines()) > 1:
             raise CorruptError(
-                f"{name.decode(errors='backslashreplace')}: the value has several lines, which npm cannot take",
-                hint="store a value of one line under this name",
+                f"{name.decode(errors='backslashreplace')}: the value has multiple lines, which npm does not support",
+                hint="store a single-line value under this name",
             )
 
 
@@ -75,7 +75,7 @@ def without_values(prepared: Prepared) -> Flow[Prepared]:
             plain = b64decode(value) if is_encoded else value
             mark = (yield from placeholder(name.decode(), plain, place, Deadline(_PATIENCE), texts)).encode()
         except (AccessDeniedError, ValueError) as error:
-            warn(f"npm does not get its login for {place}: {error}", BestPracticeWarning)
+            warn(f"cannot pass npm its credentials for {place}: {error}", BestPracticeWarning)
         else:
             environment[name] = b64encode(mark) if is_encoded else mark
     secret = {name: value for name, value in prepared.secret.items() if not name.startswith(_LOGIN)}

@@ -78,7 +78,7 @@ class RunWatch(Generic[T]):
         try:
             self._watch = run(self._operations.watch(None))
         except ArgumentValueError as error:
-            self._report(f"{error}: only changes of files are seen")
+            self._report(f"{error}; watching files only")
         else:
             in_background(self._hear, "watch")
 
@@ -140,7 +140,10 @@ class RunWatch(Generic[T]):
             except FactoryWagerError as error:
                 if str(error) != self._failed and not self._closed.is_set():
                     self._failed = str(error)
-                    self._report(f"the command keeps what it has: {error}" + (f"; {error.hint}" if error.hint else ""))
+                    self._report(
+                        f"cannot reload, so the command keeps its current values: {error}"
+                        + (f"; {error.hint}" if error.hint else "")
+                    )
                 again_at = time.monotonic() + _BEFORE_NEXT_TRY if isinstance(error, StoreError) else inf
                 continue
             self._failed, again_at = "", inf
@@ -188,5 +191,5 @@ def signal_named(name: str) -> int:
     full = name.upper() if name.upper().startswith("SIG") else f"SIG{name.upper()}"
     number = getattr(signal, full, None)
     if not isinstance(number, signal.Signals):
-        raise ArgumentValueError(f"there is no signal {name!r}", hint="such as SIGTERM, SIGINT or SIGHUP")
+        raise ArgumentValueError(f"unknown signal {name!r}", hint="use a signal name such as SIGTERM, SIGINT or SIGHUP")
     return number

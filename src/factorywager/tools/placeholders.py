@@ -24,7 +24,7 @@ from .helpers.question import FoundCredential, Question, entry_name
 HOST: Final = "broker.invalid"  # which nobody else can have (RFC 6761, 6.4)
 
 _TAKERS: Final = ("git", "docker", "cargo", "npm", "terraform")  # they send a login to the server that they have named
-_ELSEWHERE: Final = "in another terminal, without the broker, it works"
+_ELSEWHERE: Final = "run it in another terminal, outside `fw run --broker`"
 # Where the images of Docker Hub are (distribution's reference/normalize.go, and `dockerRegistry` in containers/image)
 _HUB: Final = {"docker.io": "registry-1.docker.io", "index.docker.io": "registry-1.docker.io"}
 
@@ -44,10 +44,14 @@ def admits(question: Question, program: str) -> bool:
         return False
     if question.tool not in _TAKERS:
         raise AccessDeniedError(
-            f"{question.tool} cannot use a placeholder, and the broker has the value", hint=_ELSEWHERE
+            f"{question.tool} needs the real credentials, which are not available under the broker", hint=_ELSEWHERE
         )
     if question.act == "get" and program.startswith("docker"):
-        raise AccessDeniedError("docker has its daemon send the login, which does not use the broker", hint=_ELSEWHERE)
+        raise AccessDeniedError(
+            "docker cannot use a placeholder, because the Docker daemon sends credentials without going through the "
+            "broker",
+            hint=_ELSEWHERE,
+        )
     return True
 
 
@@ -57,7 +61,7 @@ def refuse_changes() -> None:
     Raises:
         AccessDeniedError: always.
     """
-    raise AccessDeniedError("a program behind the broker cannot change a login", hint=_ELSEWHERE)
+    raise AccessDeniedError("credentials cannot be stored or deleted under `fw run --broker`", hint=_ELSEWHERE)
 
 
 def hidden(question: Question, found: FoundCredential, deadline: Deadline) -> Flow[FoundCredential]:
@@ -100,12 +104,13 @@ def placeholder(
     address = environment[BROKER]
     if environment.get("HTTPS_PROXY") != address:
         raise AccessDeniedError(
-            "HTTPS_PROXY does not lead to the broker, which has the login", hint="leave the variable as it was"
+            "cannot use these credentials: HTTPS_PROXY no longer points to the broker",
+            hint="keep the HTTPS_PROXY value that `fw run --broker` sets",
         )
     if is_spared(host, int(port or 443), environment.get("no_proxy") or environment.get("NO_PROXY", "")):
         raise AccessDeniedError(
-            f"NO_PROXY has {host}, so requests there do not pass the broker, which has the login",
-            hint="start `fw run --broker` with a NO_PROXY that does not have it",
+            f"cannot use these credentials: NO_PROXY makes requests to {host} bypass the broker",
+            hint=f"remove {host} from NO_PROXY, then restart `fw run --broker`",
         )
     client = Client(authorities=environment.get("SSL_CERT_FILE"), proxy=parsed(address, BROKER))
     body = json.dumps({"name": name, "server": server, "value": value.decode("latin-1")}).encode()
@@ -114,7 +119,7 @@ def placeholder(
     finally:
         client.close()
     if reply.status != 200:
-        raise PlatformError("the broker did not take the login", hint=reply.body.decode(errors="replace").strip())
+        raise PlatformError("the broker rejected the credentials", hint=reply.body.decode(errors="replace").strip())
     return str(reply.body, "ascii")
 
 
@@ -128,7 +133,7 @@ def _server(place: str) -> str:
     server = rest.partition("/")[0].rpartition("@")[2].lower()
     if scheme not in ("", "https") or not (server if mark else "." in server):
         raise AccessDeniedError(
-            f"{without_login(place)} is no server that is reached with https, and the broker has the login",
+            f"the broker can only send credentials to HTTPS servers, not to {without_login(place)}",
             hint=_ELSEWHERE,
         )
     return _HUB.get(server, server)

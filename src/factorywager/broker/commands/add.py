@@ -1,8 +1,11 @@
-"""Lets requests carry a variable's value, in programs that `run --broker` starts.
+"""Allow the broker to send a secret in matching requests.
 
-A request is a host, such as `api.example.com`, or more: `GET,POST api.example.com/repos/*/issues`.  Without one, it is
-the API of the token's issuer, or the server in a URL of PostgreSQL or Redis.  The command shows the change of the
-project's file, and asks you: it needs a terminal.  A project that you have allowed stays so.
+Rules apply to commands started with `fw run --broker` and to `fw mcp`. REQUEST is a host, such as `api.example.com`,
+optionally with methods and a path: `GET,POST api.example.com/repos/*/issues`. It defaults to the API of the token's
+issuer, or to the server in a PostgreSQL or Redis URL.
+
+The change to factorywager.toml is shown for confirmation, so this command needs a terminal. If you have already run
+`fw allow` for the project, you do not need to run it again.
 """
 
 from __future__ import annotations
@@ -32,16 +35,20 @@ def _request(text: str) -> AllowedRequest:
     from ...detection.tokens import known
 
     if known(text) is not None:
-        raise ArgumentValueError("there is a secret in it, and the project's file is committed")
+        raise ArgumentValueError(
+            "the rule contains what looks like a secret, which must not be committed in factorywager.toml"
+        )
     try:
         return parse(text)
     except InvalidError as error:
-        raise ArgumentValueError(f"this {error}") from None
+        raise ArgumentValueError(f"the rule {error}") from None
 
 
 class Options(RehearsedOptions, ProjectOptions):
-    name: str = argument("NAME", "the variable")
-    request: AllowedRequest | None = optional("REQUEST", "the request that may carry its value", read=_request)
+    name: str = argument("NAME", "variable that holds the secret")
+    request: AllowedRequest | None = optional(
+        "REQUEST", "requests that may use the secret: [METHODS] HOST[/PATH]", read=_request
+    )
 
 
 def run(session: Session, options: Options) -> Result[RuleAdded]:
@@ -50,32 +57,34 @@ def run(session: Session, options: Options) -> Result[RuleAdded]:
     declaration = project.manifest.declarations[options.name]
     if not declaration.reaches("broker"):
         raise ArgumentValueError(
-            f"{options.name} is not delivered to programs (deliver = {declaration.delivery!r}), nor in their requests",
-            hint=f'write `deliver = "broker"` into the declaration of {options.name} if requests may carry it',
+            f"{options.name} cannot be used through the broker because it has deliver = {declaration.delivery!r}",
+            hint=f'to allow it in requests, set `deliver = "broker"` for {options.name} in factorywager.toml',
         )
     rule = options.request or _proposed(session, declaration)
-    can = f"{options.name} can be used in {'these requests:' if rule.methods else 'requests to'} {rule}"
+    can = f"{options.name} can now be used in {'these requests:' if rule.methods else 'requests to'} {rule}"
     if rule in declaration.requests:
         place = project.manifest.origin(options.name, "requests")[-1]
         allowed = Trust().is_allowed(project)
-        return _result(options, rule, place.rsplit(":", 2)[0], allowed, [f"{place} has this rule already"], added=False)
+        return _result(
+            options, rule, place.rsplit(":", 2)[0], allowed, [f"this rule already exists in {place}"], added=False
+        )
     change = planned(project, options.name, str(rule))
     path = change.file.shown
     if options.dry_run:
         change.change.write(rehearse=True)
-        notes = [*change.difference, "this would add the rule"]
+        notes = [*change.difference, "would add the rule"]
         return _result(options, rule, path, Trust().is_allowed(project), notes, added=False)
     if not session.at_terminal:
         raise InteractionNotAllowedError(
-            "a person has to read a rule before it counts, and there is no terminal to ask at",
-            hint=f"run this in a terminal: factorywager rule add {options.name} {quote_argument(str(rule))}",
+            "adding a rule requires your confirmation, but there is no terminal",
+            hint=f"run this in a terminal: fw rule add {options.name} {quote_argument(str(rule))}",
         )
     for line in change.difference:  # a part of the question, so `--quiet` does not hide it
         say(shown(line))
-    if not session.prompts.confirm("add this?"):
+    if not session.prompts.confirm("Add this rule?"):
         raise CanceledError("nothing was changed")
     allowed = change.write(session.settings.profiles)
-    later = " once you have allowed this project: read its files, then run `fw allow`"
+    later = " after you review factorywager.toml and run `fw allow`"
     return _result(options, rule, path, allowed, [can if allowed else can + later], added=True)
 
 
@@ -109,10 +118,12 @@ def _proposed(session: Session, declaration: Declaration) -> AllowedRequest:
         return parse(database.request)
     if not session.at_terminal:
         raise ArgumentValueError(
-            f"the API that takes {declaration.variable} is not known",
-            hint=f"name it: factorywager rule add {declaration.variable} api.example.com",
+            f"cannot tell which API {declaration.variable} is for",
+            hint=f"specify the host, for example: fw rule add {declaration.variable} api.example.com",
         )
-    return _request(session.prompts.line(f"requests that may carry {declaration.variable}, such as api.example.com"))
+    return _request(
+        session.prompts.line(f"Host that may receive {declaration.variable} (for example, api.example.com)")
+    )
 
 
 def _database(session: Session, variable: str) -> Database | None:

@@ -10,9 +10,9 @@ from ...cli.schemas import DryRun, Moment, Schema
 class RuleAdded(TypedDict):
     name: str
     request: str
-    path: Annotated[str, Schema(description="the file that has the rule")]
-    added: Annotated[bool, Schema(description="false if the rule was there already, or in a dry run")]
-    allowed: Annotated[bool, Schema(description="whether the rule counts, because the project is allowed")]
+    path: Annotated[str, Schema(description="file that contains the rule")]
+    added: Annotated[bool, Schema(description="false if the rule already existed, or in a dry run")]
+    allowed: Annotated[bool, Schema(description="whether the rule is in effect, which requires `fw allow`")]
     dry_run: DryRun
 
 
@@ -21,12 +21,14 @@ class RuleShown(TypedDict):
 
     name: str
     request: str
-    rule: Annotated[bool, Schema(description="whether it is a rule of the project")]
-    used: Annotated[int, Schema(description="how many requests carried the value")]
+    rule: Annotated[
+        bool, Schema(description="true for a rule in the manifest, false for a request that matches no rule")
+    ]
+    used: Annotated[int, Schema(description="number of requests that were sent with the secret")]
     refused: int
-    last: Annotated[Moment | None, Schema(description="the latest of them")]
+    last: Annotated[Moment | None, Schema(description="time of the most recent request")]
 
 
 class RulesListed(TypedDict):
-    allowed: Annotated[bool, Schema(description="whether the rules count, because the project is allowed")]
+    allowed: Annotated[bool, Schema(description="whether the rules are in effect, which requires `fw allow`")]
     rules: list[RuleShown]

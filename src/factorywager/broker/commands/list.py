@@ -1,6 +1,6 @@
-"""Lists the requests that may carry a value, how often they did, and refused requests that no rule allows.
+"""List the broker's rules, how often each was used, and the requests it blocked.
 
-`fw rule add` adds a rule.  To remove one, edit `requests` in the project's file.
+Add a rule with `fw rule add`. To remove one, edit `requests` in factorywager.toml.
 """
 
 from __future__ import annotations
@@ -39,11 +39,11 @@ def run(session: Session, options: Options) -> Result[RulesListed]:
         )
         for each in found
     ]
-    notes = [] if rows else ["no request may carry a value: `fw rule add NAME` adds a rule"]
+    notes = [] if rows else ["this project has no rules; run `fw rule add NAME` to add one"]
     allowed = Trust().is_allowed(project)
     if any(rules.values()) and not allowed:
-        notes.append("the rules count once you have allowed the project: read its files, then run `fw allow`")
-    table = Table(("NAME", "REQUEST", "SO FAR", "LAST"), rows, spare=("LAST",)) if rows else None
+        notes.append("these rules are not in effect yet; review factorywager.toml, then run `fw allow`")
+    table = Table(("NAME", "REQUEST", "USAGE", "LATEST"), rows, spare=("LATEST",)) if rows else None
     return Result(lambda: {"allowed": allowed, "rules": found}, table=table, note=notes)
 
 
@@ -66,8 +66,9 @@ def _new(name: str, request: str, *, is_rule: bool) -> RuleShown:
 
 
 def _words(row: RuleShown) -> str:
-    said = [f"{what} {_times(row[what])}" for what in ("used", "refused") if row[what]]
-    return (", ".join(said) or "not used yet") + ("" if row["rule"] else "; no rule")
+    counts = {"used": row["used"], "blocked": row["refused"]}
+    said = [f"{what} {_times(count)}" for what, count in counts.items() if count]
+    return (", ".join(said) or "not used yet") + ("" if row["rule"] else " (no rule)")
 
 
 def _times(count: int) -> str:

@@ -1,8 +1,10 @@
-"""Lets a coding agent use the project's credentials without seeing them.
+"""Start an MCP server that lets a coding agent use secrets without seeing them.
 
-The agent starts this command, and talks to it on standard input and output (the Model Context Protocol).  It can list
-the secrets' names, run commands, make requests, and ask you for a missing secret.  Commands and requests get
-placeholders, as with `run --broker`, and their output is masked.
+The agent starts this command and talks to it over standard input and output, using the Model Context Protocol. To set
+that up, run `fw integrate claude` (or `codex`, `cursor`).
+
+The agent can list secret names, run commands, send HTTPS requests, and ask you to store a missing secret. Commands and
+requests get placeholders, as with `fw run --broker`, and secrets in their output are masked.
 """
 
 from __future__ import annotations
@@ -21,12 +23,14 @@ _RUNTIME: Final = "/run/user"  # has each user's XDG_RUNTIME_DIR (pam_systemd(8)
 
 
 class Options(ReadingOptions):
-    directory: str | None = optional("DIRECTORY", "the project's, for an agent that starts its servers elsewhere")
+    directory: str | None = optional("DIRECTORY", "project directory, if the agent starts its servers somewhere else")
 
 
 def run(session: Session, options: Options) -> Result[None]:
     if options.json:
-        raise ArgumentValueError("standard output belongs to the agent's messages", hint="leave --json out")
+        raise ArgumentValueError(
+            "--json cannot be used with `fw mcp`, which needs standard output for MCP messages", hint="remove --json"
+        )
     if options.directory is not None:
         os.chdir(started_from(options.directory))
     _find_session()
@@ -35,8 +39,8 @@ def run(session: Session, options: Options) -> Result[None]:
     from .mcp_project import AgentProject  # isort: skip
 
     if session.at_terminal:
-        keys = "Ctrl-Z and Enter end" if os.name == "nt" else "Ctrl-D ends"
-        session.output.note(f"this waits for an agent's messages; {keys} it")
+        keys = "Ctrl-Z and Enter" if os.name == "nt" else "Ctrl-D"
+        session.output.note(f"waiting for MCP messages on standard input; press {keys} to exit")
     server(AgentProject(session.output, options), debug=session.settings.debug).run()
     return Result()
 

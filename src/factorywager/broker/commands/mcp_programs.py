@@ -48,7 +48,7 @@ class AgentOutput:
         """The text; nothing more comes."""
         rest = self._readable(b"".join(self._as_written.end()), last=True)
         self._keep(b"".join([*self._as_read.feed(rest), *self._as_read.end()]))
-        between = f"\n[{self._left_out:,} bytes are left out here]\n".encode() if self._left_out else b""
+        between = f"\n[{self._left_out:,} bytes omitted]\n".encode() if self._left_out else b""
         return b"".join([self._head, between, self._tail]).decode(errors="ignore")
 
     def _readable(self, data: bytes, *, last: bool) -> bytes:

@@ -57,7 +57,7 @@ class SecretsNow(NamedTuple):
         """
         check_declared(self.manifest, [name])
         if name in self.failures:
-            raise UnavailableError(f"{name} could not be read: {self.failures[name]}")
+            raise UnavailableError(f"cannot read {name}: {self.failures[name]}")
         return self.statuses.get(name) not in _MISSING
 
     @property
@@ -75,7 +75,7 @@ class SecretsNow(NamedTuple):
         check_declared(self.manifest, [name])
         if name not in self.sendable:
             raise ArgumentValueError(
-                f"no rule allows {name} in a request", hint=f"a person can add one: factorywager rule add {name}"
+                f"no rule allows {name} in requests", hint=f"ask the user to run this in a terminal: fw rule add {name}"
             )
 
 
@@ -117,7 +117,7 @@ class AgentProject:
         wipe(outcomes)
         statuses = {name: each.status for name, each in outcomes.items()}
         failures = {
-            name: each.problem or "its source has failed"
+            name: each.problem or "its source returned an error"
             for name, each in outcomes.items()
             if each.status is ValueStatus.FAILED
         }

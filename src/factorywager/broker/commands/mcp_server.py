@@ -21,32 +21,36 @@ except ImportError:
     raise UnavailableError("the MCP server requires the `agents` extra", hint=with_extra("agents")) from None
 
 from ... import __version__
+from ...cli.output import name_program
 from ...transports.processes import IMPORT_PATH, python
 from ..client import NAMED
+from ..refusal import name_command
 from .mcp_programs import AgentProgram
 from .mcp_project import AgentProject, SecretsNow
 
 _INSTRUCTIONS: Final = """\
-This project's credentials are used by name, and no tool shows a value. Never ask for a value in the chat, and do not \
-look for one in files: `ask_for_secret` asks the person to store it.
-Commands of `run` have a placeholder in each credential's variable. Requests of `request` name the credential in a \
-header, such as `Authorization: Bearer $NAME`. The real value is put into requests that a rule of the project allows.
-An answer 403 that begins with "factorywager:" means that no rule allows the request. It names the command that adds \
-the rule. Only the person can run that, in a terminal: show it, and try again afterwards."""
+Use this project's secrets by name; no tool returns a secret's value. Never ask for a value in the chat, and do not \
+search files for one. If a secret is missing, call `ask_for_secret` to have the user store it.
+Commands started with `run` get a placeholder in each secret's environment variable. With `request`, refer to a secret \
+in a header, for example `Authorization: Bearer $NAME`. A local proxy inserts the real value into requests that the \
+project's rules allow.
+A 403 response whose message starts with "factorywager:" means that the proxy blocked the request. If a rule is \
+missing, the message includes the command that adds it. Only the user can run that command, in a terminal: show it to \
+them, and retry after they have run it."""
 
-_HOW: Final = "Run this in a terminal, in the project's directory"
+_HOW: Final = "in a terminal in the project directory"
 _CLIENT: Final = "import sys; sys.path.insert(0, sys.argv.pop()); from factorywager.broker.client import main; main()"
 
 
 class KnownSecret(BaseModel):
     name: str
-    stored: bool | None = Field(description="null if it could not be read")
-    requests: list[str] = Field(description="the requests that may carry it")
+    stored: bool | None = Field(description="whether the secret has a value; null if it could not be read")
+    requests: list[str] = Field(description="requests in which the secret may be used")
 
 
 class Finished(BaseModel):
-    status: int = Field(description="the exit status")
-    output: str = Field(description="standard output and standard error")
+    status: int = Field(description="exit status of the command")
+    output: str = Field(description="standard output and standard error, with secrets masked")
 
 
 class Answer(BaseModel):
@@ -65,7 +69,7 @@ def _told() -> Iterator[None]:
     try:
         yield
     except FactoryWagerError as error:
-        raise ToolError(f"{error}\n{error.hint}" if error.hint else str(error)) from None
+        raise ToolError(f"{error}\n{name_program(error.hint)}" if error.hint else str(error)) from None
 
 
 def server(project: AgentProject, *, debug: bool) -> MCPServer:
@@ -76,7 +80,7 @@ def server(project: AgentProject, *, debug: bool) -> MCPServer:
     """
 
     def list_secrets() -> list[KnownSecret]:
-        """List the names of this project's credentials, and the requests that may carry them."""
+        """List this project's secrets by name, with whether each is stored and which requests may use it."""
         with _told():
             now = project.now()
             return [
@@ -97,24 +101,28 @@ def server(project: AgentProject, *, debug: bool) -> MCPServer:
         return Finished(status=status, output=output)
 
     async def run(
-        command: Annotated[list[str], Field(description="the program and its arguments; no shell reads them")],
+        command: Annotated[
+            list[str], Field(description="the executable and its arguments; they are not run through a shell")
+        ],
     ) -> Finished:
-        """Run a command in this project, and wait for its end. It has placeholders in the place of credentials."""
+        """Run a command in the project and wait for it to exit. Its environment has placeholders instead of secrets."""
         with _told():
             if not command:
-                raise ToolError("the command is missing")
+                raise ToolError("`command` must not be empty")
             return await finished(await run_sync(project.now), command)
 
     async def request(
         method: str,
-        url: Annotated[str, Field(description="it begins with https://")],
-        headers: Annotated[dict[str, str], Field(description="$NAME stands for a credential")] = {},  # noqa: B006
+        url: Annotated[str, Field(description="the URL, which must start with https://")],
+        headers: Annotated[
+            dict[str, str], Field(description="request headers; write $NAME to insert the secret NAME")
+        ] = {},  # noqa: B006
         body: str | None = None,
     ) -> Answer:
-        """Send one request, which may carry credentials by their names. Redirections are not followed."""
+        """Send an HTTPS request. Write $NAME in a header to use the secret NAME. Redirects are not followed."""
         with _told():
             if not url.lower().startswith("https://"):
-                raise ToolError("expected a URL that begins with https://")
+                raise ToolError("invalid URL: it must start with https://")
             now = await run_sync(project.now)
             for text in headers.values():
                 for found in NAMED.finditer(text):
@@ -134,16 +142,16 @@ def server(project: AgentProject, *, debug: bool) -> MCPServer:
         with _told():
             if project.now().is_stored(name) or not _shows_forms(context):
                 return Done()
-        return Elicit(f"The agent needs {name}. {_HOW}, then accept: factorywager set {name}", Done)
+        return Elicit(f"The agent needs {name}. Run `{name_command()} set {name}` {_HOW}, then accept.", Done)
 
     def ask_for_secret(name: str, answer: Annotated[ElicitationResult[Done], Resolve(question)]) -> str:
-        """Ask the person to store a credential of this project that is missing. You never see its value."""
+        """Ask the user to store one of this project's secrets that is missing. You never see its value."""
         with _told():
             if project.now().is_stored(name):
                 return f"{name} is stored"
         if isinstance(answer, AcceptedElicitation):
-            return f"{name} is not stored yet. Tell the person: {_HOW}: factorywager set {name}"
-        return f"the person does not want to store {name}"
+            return f"{name} is not stored yet. Ask the user to run `{name_command()} set {name}` {_HOW}."
+        return f"the user declined to store {name}"
 
     made = MCPServer(
         "factorywager", version=__version__, instructions=_INSTRUCTIONS, log_level="INFO" if debug else "CRITICAL"

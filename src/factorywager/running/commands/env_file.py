@@ -1,14 +1,14 @@
-"""Serves a project's values at PATH as a `.env` file that is never on disk, for tools that read only files.
+"""Serve the project's variables as a .env file that is never written to disk.
 
-PATH becomes a named pipe.  Each program that opens it gets the current values; python-dotenv, Node, Docker Compose,
-uv, VS Code and shells read it like a file.  For Next and Vite, use `--format dotenv-expand`.
+Use this for tools that only read files. PATH becomes a named pipe, and each process that opens it gets the current
+values. python-dotenv, Node, Docker Compose, uv, VS Code and shells read it like a regular file. For Next.js and Vite,
+add `--format dotenv-expand`.
 
-Bun without its option `--env-file`, python-decouple and some others pass over a pipe.  They read a link to a file in
-memory, which PATH is with `--link` (on Linux).  The file follows changed values, has them also while the store is
-locked, and cannot be read in a container.
+Some tools ignore pipes, including python-decouple and Bun without `--env-file`. For those, add `--link` (Linux only) to
+make PATH a symbolic link to an in-memory file. That file is updated when values change, stays readable while the store
+is locked, and cannot be read from a container.
 
-The pipe or the link is removed when this command ends, even if it is killed.  The command never replaces an existing
-file, and refuses a path that git tracks.
+The pipe or link is removed when this command exits, even if it is killed. PATH must not exist or be tracked by git.
 """
 
 from __future__ import annotations
@@ -29,28 +29,28 @@ if TYPE_CHECKING:
 
     from ...transports.supervision.named_pipe import NamedPipe
 
-_NO_READERS = "Bun without --env-file and python-decouple pass over a pipe, and read a --link"
+_NO_READERS = "python-decouple and Bun without --env-file ignore pipes; use --link for them"
 if not hasattr(os, "memfd_create"):  # which --link needs
-    _NO_READERS = "Bun without --env-file and python-decouple ignore a pipe; start them with `fw run`"
+    _NO_READERS = "python-decouple and Bun without --env-file ignore pipes; start them with `fw run`"
 _FORMS = ("dotenv", "dotenv-expand")
 
 
 class Options(ScopedOptions):
-    path: str = argument("PATH", "the path of the served file, such as .env")
+    path: str = argument("PATH", "where to serve the file, for example .env")
     format: str = option(
         "--format", "FORM", f"{' or '.join(_FORMS)} (default: dotenv)", choices=_FORMS, default="dotenv"
     )
-    link: bool = flag("--link", help="serve a link to a file in memory, for programs that pass over a pipe")
-    only: tuple[str, ...] = repeated("--only", "NAME", "only this variable (repeatable)")
-    besides: tuple[str, ...] = repeated("--except", "NAME", "leave out this variable (repeatable)")
+    link: bool = flag("--link", help="serve a link to an in-memory file, for tools that ignore pipes")
+    only: tuple[str, ...] = repeated("--only", "NAME", "include only this variable (repeatable)")
+    besides: tuple[str, ...] = repeated("--except", "NAME", "exclude this variable (repeatable)")
 
 
 def run(session: Session, options: Options) -> Result[None]:
     if sys.platform == "win32":
         raise PlatformError(
-            "env-file is not supported on Windows, where a named pipe cannot be in a project's folder",
-            hint="start the program with `fw run -- COMMAND`; if it needs a file, "
-            'declare the value with `as = { file = "NAME" }`',
+            "`fw env-file` is not supported on Windows, which cannot create a named pipe in a project directory",
+            hint="use `fw run -- COMMAND`; if the command needs a file, declare the variable with `as = { file = "
+            '"NAME" }`',
         )
     import signal
 
@@ -141,19 +141,19 @@ def _pipe(session: Session, options: Options, awaited: Collection[int]) -> None:
         Thread(target=serve, daemon=True).start()
         signal.sigwait(awaited)
         if lost.is_set():  # the next reader would wait for ever
-            raise PlatformError(f"{options.path} can no longer be served", hint="run this command again")
+            raise PlatformError(f"cannot serve {options.path} any longer", hint="run this command again")
     finally:
         ended.set()
         pipe.close()
 
 
 def _say(session: Session, options: Options, served: _Served) -> None:
-    begun = f"{options.path}: programs that read it get the values, until this command ends"
+    begun = f"serving {options.path}; press Ctrl-C to stop"
     session.output.note("; ".join([begun, *([] if options.link else [_NO_READERS]), *served.remarks]))
     if not served.text:
         from .export import nothing
 
-        session.output.note(f"it is empty now: {nothing(current.project(session).manifest)}")
+        session.output.note(f"the file is empty: {nothing(current.project(session).manifest)}")
 
 
 def _serve(session: Session, options: Options, pipe: NamedPipe, said: set[str]) -> None:
@@ -171,8 +171,10 @@ def _serve(session: Session, options: Options, pipe: NamedPipe, said: set[str]) 
                 if remark not in said:
                     session.output.warning(remark)  # once
         except FactoryWagerError as error:
-            session.output.failure(f"{options.path}: a reader got no values: {error}", error.hint)
-            text = "# factorywager could not read the values; the terminal where it runs shows why\n"
+            session.output.failure(
+                f"cannot provide values to a process that opened {options.path}: {error}", error.hint
+            )
+            text = "# FactoryWager could not read the values. See the terminal running `fw env-file` for the reason.\n"
         Thread(target=_answer, args=(reader, text.encode()), daemon=True).start()  # a slow reader delays no other
 
 

@@ -1,16 +1,17 @@
-"""Prints the values of this directory's project in the syntax of a shell or another program.
+"""Print the project's variables for a shell or another tool.
 
-eval "$(fw export --secrets || echo exit 1)"                          in a script, which ends if this fails
-factorywager export --secrets --format dotenv > /run/user/1000/app.env          for programs that read only files
+eval "$(fw export --secrets || echo exit 1)"                in a script; exits if the export fails
+fw export --secrets --format dotenv > /run/user/1000/app.env          for tools that only read files
 
-Without `--secrets`, it prints only variables that the project's file declares with `secret = false`.  To print
-secrets on a terminal, add `--force`.  `--unset` prints the commands that remove the variables again.  The format
-`github` masks the secrets in the job's log, then appends the variables to the file that GITHUB_ENV names.
-`systemd-creds` encrypts the values for this machine, as part of a service's unit file.
+By default, only settings (variables declared with `secret = false`) are printed. Add `--secrets` to include secrets,
+and `--force` to print them to a terminal. `--unset` prints the commands that remove the variables.
 
-`--all` writes every entry of the store for another password manager: `--format bitwarden`, `1password` or `keepass`
-make a file that it imports, and `pass` stores them with the program of that name.  It lists the entries that the other
-program cannot have, and then exits with 22.
+`--format github` masks the secrets in the GitHub Actions log, then appends the variables to the GITHUB_ENV file.
+`--format systemd-creds` encrypts the values for this machine and prints them as part of a systemd unit file.
+
+`--all` exports the whole store to another password manager. `--format bitwarden`, `1password` and `keepass` write a
+file to import there, and `--format pass` inserts the secrets using `pass`. If some secrets cannot be exported, they are
+listed and the exit status is 22.
 """
 
 from __future__ import annotations
@@ -50,12 +51,12 @@ class Options(ScopedOptions):
     format: str = option("--format", "FORM", f"{', '.join(_FORMS)} (default: sh)", choices=_FORMS, default="sh")
     secrets: bool = flag("--secrets", help="include secrets")
     force: bool = flag("--force", help="print secrets even if the output is a terminal")
-    unset: bool = flag("--unset", help="print the commands that remove the variables again")
-    only: tuple[str, ...] = repeated("--only", "NAME", "only this variable (repeatable)")
-    besides: tuple[str, ...] = repeated("--except", "NAME", "leave out this variable (repeatable)")
-    all: bool = flag("--all", help="write every entry of the store, for another password manager")
+    unset: bool = flag("--unset", help="print the commands that remove the variables")
+    only: tuple[str, ...] = repeated("--only", "NAME", "include only this variable (repeatable)")
+    besides: tuple[str, ...] = repeated("--except", "NAME", "exclude this variable (repeatable)")
+    all: bool = flag("--all", help="export the whole store to another password manager")
     output: str | None = option(
-        "--output", "FILE", "with --all: the file to write, with mode 0600", short="-o", read=file_to_write
+        "--output", "FILE", "with --all: write to this file, with mode 0600", short="-o", read=file_to_write
     )
 
 
@@ -68,7 +69,8 @@ def run(session: Session, options: Options) -> Result[dict[str, str] | ExportedA
         return export_all(session, options)
     if options.format not in _OF_PROJECTS or options.output is not None:
         raise ArgumentValueError(
-            f"{'--output' if options.output else options.format} is for the whole store", hint="add --all"
+            f"{'--output' if options.output else f'--format {options.format}'} requires --all",
+            hint="add --all to export the whole store",
         )
     manifest = current.project(session).manifest
     if options.unset:
@@ -80,15 +82,15 @@ def run(session: Session, options: Options) -> Result[dict[str, str] | ExportedA
     if not options.secrets:
         chosen = {name: outcome for name, outcome in chosen.items() if name not in secret}
         if secret:
-            verb = "is" if len(secret) == 1 else "are"
-            note = f"{len(secret)} of the declared variables {verb} secret and left out; --secrets prints them"
+            noun, it = ("secret", "it") if len(secret) == 1 else ("secrets", "them")
+            note = f"skipped {len(secret)} {noun}; add --secrets to include {it}"
     elif (
         (secret or delivery or manifest.dotenvs)
         and sys.stdout.isatty()
         and not (options.force or options.format == _SYSTEMD)
     ):
         raise ArgumentValueError(
-            "this would print secrets on the terminal", hint="redirect it, or print them all the same with --force"
+            "this would print secrets to the terminal", hint="redirect the output, or add --force to print them anyway"
         )
     if options.format == _SYSTEMD:
         return Result(text=_to_systemd(chosen, Deadline(options.timeout)).removesuffix("\n"), note=note or ())
@@ -98,13 +100,16 @@ def run(session: Session, options: Options) -> Result[dict[str, str] | ExportedA
         session.run(delivery.arrange(values))
         secret += [name for name, value in delivery.variables.items() if value and name not in (*values, *_SETTINGS)]
         if withheld := [name for name in values if name not in delivery.variables]:
-            note = f"your dotenv loader sets {', '.join(withheld)}; `--only NAME` exports the stored value itself"
+            note = (
+                f"skipped {', '.join(withheld)}, which your dotenv loader sets; use `--only NAME` to export the "
+                f"stored value"
+            )
         values = delivery.variables
     values |= _read_settings(session, options, values) if delivery is None else {}
     note = note or ("" if values else nothing(manifest))
     if options.format == _GITHUB:
         if refused := kept(_GITHUB, values):
-            session.output.warning(left_out(refused, "GitHub's runner"))
+            session.output.warning(left_out(refused, "the GitHub Actions runner"))
             values = {name: value for name, value in values.items() if name not in refused}
         return Result(text=_to_github(values, [name for name in secret if name in values]), note=note or ())
     form = EXPORTS[options.format]
@@ -118,8 +123,8 @@ def run(session: Session, options: Options) -> Result[dict[str, str] | ExportedA
 def nothing(manifest: Manifest) -> str:
     """The note for an output without variables."""
     if manifest.declarations:
-        return "no variable of the project has a value to write; `fw check` shows where it looks"
-    return "the project's file declares no variable; `fw add NAME` declares one"
+        return "no variable has a value to export; run `fw check` to see why"
+    return "factorywager.toml declares no variables; run `fw add NAME` to declare one"
 
 
 def _begin_delivery(session: Session, options: Options) -> Delivery | None:
@@ -173,7 +178,9 @@ def _unset(session: Session, options: Options) -> Result[dict[str, str] | Export
     unset = EXPORTS[options.format].unset if options.format in EXPORTS else None
     if unset is None:
         shells = ", ".join(name for name, each in EXPORTS.items() if each.unset is not None)
-        raise ArgumentValueError(f"{options.format} has no way to take variables back", hint=f"use one of: {shells}")
+        raise ArgumentValueError(
+            f"--unset is not supported with --format {options.format}", hint=f"use one of these formats: {shells}"
+        )
     names = visible(current.project(session).manifest, "run", options.scope, options.only, options.besides)
     if not options.only and options.scope is None:
         from ...project.dotenv.lines import is_reference_variable
@@ -205,7 +212,9 @@ def _to_github(values: Mapping[str, str], secret: list[str]) -> str | None:
 
     path = os.environ.get("GITHUB_ENV")
     if not path:
-        raise ArgumentValueError("GITHUB_ENV is not set", hint="this form is for a step of a GitHub Actions job")
+        raise ArgumentValueError(
+            "GITHUB_ENV is not set", hint="use --format github only in a step of a GitHub Actions job"
+        )
     masked = {name: values[name] for name in secret}
     # the runner reads the commands before the step's other output; the file only when the step has ended
     append(path, github.variables(values, f"fw-{os.urandom(16).hex()}").encode())

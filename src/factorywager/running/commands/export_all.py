@@ -39,13 +39,19 @@ def export_all(session: Session, options: Options) -> Result[Any]:
         NotFoundError: there is nothing to write.
     """
     if options.format not in FORMS:
-        raise ArgumentValueError("--all is for another password manager", hint=f"--format {', '.join(FORMS)}")
+        raise ArgumentValueError(
+            "--all requires a password manager's format", hint=f"add --format with one of: {', '.join(FORMS)}"
+        )
     if options.format not in MANAGERS:
         if options.output is not None:
-            raise ArgumentValueError("pass writes into its own folder", hint="leave --output out")
+            raise ArgumentValueError(
+                "--output cannot be used with --format pass, which writes to the pass store", hint="remove --output"
+            )
         return _to_pass(session)
     if options.output is None and (options.json or (sys.stdout.isatty() and not options.force)):
-        raise ArgumentValueError("this has every value in the clear", hint="name a file for them: --output FILE")
+        raise ArgumentValueError(
+            "this would print every secret in plaintext", hint="write the export to a file with --output FILE"
+        )
     manager = MANAGERS[options.format]
     kept, left = _fitting(session, manager)
     text = manager.write(kept)
@@ -55,7 +61,9 @@ def export_all(session: Session, options: Options) -> Result[Any]:
     if options.force:
         write_over(options.output, raw, 0o600)
     elif not create_whole(options.output, raw):
-        raise ConflictError(f"there is a file {options.output}", hint="name another one, or replace it with --force")
+        raise ConflictError(
+            f"{options.output} already exists", hint="choose another file, or add --force to overwrite it"
+        )
     return _report(session, options.output, len(kept), left)
 
 
@@ -69,7 +77,7 @@ def _fitting(session: Session, manager: Manager) -> tuple[list[ExportedEntry], l
         try:
             entry = ExportedEntry(*ref, value.reveal(), expires)
         except CorruptError:
-            left.append((ref, f"it is not text, and {manager.title} takes nothing else"))
+            left.append((ref, f"the value is binary, and {manager.title} only supports text"))
         else:
             if why := manager.refuses(entry):
                 left.append((ref, why))
@@ -100,7 +108,9 @@ def _to_pass(session: Session) -> Result[Any]:
 def _entries(session: Session) -> Iterator[_Entry]:
     infos = session.run(session.operations.list())
     if not infos:
-        raise NotFoundError("the store has no entry", hint="`fw doctor` shows the other stores")
+        raise NotFoundError(
+            "the store has no secrets to export", hint="run `fw doctor` to see which other stores are available"
+        )
     for service in sorted({info.service for info in infos}):
         own = {info.name: info for info in infos if info.service == service}
         found = session.run(session.operations.get_readable(service, list(own)))
@@ -125,10 +135,10 @@ def _report(
         "entries": count,
         "left": [{"service": ref.service, "name": ref.name, "why": why} for ref, why in left],
     }
-    notes = [f"wrote {count} {'entry' if count == 1 else 'entries'}"]
+    notes = [f"exported {count} {'secret' if count == 1 else 'secrets'}"]
     if output is not None:
-        notes[0] += f" to {output}, in the clear: delete it after the import"
+        notes[0] += f" to {output}; the file is not encrypted, so delete it after importing"
     if left:
-        notes.append(f"only the {session.store} store has these:")
+        notes.append(f"not exported (still in the {session.store} store):")
         notes += [f"{ref}: {why}" for ref, why in left]
     return Result(lambda: document, text=text, note=notes, status=PERSON if left else 0)

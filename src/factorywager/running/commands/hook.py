@@ -1,18 +1,17 @@
-"""Prints the shell code that loads a project's values in its directory and unloads them elsewhere.
+"""Print a shell hook that loads a project's variables when you enter its directory.
 
-eval "$(fw hook bash)"                                                in ~/.bashrc
-eval "$(fw hook zsh)"                                                 in ~/.zshrc
-factorywager hook fish | source                                                 in ~/.config/fish/config.fish
-factorywager hook powershell | Out-String | Invoke-Expression                   in $PROFILE
-factorywager hook direnv > ~/.config/direnv/lib/factorywager.sh                  once; then `use factorywager` in .envrc
-mkdir $nu.user-autoload-dirs.0                                                  once, in Nushell; then:
-factorywager hook nushell | save -f ($nu.user-autoload-dirs.0 | path join factorywager.nu)
+eval "$(fw hook bash)"                                      in ~/.bashrc
+eval "$(fw hook zsh)"                                       in ~/.zshrc
+fw hook fish | source                                       in ~/.config/fish/config.fish
+factorywager hook powershell | Out-String | Invoke-Expression   in $PROFILE
+fw hook direnv > ~/.config/direnv/lib/factorywager.sh       once; then add `use factorywager` to .envrc
+mkdir $nu.user-autoload-dirs.0                              once, in Nushell; then:
+fw hook nushell | save -f ($nu.user-autoload-dirs.0 | path join factorywager.nu)
 
-It loads only variables that the project's file declares with `deliver = "shell"`, and only after you have run
-`fw allow`.  When you leave the directory, each variable gets its former value back, also in a shell that you
-started within it.
+The hook loads only variables declared with `deliver = "shell"`, and only after you have run `fw allow`. When you leave
+the directory, it restores their previous values, even in a subshell started inside the project.
 
-In PowerShell it also removes the built-in alias `fw` (Format-Wide), which hides this program.
+In PowerShell, the hook also removes the built-in alias `fw` (Format-Wide), which would otherwise hide this command.
 """
 
 from __future__ import annotations
@@ -40,8 +39,8 @@ Shell = Literal["bash", "zsh", "fish", "nushell", "powershell", "direnv"]
 
 class Options(CommonOptions):
     shell: Shell = argument("SHELL", "bash, zsh, fish, nushell, powershell or direnv", choices=get_args(Shell))
-    update: bool = flag("--update", help="print the code for this directory; the shell runs this at its prompt")
-    unload: bool = flag("--unload", help="the same, but load nothing; the shell runs this after Ctrl-C")
+    update: bool = flag("--update", help="print the code for the current directory (called by the hook at each prompt)")
+    unload: bool = flag("--unload", help="like --update, but only unload variables (called by the hook after Ctrl-C)")
 
 
 def run(session: Session, options: Options) -> Result[HookScript]:
@@ -99,7 +98,7 @@ def _update(session: Session, shell: str, *, loads: bool) -> tuple[str, list[str
         former |= {name: os.environ[name] for name in values if name in os.environ and name not in loaded}
         former = {name: former[name] for name in values if name in former}
         for name in too_long(former):
-            notes.append(f"{name} is not loaded: its present value is too long to be kept meanwhile")
+            notes.append(f"{name} was not loaded: its current value is too long to save and restore later")
             del values[name], former[name]
         hashes = {name: hashed(value, key) for name, value in values.items()}
         fresh = HookState(project.root, digest, hashes, sealed(former, key))
@@ -148,7 +147,7 @@ def _allowed(session: Session, notes: list[str]) -> Project | None:
     except FactoryWagerError:
         return None  # `_watched` has reported it
     try:
-        Trust().require(project, "its values are not loaded")
+        Trust().require(project, "its variables were not loaded")
     except FactoryWagerError as error:
         notes.append(_said(error))
         return None

@@ -1,8 +1,12 @@
-"""Fills in a template: `{{ NAME }}` with a declared value, `{{ fw://SERVICE/NAME }}` with an entry's value.
+"""Fill in a template with secrets and settings.
 
-`{{ NAME|percent }}` encodes the value for a URL; other filters are base64, json and shell.  Write `{{{{` for a
-literal `{{`.  The result goes to standard output, and ends with a newline.  With `--output`, it goes unchanged to a
-file that only you can read; a file that git tracks is refused, because the next commit would publish the values.
+`{{ NAME }}` is replaced with a variable from factorywager.toml, and `{{ fw://SERVICE/NAME }}` with a stored secret.
+`{{ NAME|percent }}` URL-encodes the value; the other filters are base64, json and shell. Write `{{{{` for a literal
+`{{`.
+
+The result is printed to standard output and ends with a newline. With `--output`, it is written as is to a file that
+only you can read. Writing to a file tracked by git requires `--force`, because the next commit would publish the
+secrets.
 """
 
 from __future__ import annotations
@@ -28,15 +32,18 @@ _LONGEST = 1 << 24  # bytes of a template
 
 
 class Options(RehearsedOptions, ScopedOptions):
-    template: str = argument("TEMPLATE", "the template; - reads standard input")
-    output: str | None = option("--output", "FILE", "the file to write, with mode 0600", short="-o", read=file_to_write)
-    force: bool = flag("--force", help="print values on a terminal, or overwrite a file that git tracks")
+    template: str = argument("TEMPLATE", "template file, or - for standard input")
+    output: str | None = option(
+        "--output", "FILE", "write to this file, with mode 0600", short="-o", read=file_to_write
+    )
+    force: bool = flag("--force", help="print to a terminal, or overwrite a file tracked by git")
 
 
 def run(session: Session, options: Options) -> Result[Injected]:
     if options.output is None and not options.dry_run and sys.stdout.isatty() and not options.force:
         raise ArgumentValueError(
-            "this would print values on the terminal", hint="write them with --output, or print them with --force"
+            "this would print secrets to the terminal",
+            hint="write to a file with --output, or add --force to print them anyway",
         )
     if options.output is not None:
         _refuse_template(options.template, options.output)
@@ -66,13 +73,15 @@ def run(session: Session, options: Options) -> Result[Injected]:
         }
         return {**said, "text": text} if shown else said
 
-    notes = [] if holes else [f"{options.template} names no value: {{{{ NAME }}}} stands for one"]
+    notes = (
+        [] if holes else [f"{options.template} has nothing to fill in; write {{{{ NAME }}}} where a value should go"]
+    )
     if shown:
         if not session.output.as_json:
             write(text.encode() + (b"\n" if text and not text.endswith("\n") else b""))  # `>> FILE` needs whole lines
         return Result(document, note=notes)
     count = f"{len(values)} value{'' if len(values) == 1 else 's'}"
-    done = f"{options.output or options.template}: {options.done('', 'fill in ')}{count}".rstrip()
+    done = f"{options.done('filled in', 'fill in')} {count} in {options.output or options.template}"
     return Result(document, note=[done, *notes])
 
 
@@ -84,7 +93,9 @@ def _refuse_template(template: str, output: str) -> None:
     with suppress(OSError):
         source = os.fstat(0) if template == "-" else os.stat(template)  # a name, not a path to work on
         if os.path.samestat(source, os.stat(output)):
-            raise ArgumentValueError("the output would replace the template", hint="name another file with --output")
+            raise ArgumentValueError(
+                "the output file would overwrite the template", hint="choose a different file for --output"
+            )
 
 
 def _parsed(options: Options) -> list[str | Hole]:
@@ -120,12 +131,16 @@ def _declared(session: Session, options: Options, holes: list[Hole], variables: 
     known = visible(manifest, "get", options.scope)
     unknown = [hole for hole in holes if hole.wanted in variables and hole.wanted not in known]
     if unknown:
-        where = "the project's file" if options.scope is None else f"the scope {options.scope} of the project's file"
+        where = "factorywager.toml" if options.scope is None else f"scope {options.scope} of factorywager.toml"
         withheld = {name: each for name, each in manifest.declarations.items() if not each.reaches("get")}
         raise NotFoundError(
             "\n  ".join(
                 f"{_at(options, hole)}: {hole.wanted} is not "
-                + (f"for files (deliver = {each.delivery!r})" if (each := withheld.get(hole.wanted)) else f"in {where}")
+                + (
+                    f"allowed in files (deliver = {each.delivery!r})"
+                    if (each := withheld.get(hole.wanted))
+                    else f"declared in {where}"
+                )
                 for hole in unknown
             ),
             hint=next(filter(None, (nearest(hole.wanted, known) for hole in unknown)), None),
@@ -151,7 +166,7 @@ def _entries(session: Session, options: Options, holes: list[Hole]) -> dict[str,
         if reference in answer.failures:
             raise answer.failures[reference]
         if reference not in answer.values:
-            raise NotFoundError(f"{_at(options, hole)}: there is no entry {reference.ref}", store=session.store)
+            raise NotFoundError(f"{_at(options, hole)}: secret not found: {reference.ref}", store=session.store)
         values[hole.wanted] = answer.values[reference].reveal()
     return values
 

@@ -1,18 +1,19 @@
-"""Runs a command with the secrets that it needs in its environment.
+"""Run a command with the project's secrets as environment variables.
 
-Put options before COMMAND; everything after it belongs to the command.  The command gets the values that this
-directory's project declares, and the values of references (`fw://SERVICE/NAME`) in the environment or in a file of
-`--env-file`.  `@NAME` runs a command that the project's file defines.  The exit status is the command's, or 127 if
-there is no such command, and 126 if it cannot be run.
+Put options before COMMAND; everything after it is passed to the command. The command gets the variables declared in
+factorywager.toml. References (`fw://SERVICE/NAME`) in the environment or in an `--env-file` are replaced with their
+values. `@NAME` runs a command defined in factorywager.toml. The exit status is the command's own, 127 if the command is
+not found, or 126 if it cannot be executed.
 
-Imported secrets keep the precedence that they had in `.env`: your own variables and files such as `.env.test` still
-override them.  `--only NAME` always sets the variable itself.
+Imported secrets keep the precedence they had in `.env`: your shell's variables and files such as `.env.test` still
+override them. With `--only NAME`, the variable is always set directly.
 
-With `--broker`, the command gets placeholders, and the values go into its requests.  `rule add` allows a request.
+With `--broker`, the command gets placeholders instead of secrets, and a local proxy inserts the real values into the
+requests you allow with `fw rule add`. Add `--contain` to run the command in a sandbox (Linux only).
 
-The process becomes the command, unless it has to stay: for `--mask` and `--watch`, for leases, and for values that
-are delivered as files.  Without a folder in memory, as on Windows, it asks before it writes such a file;
-`--allow-disk` or `FACTORYWAGER_ALLOW_DISK=1` agrees in advance.
+`fw run` replaces itself with the command (exec), except with `--mask`, `--watch`, leases or secrets passed as files.
+If no in-memory file system is available, as on Windows, it asks before writing a secret to a temporary file. To skip
+the prompt, add `--allow-disk` or set `FACTORYWAGER_ALLOW_DISK=1`.
 """
 
 from __future__ import annotations
@@ -30,28 +31,39 @@ from ..resources import RunRequest, RunResources
 
 
 class Options(ScopedOptions):
-    only: tuple[str, ...] = repeated("--only", "NAME", "give the command only this variable (repeatable)")
+    only: tuple[str, ...] = repeated("--only", "NAME", "pass only this variable to the command (repeatable)")
     besides: tuple[str, ...] = repeated("--except", "NAME", "hide this variable from the command (repeatable)")
-    no_inherit: bool = flag("--no-inherit", help="start with an empty environment, except for PATH, HOME and the like")
-    env_file: tuple[str, ...] = repeated("--env-file", "FILE", "give the command the variables of this .env file")
-    mask: bool = flag("--mask", help="hide the secret values in the command's output")
-    mask_with: str | None = option("--mask-with", "TEXT", "the text that replaces them (default: [masked:NAME])")
-    mask_report: bool = flag("--mask-report", help="report at the end which values were hidden, where, and how often")
-    watch: bool = flag("--watch", help="restart the command when its values change")
-    broker: bool = flag("--broker", help="give it placeholders, and put the values into the requests that rules allow")
-    give: tuple[str, ...] = repeated("--give", "NAME", "with --broker: give it this value itself (repeatable)")
-    contain: bool = flag("--contain", help="with --broker: let it see only its project, and only the broker lead out")
+    no_inherit: bool = flag(
+        "--no-inherit", help="start with an empty environment, except for basics such as PATH and HOME"
+    )
+    env_file: tuple[str, ...] = repeated("--env-file", "FILE", "also load variables from this .env file")
+    mask: bool = flag("--mask", help="mask secrets in the command's output")
+    mask_with: str | None = option(
+        "--mask-with", "TEXT", "replace masked secrets with this text (default: [masked:NAME])"
+    )
+    mask_report: bool = flag("--mask-report", help="on exit, report which secrets were masked, where, and how often")
+    watch: bool = flag("--watch", help="restart the command when its variables change")
+    broker: bool = flag(
+        "--broker", help="pass placeholders instead of secrets; a proxy inserts the real values into allowed requests"
+    )
+    give: tuple[str, ...] = repeated(
+        "--give", "NAME", "with --broker: pass the real value of this variable (repeatable)"
+    )
+    contain: bool = flag(
+        "--contain", help="with --broker: sandbox the command (project files only, network only through the broker)"
+    )
     files: str = option(
         "--files",
         "WHERE",
-        "where to put values that are delivered as files: memory or folder",
+        "how to provide secrets that are passed as files: memory or folder",
         choices=("memory", "folder"),
         default="memory",
     )
     allow_disk: bool = flag(
-        "--allow-disk", help="without a folder in memory, as on Windows: use private temporary files on disk"
+        "--allow-disk",
+        help="use private temporary files on disk if no in-memory file system is available, as on Windows",
     )
-    command: tuple[str, ...] = command("COMMAND", "the command and its arguments, or @NAME")
+    command: tuple[str, ...] = command("COMMAND", "command and its arguments, or @NAME from factorywager.toml")
 
 
 def run(session: Session, options: Options) -> Result[None]:
@@ -87,11 +99,16 @@ def run(session: Session, options: Options) -> Result[None]:
 def _read_options(options: Options) -> RunRequest:
     masks = options.mask or options.mask_report or options.mask_with is not None
     if options.json:
-        raise ArgumentValueError("standard output belongs to the command", hint="leave --json out")
+        raise ArgumentValueError(
+            "--json cannot be used with `fw run`, which leaves standard output to the command",
+            hint="remove --json, or put it after the command if it is meant for the command",
+        )
     if options.give and not options.broker:
-        raise ArgumentValueError("--give is for --broker: without it, the command gets every value")
+        raise ArgumentValueError(
+            "--give requires --broker; without the broker, the command gets the real values anyway"
+        )
     if options.contain and not options.broker:
-        raise ArgumentValueError("--contain is for --broker, which is the command's only way out then")
+        raise ArgumentValueError("--contain requires --broker, which provides the sandbox's network access")
     return RunRequest(
         options.command,
         options.scope,

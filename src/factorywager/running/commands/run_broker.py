@@ -11,6 +11,7 @@ from ...cli.output import is_new
 from ...errors import ArgumentValueError
 from ...model import Secret
 from ...model.settings import BROKER
+from ...model.suggestions import suggest_name
 from ...project.location import here
 from ...project.outcome import ValueOutcome, ValueStatus
 from ..declared import DeclaredValues, declared, match_declared
@@ -46,8 +47,8 @@ class BrokeredRun:
     def __init__(self, session: Session, options: Options) -> None:
         if BROKER in os.environ:
             raise ArgumentValueError(
-                "this program runs behind a broker already",
-                hint="leave --broker out: the command gets placeholders, too",
+                "already running under `fw run --broker`",
+                hint="remove --broker; the command will inherit the placeholders",
             )
         self._session = session
         self._options = options
@@ -91,7 +92,7 @@ class BrokeredRun:
         if ruled or project.manifest.agents:
             from ...project.trust import Trust
 
-            Trust().require(project, "its rules do not count")
+            Trust().require(project, "its broker rules are not in effect")
         if self._containment is not None:
             word = self._options.command[0]
             if word.startswith("@"):
@@ -100,8 +101,8 @@ class BrokeredRun:
         kept = [name for name in names if not declarations[name].reaches("run")]
         if wrong := [name for name in kept if name in self.given]:
             raise ArgumentValueError(
-                f"{wrong[0]} is for requests alone, so no program gets the value itself",
-                hint=f'change `deliver = "broker"` of {wrong[0]} in the project\'s file, or leave --give out',
+                f'cannot pass the real value of {wrong[0]}: it is declared with `deliver = "broker"`',
+                hint=f"remove {wrong[0]} from --give and `give`, or change its `deliver` in factorywager.toml",
             )
         given = [name for name in names if name in self.given or not (declarations[name].secret or name in kept)]
         self._placeholders = {name: self._placeholders.get(name, "") for name in ruled if name not in given}
@@ -152,7 +153,9 @@ class BrokeredRun:
         declarations = self._project.manifest.declarations
         known = {*environment, *map(spelled, declarations)}  # the value of a declaration may be in a file
         if unknown := [name for name in self._options.give if spelled(name) not in known]:
-            raise ArgumentValueError(f"there is no such variable: {unknown[0]}", hint="correct --give")
+            near = suggest_name(unknown[0], declarations)
+            hint = f"did you mean {near}?" if near else "run `fw check` to see the project's variables"
+            raise ArgumentValueError(f"unknown variable in --give: {unknown[0]}", hint=hint)
         left = [*map(spelled, self._left_out), *prepared.left]
         for name, value in prepared.written.items():
             if name not in given and is_secret(name, value):
@@ -239,23 +242,23 @@ class BrokeredRun:
         if left:
             verb, it, value = ("has", "it", "value") if len(left) == 1 else ("have", "them", "values")
             options = " ".join(f"--give {name}" for name in left)
-            added = f"`fw rule add {self._left_out[0]}` adds one, and " if self._left_out else ""
+            added = f"run `fw rule add {self._left_out[0]}` to add one, or " if self._left_out else ""
             notes.append(
-                f"{program} does not get {_listed(left)}, which {verb} no rule: "
-                f"{added}`{options}` gives it the {value} itself"
+                f"{program} does not get {_listed(left)}, which {verb} no rule; {added}use `{options}` to pass the "
+                f"real {value}"
             )
         for text in notes:
             if is_typed() or is_new(f"{here()}: {text}", mark=True):
                 output.note(text)
         if inherited:
             hidden, it = " ".join(f"--except {name}" for name in inherited), "it" if len(inherited) == 1 else "them"
-            text = f"{program} inherits {_listed(inherited)} from this shell: `{hidden}` hides {it}"
+            text = f"{program} inherits {_listed(inherited)} from this shell; add `{hidden}` to hide {it}"
             warnings = [text, *warnings]
         for text in warnings:
             warn_once(output, text)
         if self._containment is None and is_new("a program behind the broker can ask the store", mark=True):
-            remedy = ", which `--contain` prevents" if sys.platform == "linux" else ""
-            output.note(f"{program} can still ask the store{remedy}")
+            remedy = "; add `--contain` to prevent that" if sys.platform == "linux" else ""
+            output.note(f"{program} is not sandboxed and can still read the store directly{remedy}")
 
 
 def _placeholder(declaration: Declaration, value: bytes | None) -> str:

@@ -33,22 +33,22 @@ _APPS: Final = ("*/.env", "*/.env.local", "apps/*/.env", "apps/*/.env.local", "p
 
 def _text(project: Project | None) -> str:
     if BROKER in os.environ:
-        return "the command gets the placeholders that its caller has, because the broker has the values"
-    got = "the command gets nothing from the store"
+        return "already running under `fw run --broker`, so the command inherits its placeholders"
+    got = "the command gets no secrets"
     if project is not None and project.manifest.declarations:
-        return f"none of the project's variables has a value, so {got}; `fw check` shows where it looks"
+        return f"none of the project's variables has a value, so {got}; run `fw check` to see why"
     if project is not None:
-        return f"the project's file declares no variable, so {got}; `fw add NAME` declares one"
+        return f"factorywager.toml declares no variables, so {got}; run `fw add NAME` to declare one"
     from glob import glob
 
     file = next(filter(os.path.isfile, (".env", ".env.local")), None)
     if file is not None:
-        more = f"`fw import` moves the secrets of {file} there"
+        more = f"run `fw import` to import the secrets in {file}"
     elif apps := [path for pattern in _APPS for path in glob(pattern)]:
-        more = f"`fw import` here adds the secrets of {os.path.dirname(min(apps))} and other apps"
+        more = f"run `fw import` here to import the secrets of {os.path.dirname(min(apps))} and any other apps"
     else:
-        more = "`fw init` begins a project, and `fw add NAME` declares what its programs need"
-    return f"there is no project file, so {got}; {more}"
+        more = "run `fw init` to create a project, then `fw add NAME` to declare a secret"
+    return f"no factorywager.toml found, so {got}; {more}"
 
 
 def warn_once(output: Output, text: str) -> None:
@@ -82,10 +82,10 @@ def warn_of_other_values(output: Output, given: Mapping[bytes, bytes]) -> None:
         names = _differing(raw, file, maybe) if maybe else []
         if not names:
             continue
-        command = "factorywager import" if file == _FILES[0] else f"factorywager import {file}"
+        command = "fw import" if file == _FILES[0] else f"fw import {file}"
         text = (
-            f"{file} has {'a different value' if len(names) == 1 else 'different values'} of {', '.join(names)}, which "
-            f"the command does not get: `{command}` stores what the file has"
+            f"{file} has {'a different value' if len(names) == 1 else 'different values'} for {', '.join(names)}, "
+            f"which the command will not get; run `{command}` to update the store from the file"
         )
         warn_once(output, text)
 

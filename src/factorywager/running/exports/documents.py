@@ -37,11 +37,11 @@ def _env_file(values: Mapping[str, str]) -> str:
     """A file for `docker run --env-file` and `kubectl --from-env-file`: no quotes, the rest of a line is the value."""
     for name, value in values.items():
         if _LINE_BREAK.search(value):
-            hint = "give it as a file: declare it with `as`, or use kubectl's `--from-file`"
-            raise refused(name, "a line break", "an env file of docker and kubectl", hint)
+            hint = "pass it as a file instead: declare it with `as`, or use kubectl's `--from-file`"
+            raise refused(name, "a newline", "a Docker or kubectl env file", hint)
         if len(f"{name}={value}\n".encode()) > _LONGEST_LINE:
-            hint = "give it as a file: declare it with `as`, or use kubectl's `--from-file`"
-            raise refused(name, "a line of more than 64 KiB", "an env file of docker and kubectl", hint)
+            hint = "pass it as a file instead: declare it with `as`, or use kubectl's `--from-file`"
+            raise refused(name, "a line longer than 64 KiB", "a Docker or kubectl env file", hint)
     return lines(f"{name}={value}" for name, value in values.items())
 
 
@@ -52,9 +52,9 @@ def _gitlab(values: Mapping[str, str]) -> str:
     """
     for name, value in values.items():
         if _LINE_BREAK.search(value):
-            raise refused(name, "a line break", "a dotenv report of GitLab", "use a file variable instead")
+            raise refused(name, "a newline", "a GitLab dotenv report", "use a file variable instead")
         if value != value.strip(_SPACE):
-            raise refused(name, "white space at its ends", "a dotenv report of GitLab")
+            raise refused(name, "leading or trailing whitespace", "a GitLab dotenv report")
     return lines(f"{name}={value.replace('$', '$$')}" for name, value in values.items())
 
 
@@ -70,7 +70,7 @@ def _hcl(name: str, value: str) -> str:
     from unicodedata import is_normalized
 
     if not is_normalized("NFC", value):
-        raise refused(name, "accents apart from their letters", "a file of Terraform's variables")
+        raise refused(name, "Unicode text that is not NFC-normalized", "a Terraform variables file")
     written = _NOT_HCL.sub(lambda match: _ESCAPES.get(match[0]) or f"\\u{ord(match[0]):04x}", value)
     return '"' + written.replace("${", "$${").replace("%{", "%%{") + '"'
 
@@ -78,7 +78,7 @@ def _hcl(name: str, value: str) -> str:
 EXPORTS: Final = (
     Export("json", "a JSON object", _json),
     Export("yaml", "a YAML mapping", _yaml),
-    Export("docker", "an env file of docker and kubectl, without quotes", _env_file),
-    Export("gitlab", "a dotenv report of GitLab CI", _gitlab),
-    Export("tfvars", "variables of Terraform and OpenTofu", _tfvars),
+    Export("docker", "an env file for Docker and kubectl, without quotes", _env_file),
+    Export("gitlab", "a GitLab CI dotenv report", _gitlab),
+    Export("tfvars", "a variables file for Terraform and OpenTofu", _tfvars),
 )

@@ -20,8 +20,8 @@ _PATH: Final = re.compile(r"[A-Za-z0-9_./:@%+,\\-]+")  # and this, but for shell
 _REPLACED: Final = re.compile(r"\$\{[^}:]*(?::-[^}]*)?\}")  # by python-dotenv (its `variables.py`)
 _EXPANDED: Final = re.compile(r"\$[\w{]|\\\$", re.ASCII)  # by Next, Vite or Bun
 
-_FOR_EXPANDERS: Final = "`--format dotenv-expand` writes a file for them"
-_ANYWHERE: Final = "`fw run` gives it to any program"
+_FOR_EXPANDERS: Final = "use `--format dotenv-expand`"
+_ANYWHERE: Final = "use `fw run` to pass it unchanged"
 
 
 def _dotenv(values: Mapping[str, str]) -> str:
@@ -32,8 +32,8 @@ def _quoted(name: str, value: str) -> str:
     if "\r" in value or "\0" in value:
         raise refused(name, "a carriage return", "a .env file")
     if _REPLACED.search(value):
-        hint = f"{_ANYWHERE}; for Next, Vite and Bun, {_FOR_EXPANDERS}"
-        raise refused(name, "${…}, which python-dotenv replaces", "a .env file", hint)
+        hint = f"{_ANYWHERE}; for Next.js, Vite and Bun, {_FOR_EXPANDERS}"
+        raise refused(name, "${…}, which python-dotenv would expand", "a .env file", hint)
     quote = _quote(value)
     if quote is None:
         value, quote = value.replace("\\", "\\\\").replace("'", "\\'"), "'"
@@ -57,10 +57,14 @@ def _quote(value: str) -> str | None:
 def _doubt(value: str) -> str | None:
     quote = _quote(value)
     if quote is None:
-        return f"only python-dotenv reads this value as it is; {_ANYWHERE}"
+        return f"only python-dotenv will read this value correctly; {_ANYWHERE}"
     if not quote and "\\" in value:
-        return f"shells and systemd read this value otherwise; {_ANYWHERE}"
-    return f"Next, Vite and Bun replace the $ in it; {_FOR_EXPANDERS}" if _EXPANDED.search(value) else None
+        return f"shells and systemd will misread this value; {_ANYWHERE}"
+    return (
+        f"Next.js, Vite and Bun will expand the $ in this value; for them, {_FOR_EXPANDERS}"
+        if _EXPANDED.search(value)
+        else None
+    )
 
 
 # --- for what expands -----------------------------------------------------------------------
@@ -75,7 +79,7 @@ def _expanding(values: Mapping[str, str]) -> str:
 
 def _escaped(name: str, value: str) -> str:
     """The value in quotes that it does not contain; a backslash at its end would make the last one a character."""
-    form = "a .env file for Next, Vite and Bun"
+    form = "a .env file for Next.js, Vite and Bun"
     if "\r" in value or "\0" in value:
         raise refused(name, "a carriage return", form)
     written = value.replace("$", "\\$")
@@ -85,11 +89,11 @@ def _escaped(name: str, value: str) -> str:
         if quote not in value and not value.endswith("\\") and not (quote == '"' and _BROKEN.search(value)):
             return f"{quote}{written}{quote}"
     if not _UNQUOTED.fullmatch(value):
-        raise refused(name, "these quotes and backslashes together", form)
+        raise refused(name, "this combination of quotes and backslashes", form)
     return written
 
 
 EXPORTS: Final = (
     Export("dotenv", "a .env file", _dotenv, doubt=_doubt),
-    Export("dotenv-expand", "a .env file for Next, Vite and Bun, which replace `$NAME`", _expanding),
+    Export("dotenv-expand", "a .env file for Next.js, Vite and Bun, which expand `$NAME`", _expanding),
 )

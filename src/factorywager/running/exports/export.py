@@ -40,7 +40,7 @@ class Export(NamedTuple):
         fit = {name: value for name, value in values.items() if name not in own}
         remarks = [left_out(own, "the shell")] if own else []
         if self.name == "sh" and (of_zsh := [name for name in fit if name in OF_ZSH]):
-            remarks.append(f"in zsh, {left_out(of_zsh, 'it')}")
+            remarks.append(f"in zsh only: {left_out(of_zsh, 'zsh')}")
         doubts: dict[str, list[str]] = {}
         for name, value in fit.items():
             if (doubt := self.doubt(value)) is not None:
@@ -50,5 +50,5 @@ class Export(NamedTuple):
 
 def refused(variable: str, what: str, form: str, hint: str | None = None) -> ArgumentValueError:
     """The error for a value that a form cannot hold; it names the variable, and nothing of the value."""
-    hint = hint or f"leave it out with `--except {variable}`; `fw run` gives it to a program as it is"
-    return ArgumentValueError(f"{variable}: {form} cannot hold {what}", hint=hint)
+    hint = hint or f"exclude it with `--except {variable}`, or use `fw run` to pass it unchanged"
+    return ArgumentValueError(f"cannot export {variable}: {form} cannot contain {what}", hint=hint)

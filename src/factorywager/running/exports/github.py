@@ -32,7 +32,12 @@ def variables(values: Mapping[str, str], delimiter: str) -> str:
     """
     for name, value in values.items():
         if delimiter in value.split("\n"):
-            raise refused(name, "the delimiter", "GitHub's file of variables", "run it again, which draws a new one")
+            raise refused(
+                name,
+                "a value that includes its random delimiter",
+                "the GITHUB_ENV file",
+                "run the command again to use a new delimiter",
+            )
     return "".join(f"{name}<<{delimiter}\n{value}\n{delimiter}\n" for name, value in values.items())
 
 

@@ -68,5 +68,4 @@ def left_out(names: Iterable[str], who: str) -> str:
     """A remark about names that are left out."""
     several = list(names)
     it, this = ("them", "these names") if len(several) > 1 else ("it", "this name")
-    verb = "are" if len(several) > 1 else "is"
-    return f"{', '.join(several)} {verb} left out: {who} keeps {this} for itself; `fw run` can set {it}"
+    return f"skipped {', '.join(several)} because {who} reserves {this}; use `fw run` to set {it}"

@@ -26,10 +26,15 @@ def _machine(name: str, value: str) -> str:
     form = "a .netrc file"
     url = _split(value)
     if url is None or not (url.hostname and url.username and url.password):
-        raise refused(name, "a value that is no URL with a login", form, "choose only the URLs")
+        raise refused(
+            name,
+            "a value that is not a URL with a username and password",
+            form,
+            "select the URL variables with `--only NAME`",
+        )
     words = [unquote(word) for word in (url.hostname, url.username, url.password)]
     if any(_LINE_BREAK.search(word) for word in words):
-        raise refused(name, "a line break", form)
+        raise refused(name, "a newline", form)
     host, login, password = (word if _BARE.fullmatch(word) else _quoted(word) for word in words)
     return f"machine {host} login {login} password {password}"
 
@@ -44,10 +49,12 @@ def _service_file(values: Mapping[str, str]) -> str:
 
 
 def _service(name: str, value: str) -> str:
-    form = "a service file of PostgreSQL"
+    form = "a PostgreSQL service file"
     url = _split(value)
     if url is None or url.scheme not in _POSTGRESQL:
-        raise refused(name, "a value that is not a postgresql:// URL", form, "choose only the URLs")
+        raise refused(
+            name, "a value that is not a postgresql:// URL", form, "select the URL variables with `--only NAME`"
+        )
     login, _, hosts = url.netloc.rpartition("@")
     user, _, password = login.partition(":")
     places = [found.groups() for place in hosts.split(",") if (found := _HOST.fullmatch(place))]
@@ -61,7 +68,7 @@ def _service(name: str, value: str) -> str:
     }
     written = {key: unquote(text) for key, text in settings.items() if text.strip(",")}
     if any(_LINE_BREAK.search(text) or text != text.rstrip() for text in written.values()):
-        raise refused(name, "a line break, or white space at an end", form)
+        raise refused(name, "a newline or trailing whitespace", form)
     return lines((f"[{name}]", *(f"{key}={text}" for key, text in written.items())))
 
 
@@ -71,18 +78,18 @@ def _option_file(values: Mapping[str, str]) -> str:
 
 
 def _group(name: str, value: str) -> str:
-    form = "an option file of MySQL"
+    form = "a MySQL option file"
     url = _split(value)
     if url is None or url.scheme.partition("+")[0] not in ("mysql", "mariadb"):
-        raise refused(name, "a value that is not a mysql:// URL", form, "choose only the URLs")
+        raise refused(name, "a value that is not a mysql:// URL", form, "select the URL variables with `--only NAME`")
     try:
         port = url.port
     except ValueError:
-        raise refused(name, "a port that is not a number", form) from None
+        raise refused(name, "a non-numeric port", form) from None
     settings = {"host": url.hostname, "port": port, "user": url.username, "password": url.password}
     written = {key: unquote(str(text)) for key, text in settings.items() if text}
     if any(_LINE_BREAK.search(text) for text in written.values()):
-        raise refused(name, "a line break", form)
+        raise refused(name, "a newline", form)
     return lines((f"[client{name}]", *(f"{key}={_quoted(text)}" for key, text in written.items())))
 
 
@@ -101,7 +108,7 @@ def _split(value: str) -> SplitResult | None:
 
 
 EXPORTS: Final = (
-    Export("netrc", "a .netrc file, of the URLs with a login", _netrc),
-    Export("service-file", "a service file of PostgreSQL, of the postgresql:// URLs", _service_file),
-    Export("option-file", "an option file of MySQL and MariaDB, of the mysql:// URLs", _option_file),
+    Export("netrc", "a .netrc file, from URLs that include credentials", _netrc),
+    Export("service-file", "a PostgreSQL service file, from postgresql:// URLs", _service_file),
+    Export("option-file", "a MySQL or MariaDB option file, from mysql:// URLs", _option_file),
 )

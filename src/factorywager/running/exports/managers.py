@@ -78,8 +78,8 @@ def _bitwarden(entries: Sequence[ExportedEntry]) -> str:
 
 def _not_in_bitwarden(entry: ExportedEntry) -> str | None:
     if len(entry.value.encode()) > _LONGEST_NOTE:
-        return f"Bitwarden takes {_LONGEST_NOTE:,} bytes"
-    return "Bitwarden takes no name that long" if len(entry.name.encode()) > _LONGEST_NAME else None
+        return f"the value exceeds Bitwarden's limit of {_LONGEST_NOTE:,} bytes"
+    return "the name is too long for Bitwarden" if len(entry.name.encode()) > _LONGEST_NAME else None
 
 
 def _onepassword(entries: Sequence[ExportedEntry]) -> str:
@@ -112,7 +112,7 @@ def _keepass(entries: Sequence[ExportedEntry]) -> str:
 
 def _not_in_xml(entry: ExportedEntry) -> str | None:
     has_one = any(_NOT_XML.search(text) for text in (entry.service, entry.name, entry.value))
-    return "it has control characters, which XML cannot hold" if has_one else None
+    return "contains control characters, which XML does not allow" if has_one else None
 
 
 def _xml(text: str) -> str:

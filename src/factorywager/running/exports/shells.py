@@ -43,7 +43,7 @@ EXPORTS: Final = (
         "PowerShell",
         _powershell,
         lambda names: lines(f"$env:{name} = $null" for name in names),
-        lambda value: None if value else "PowerShell before 7.5 removes a variable that is set to an empty text",
+        lambda value: None if value else "PowerShell before 7.5 unsets a variable that is assigned an empty string",
     ),
     Export("nushell", "Nushell", _nushell, lambda names: lines(f"hide-env --ignore-errors {name}" for name in names)),
 )

@@ -1,7 +1,7 @@
-"""Answers another program's request for a credential; git, docker and others start it.
+"""Act as a credential helper for git, Docker and other tools.
 
-The request and the answer follow that program's own protocol.  The entries are in the service
-com.factorywager.helpers, unless `--service` names another.
+You do not normally run this yourself: `fw integrate TOOL` configures the tool to call it. Input and output follow the
+tool's own protocol. Credentials are stored in the service com.factorywager.helpers, unless you specify `--service`.
 """
 
 from __future__ import annotations
@@ -27,11 +27,9 @@ if TYPE_CHECKING:
 
 
 class Options(CommonOptions):
-    tool: str = argument("TOOL", f"the program that asks: {', '.join(registry.ANSWERED)}", choices=registry.ANSWERED)
-    words: tuple[str, ...] = remaining(
-        "WORD", "the arguments that the program adds (get, store, …), or the entry's name"
-    )
-    cargo_plugin: bool = flag("--cargo-plugin", help="cargo adds this; it has no effect")
+    tool: str = argument("TOOL", f"the calling tool: {', '.join(registry.ANSWERED)}", choices=registry.ANSWERED)
+    words: tuple[str, ...] = remaining("WORD", "arguments added by the tool (get, store, …), or the name of the secret")
+    cargo_plugin: bool = flag("--cargo-plugin", help="ignored; cargo passes this option")
 
 
 def run(session: Session, options: Options) -> Result[None]:
@@ -59,7 +57,7 @@ def _greeted(session: Session, options: Options, tool: Greets) -> ToolReply:
     try:
         more = tool.options(data)
         if more:
-            options = read(Options, [options.tool, *options.words, *more], f"factorywager helper {options.tool}")
+            options = read(Options, [options.tool, *options.words, *more], f"fw helper {options.tool}")
             session = Session(session.command, options, session.output, alone=session.alone)
     except FactoryWagerError as error:
         return _failed(session, options, tool, error)
@@ -77,7 +75,10 @@ def _reply(session: Session, options: Options, tool: Tool, data: bytes) -> ToolR
         if isinstance(question, ToolReply):
             return question
         if hasattr(tool, "is_own") and not cast("Wary", tool).is_own(question, _asker(session)):
-            raise ArgumentValueError("another program's question came through ssh", hint="its server may have asked")
+            raise ArgumentValueError(
+                "rejected a git or sudo password prompt that came through ssh",
+                hint="the remote server may have sent this prompt; run the command in a terminal to see it",
+            )
         places = question.places
         if BROKER in os.environ:
             from ..placeholders import admits

@@ -1,10 +1,11 @@
-"""Configures another program to get its credentials from the store, and shows the changes to its files.
+"""Configure a tool such as git, Docker or npm to get its credentials from the store.
 
-PLACE is a host, a URL or a profile, for programs that know several.  Credentials that the program's files hold in
-plain text for these places move to the store.  The program has to get each of them from there; otherwise nothing
-changes.  `--undo` restores the files.
+The changes to the tool's configuration files are shown. Plaintext credentials in those files are moved to the store.
+If the tool then fails to retrieve any of them, nothing is changed. Use PLACE to set up only certain hosts, URLs or
+profiles, and `--undo` to restore the files.
 
-claude, codex and cursor are set up for this directory's project: they get `fw mcp`, and no values.
+For the coding agents claude, codex and cursor, this adds the `fw mcp` server to the current project. The agent can
+then use the project's secrets without seeing them.
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ from ...cli.output import shown
 from ...cli.results import Result, Table
 from ...cli.session import Session
 from ...errors import ArgumentValueError, FactoryWagerError
+from ...model.suggestions import suggest_name
 from ...project import current
 from ..registry import AGENTS, SET_UP
 
@@ -31,10 +33,10 @@ if TYPE_CHECKING:
 
 
 class Options(RehearsedOptions):
-    tool: str | None = optional("TOOL", f"the program: {', '.join((*SET_UP, *AGENTS))}")
-    places: tuple[str, ...] = remaining("PLACE", "a host, a URL or a profile")
-    undo: bool = flag("--undo", help="undo every change to this program's files")
-    list: bool = flag("--list", help="show which programs get their credentials from the store")
+    tool: str | None = optional("TOOL", f"tool to configure: {', '.join((*SET_UP, *AGENTS))}")
+    places: tuple[str, ...] = remaining("PLACE", "host, URL or profile to set up")
+    undo: bool = flag("--undo", help="undo all changes to the tool's files")
+    list: bool = flag("--list", help="list the tools and whether each uses the store")
 
 
 def run(session: Session, options: Options) -> Result[Integrated | list[Integrable]]:
@@ -45,11 +47,16 @@ def run(session: Session, options: Options) -> Result[Integrated | list[Integrab
         return _listed(session)
     tool = options.tool
     if tool not in (*SET_UP, *AGENTS):
-        raise ArgumentValueError(f"expected a program: {', '.join((*SET_UP, *AGENTS))}", hint="`fw integrate --list`")
+        near = suggest_name(tool or "", (*SET_UP, *AGENTS))
+        raise ArgumentValueError(
+            "unknown tool" if tool else "specify the tool to configure",
+            hint=f"did you mean `fw integrate {near}`?" if near else f"use one of: {', '.join((*SET_UP, *AGENTS))}",
+        )
     if options.service is not None:
         raise ArgumentValueError(
-            "the program's entries are in the service com.factorywager.helpers",
-            hint="leave --service out; the program's own configuration may name another one",
+            "--service cannot be used with `fw integrate`, which always uses com.factorywager.helpers",
+            hint="remove --service; to use another service, add --service to the helper command in the tool's "
+            "configuration",
         )
     integrations = Integrations(
         session.operations,
@@ -60,7 +67,10 @@ def run(session: Session, options: Options) -> Result[Integrated | list[Integrab
     )
     if options.undo:
         if options.places:
-            raise ArgumentValueError("--undo takes back all places", hint="name none")
+            raise ArgumentValueError(
+                "--undo applies to the whole tool, not to individual hosts or profiles",
+                hint=f"run `fw integrate {tool} --undo`",
+            )
         return _reported(tool, options, session.run(integrations.undo(tool)))
     outcome = session.run(integrations.integrate(tool, options.places))
     result = _reported(tool, options, outcome)
@@ -68,7 +78,8 @@ def run(session: Session, options: Options) -> Result[Integrated | list[Integrab
         session.output.warning(shown(warning))
     if session.other_store is not None:
         session.output.warning(
-            f"{tool} asks the store of its own environment: set FACTORYWAGER_STORE={session.other_store} where it runs"
+            f"{tool} will use the default store unless you set FACTORYWAGER_STORE={session.other_store} in its "
+            f"environment"
         )
     return result
 
@@ -77,8 +88,8 @@ def accepting(session: Session, tool: str) -> Callable[[str], bool]:
     """Ask a person whether a login may move although the tool cannot show that it gets it."""
 
     def accept(login: str) -> bool:
-        why = f"{tool} cannot be asked for {shown(login)}, because the store opens only for a person."
-        return session.at_terminal and session.prompts.confirm(f"{why} Move it all the same?")
+        why = f"Cannot verify that {tool} can read {shown(login)}, because the store must be unlocked interactively."
+        return session.at_terminal and session.prompts.confirm(f"{why} Move it anyway?")
 
     return accept
 
@@ -92,11 +103,11 @@ def asked(tool: str, outcome: IntegrationOutcome, dry_run: bool = False) -> list
     for (command, answered), names in ways.items():
         logins = ", ".join(names)
         if dry_run:
-            lines.append(f"this would ask `{command}` for {logins}, and change nothing without the right answer")
+            lines.append(f"would verify that `{command}` gets {logins}, and change nothing if it does not")
         elif answered:
-            lines.append(f"`{command}` gets {logins} from the store")
+            lines.append(f"verified that `{command}` gets {logins} from the store")
         else:
-            lines.append(f"{tool} was not asked for {logins}: the store opens only for a person")
+            lines.append(f"did not verify that {tool} gets {logins}: the store must be unlocked interactively")
     return lines
 
 
@@ -106,17 +117,27 @@ def _reported(tool: str, options: Options, outcome: IntegrationOutcome) -> Resul
     ]
     lines = [shown(line) for file in files for line in (file["path"], *file["difference"])]
     if not files:
-        notes = [f"{tool} asks the store already"]
+        notes = [f"{tool} is already set up"]
     elif options.undo:
-        notes = [options.done(f"{tool} is as it was before", f"set {tool} back") + "; the store's entries stay"]
+        notes = [
+            options.done(f"restored the {tool} configuration", f"restore the {tool} configuration")
+            + "; secrets remain in the store"
+        ]
+    elif tool in AGENTS:
+        notes = [f"{options.done('added', 'add')} the FactoryWager MCP server to this project's {tool} configuration"]
     else:
-        notes = [options.done(f"{tool} asks the store from now on", f"make {tool} ask the store")]
-    notes += [f"{options.done('stored', 'store')} {shown(name)}, which was in plain text" for name in outcome.stored]
+        notes = [
+            options.done(
+                f"{tool} now gets its credentials from the store",
+                f"configure {tool} to get its credentials from the store",
+            )
+        ]
+    notes += [f"{options.done('moved', 'move')} {shown(name)} from plaintext to the store" for name in outcome.stored]
     notes += asked(tool, outcome, options.dry_run)
     if outcome.entry:
         store = f"--store {quote(options.store)} " if options.store else ""
-        line = f"factorywager set {store}--service com.factorywager.helpers {_quote_name(shown(outcome.entry))}"
-        notes.append(f"the store has no credential for it yet: `{line}`")
+        line = f"fw set {store}--service com.factorywager.helpers {_quote_name(shown(outcome.entry))}"
+        notes.append(f"no credentials are stored for it yet; run `{line}`")
     if outcome.advice:
         notes.append(shown(outcome.advice))
     return Result(
@@ -155,7 +176,7 @@ def _listed(session: Session) -> Result[Integrated | list[Integrable]]:
             session.output.warning(f"{error.message}; {error.hint}" if error.hint else error.message)
             found = [each._replace(startable=False) if each.tool in AGENTS else each for each in found]
     rows = [(each.tool, _state(each.tool, each.integrated, each.startable), each.path) for each in found]
-    return Result(lambda: [each._asdict() for each in found], table=Table(("TOOL", "ASKS THE STORE", "FILE"), rows))  # type: ignore[misc]
+    return Result(lambda: [each._asdict() for each in found], table=Table(("TOOL", "USES THE STORE", "FILE"), rows))  # type: ignore[misc]
 
 
 def _state(tool: str, integrated: bool, startable: bool) -> str:
@@ -163,4 +184,6 @@ def _state(tool: str, integrated: bool, startable: bool) -> str:
         return "no"
     if startable:
         return "yes"
-    return "yes, but the MCP server does not start" if tool in AGENTS else "yes, but our program is not in PATH"
+    return (
+        "yes, but the MCP server does not start" if tool in AGENTS else "yes, but its credential helper is not in PATH"
+    )

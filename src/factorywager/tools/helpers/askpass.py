@@ -58,7 +58,10 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
             return Question(tool, "get", places, user, required=True, form=form, cut=cut, hidden=hidden)
     if (found := _SUDO.fullmatch(prompt)) and (name := _named(found[1].split(), environment)):
         return Question("sudo", "get", (name,), required=True)
-    raise ArgumentValueError("no stored value answers this question", hint="run the command at a terminal")
+    raise ArgumentValueError(
+        "unsupported prompt: only git, ssh and sudo credential prompts are answered",
+        hint="run the command in a terminal and answer the prompt yourself",
+    )
 
 
 def spell_key(path: str) -> str:
@@ -92,8 +95,8 @@ def answer(question: Question, found: FoundCredential | None) -> ToolReply:
     if question.tool == "git":
         value = value.partition(b"\n")[0]  # the lines below are attributes (`git.py`)
     if len(value) > _LONGEST:
-        raise CorruptError(f"the value is longer than the {_LONGEST:,} bytes that ssh reads")
-    return ToolReply(line(value, "a prompt") + b"\n")
+        raise CorruptError(f"the value exceeds ssh's limit of {_LONGEST:,} bytes")
+    return ToolReply(line(value, "a password prompt") + b"\n")
 
 
 def failed(error: FactoryWagerError) -> ToolReply:

@@ -26,11 +26,13 @@ def answer(question: Question, found: FoundCredential | None) -> ToolReply:
     text = found.value.reveal() if found and found.value else ""
     said = keys_of(text)
     if not said.get("AccessKeyId") or not said.get("SecretAccessKey"):
-        raise CorruptError("the value is not an AWS credential", hint=HINT)
+        raise CorruptError("the value does not contain AWS credentials", hint=HINT)
     expires = said.get("Expiration")
     if expires and _is_past(expires):
         # botocore would take them, and then report that refreshing did not help
-        raise AuthenticationError("these session credentials have expired", hint="store new ones under this name")
+        raise AuthenticationError(
+            "the AWS session credentials have expired", hint="store new credentials under this name"
+        )
     return ToolReply(json.dumps({"Version": 1, **said}).encode() + b"\n")
 
 
@@ -46,7 +48,8 @@ def _is_past(text: str) -> bool:
         moment = datetime.fromisoformat(text)
     except ValueError:
         raise CorruptError(
-            "the expiry of these credentials is not a time", hint="it has the form of RFC 3339"
+            "the AWS credentials have an invalid expiration time",
+            hint="use an RFC 3339 timestamp, for example 2030-01-31T12:00:00Z",
         ) from None
     return (moment if moment.tzinfo else moment.replace(tzinfo=UTC)) <= datetime.now(UTC)
 

@@ -25,7 +25,7 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
     except (ValueError, KeyError, TypeError, AttributeError):
         url = ""
     if not words or words[-1] != "get" or "://" not in url:
-        raise ArgumentValueError("bazel asks for get, and writes a URI")
+        raise ArgumentValueError("invalid Bazel request: expected `get` and a URI on standard input")
     scheme, _, rest = url.partition("://")
     web = f"https://{rest}" if scheme == "grpcs" else url  # a cache and its web page have one login
     return Question("bazel", "get", tuple(dict.fromkeys((*up_to_host(url), *up_to_host(web)))), None)

@@ -32,7 +32,7 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
     said = _read(data)
     index = str(said.get("registry", {}).get("index-url", ""))
     if not index:
-        raise ArgumentValueError("cargo names no registry")
+        raise ArgumentValueError("invalid cargo request: no registry specified")
     places = ("crates.io", index) if index in _CRATES_IO else (index, index.removeprefix("sparse+").rstrip("/"))
     kind = said.get("kind")
     if kind == "get":
@@ -43,7 +43,7 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
         return _error({"kind": "operation-not-supported"})
     token, page = said.get("token"), said.get("login-url")
     value = Secret(line(str(token).strip().encode(), "cargo")) if token else None
-    return Question("cargo", "store", places, value=value, prompt=f"The token that {page or places[0]} gives you")
+    return Question("cargo", "store", places, value=value, prompt=f"Token from {page or places[0]}")
 
 
 def _read(data: bytes) -> dict[str, Any]:
@@ -52,7 +52,7 @@ def _read(data: bytes) -> dict[str, Any]:
     except ValueError:
         said = None
     if not isinstance(said, dict) or said.get("v") != 1:
-        raise ArgumentValueError("this is not a request of cargo's, version 1")
+        raise ArgumentValueError("invalid cargo request: expected version 1 of the credential provider protocol")
     return said
 
 

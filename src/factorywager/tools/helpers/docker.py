@@ -38,7 +38,7 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
         version = sys.modules[__name__.partition(".")[0]].__dict__["__version__"]
         return ToolReply(f"docker-credential-factorywager (factorywager) {version}\n".encode())
     if act not in ("get", "erase"):
-        raise ArgumentValueError("docker asks for get, store, erase, list or version")
+        raise ArgumentValueError("invalid Docker request: expected get, store, erase, list or version")
     server = data.decode("utf-8", "surrogateescape").strip()
     if not server:
         return _refused(_NO_SERVER)
@@ -52,7 +52,7 @@ def _storing(data: bytes) -> Question | ToolReply:
     except (ValueError, AttributeError):
         said = {}
     if not said:  # outside of the handler: the error of `json` holds the text, and with it the secret
-        raise ArgumentValueError("docker did not pass a credential")
+        raise ArgumentValueError("invalid Docker request: no credentials provided")
     if not server:
         return _refused(_NO_SERVER)
     if not user:

@@ -46,8 +46,8 @@ class _Credential(NamedTuple):
             name = key.decode("ascii", "replace")
             if not mark or name not in _ATTRIBUTES:
                 raise CorruptError(
-                    "the value has several lines, which git cannot take",
-                    hint="store a value of one line under this name",
+                    "the value has multiple lines, which git does not support",
+                    hint="store a single-line value under this name",
                 )
             attributes[name] = value
         if secret.expires is not None and "password_expiry_utc" not in attributes:
@@ -113,7 +113,10 @@ def _read(data: bytes) -> dict[str, str]:
 def _places(said: Mapping[str, str]) -> tuple[str, ...]:
     """The path, if git names one (credential.useHttpPath), then those above it, then the host."""
     if "protocol" not in said or ("host" not in said and "path" not in said):
-        raise ArgumentValueError("git names neither a host nor a path", hint="git itself calls this program")
+        raise ArgumentValueError(
+            "invalid git request: expected a protocol and a host or path",
+            hint="let git call this helper: run `fw integrate git`",
+        )
     root = f"{said['protocol']}://{said.get('host', '')}"
     url = f"{root}/{said.get('path', '').strip('/')}"
     return up_to_host(url) if said.get("host") else (url,)
@@ -157,8 +160,8 @@ def answer(question: Question, found: FoundCredential | None) -> ToolReply:
     if "authtype" in attributes:
         if _BEARERS not in known:
             raise CorruptError(
-                "this token is not sent as a password, and only git 2.46 and later can send it otherwise",
-                hint="update git, or store a password",
+                "this token uses `authtype`, which requires git 2.46 or later",
+                hint="update git, or store a password instead",
             )
         # Without the first line, git 2.46 and later would ask to store a credential that has no password.
         lines += [("capability[]", _BEARERS.encode()), ("authtype", attributes["authtype"]), ("credential", password)]
@@ -169,7 +172,7 @@ def answer(question: Question, found: FoundCredential | None) -> ToolReply:
     lines += [(name, attributes[name]) for name in _ATTRIBUTES[1:] if name in attributes]
     made = [key.encode() + b"=" + line(value, "git") for key, value in lines]
     if max(map(len, made)) > _LONGEST:
-        raise CorruptError(f"the value is longer than the {_LONGEST:,} bytes that git reads")
+        raise CorruptError(f"the value exceeds git's limit of {_LONGEST:,} bytes")
     return ToolReply(b"\n".join(made) + b"\n")
 
 

@@ -20,7 +20,10 @@ def reads(words: Sequence[str]) -> bool:
 def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> Question | ToolReply:
     name = words[0] if words else environment.get("GOOGLE_EXTERNAL_ACCOUNT_AUDIENCE", "")
     if not name:
-        raise ArgumentValueError("the request names no entry", hint="add its name after `google` in `command`")
+        raise ArgumentValueError(
+            "no secret name specified",
+            hint="add the name after `google` in the `command` field of the credentials file",
+        )
     kind = environment.get("GOOGLE_EXTERNAL_ACCOUNT_TOKEN_TYPE") or _JWT
     return Question("google", "get", (name,), required=True, form=kind)
 

@@ -26,16 +26,16 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
         version = info.get("apiVersion", _VERSIONS[0])
         server = (info.get("spec") or {}).get("cluster", {}).get("server", "")
     except (ValueError, AttributeError):
-        raise ArgumentValueError("$KUBERNETES_EXEC_INFO is not what kubectl writes") from None
+        raise ArgumentValueError("invalid $KUBERNETES_EXEC_INFO: expected the JSON object that kubectl sets") from None
     if version not in _VERSIONS:
         raise ArgumentValueError(
-            f"this version of the protocol is not known: {version}", hint=f"write apiVersion: {_VERSIONS[0]}"
+            f"unsupported apiVersion: {version}", hint=f"set `apiVersion: {_VERSIONS[0]}` in your kubeconfig"
         )
     name = words[0] if words else server
     if not name:
         raise ArgumentValueError(
-            "the request names no entry",
-            hint="add its name after `kubectl` in args, or write provideClusterInfo: true",
+            "no secret name specified",
+            hint="in your kubeconfig, add the name after `kubectl` in `args`, or set `provideClusterInfo: true`",
         )
     return Question("kubectl", "get", (name,), required=True, form=version)
 
@@ -45,7 +45,7 @@ def answer(question: Question, found: FoundCredential | None) -> ToolReply:
     text = secret.reveal().strip() if secret else ""
     status = _certificate(text) if text.startswith("-----BEGIN ") else {"token": text}
     if "\n" in status.get("token", ""):
-        raise CorruptError("the value has several lines, and is neither a token nor a certificate with its key in PEM")
+        raise CorruptError("the value has multiple lines; expected a token, or a PEM certificate and private key")
     expires = secret.expires if secret else None
     if expires is not None:
         status["expirationTimestamp"] = f"{expires:%Y-%m-%dT%H:%M:%SZ}"
@@ -60,7 +60,7 @@ def _certificate(text: str) -> dict[str, str]:
     for part in text.split("-----BEGIN ")[1:]:
         (keys if "PRIVATE KEY-----" in part.partition("\n")[0] else certificates).append(f"-----BEGIN {part.strip()}\n")
     if not certificates or not keys:
-        raise CorruptError("the value has a certificate without its key, or a key without its certificate")
+        raise CorruptError("the value must contain both a certificate and its private key")
     return {"clientCertificateData": "".join(certificates), "clientKeyData": "".join(keys)}
 
 

@@ -133,7 +133,7 @@ def _beginning(operations: Operations, service: str, question: Question) -> Flow
     if len(found) > 1:
         raise operations.error(
             AmbiguousError,
-            f"{len(found)} entries begin as the question does, which is cut off",
+            f"the prompt was truncated and matches {len(found)} secrets",
             Ref(service, found[0].name),
             hint="move one of the keys to a shorter path",
         )

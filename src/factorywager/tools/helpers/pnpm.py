@@ -17,7 +17,9 @@ def reads(words: Sequence[str]) -> bool:
 
 def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> Question | ToolReply:
     if len(words) != 1:
-        raise ArgumentValueError("pnpm's line names no registry", hint="add its host after the command")
+        raise ArgumentValueError(
+            "expected exactly one registry host", hint="add the host after the command in pnpm's `tokenHelper` setting"
+        )
     return Question("npm", "get", (words[0],), required=True)
 
 

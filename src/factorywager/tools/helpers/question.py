@@ -120,10 +120,10 @@ def line(value: bytes, reader: str) -> bytes:
     Raises:
         CorruptError: it would not arrive as it is.
     """
-    for character, name in ((b"\n", "line break"), (b"\r", "carriage return"), (b"\0", "NUL")):
+    for character, name in ((b"\n", "newline"), (b"\r", "carriage return"), (b"\0", "NUL byte")):
         if character in value:
             raise CorruptError(
-                f"the value holds a {name}, which {reader} cannot take",
-                hint="store a value of one line under this name",
+                f"the value contains a {name}, which {reader} does not allow",
+                hint="store a single-line value under this name",
             )
     return value

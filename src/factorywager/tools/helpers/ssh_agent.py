@@ -46,5 +46,5 @@ def add_key(encoded: str, environment: Mapping[str, str]) -> Flow[None]:
     if added.status != 0:
         raise PlatformError(
             f"ssh-add could not add {key}: {added.complaint.removeprefix('error: ') or f'exit status {added.status}'}",
-            hint=f'store its passphrase: `fw set --service com.factorywager.helpers "ssh-key:{key}"`',
+            hint=f'store its passphrase with `fw set --service com.factorywager.helpers "ssh-key:{key}"`',
         )

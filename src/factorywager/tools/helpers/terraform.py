@@ -22,14 +22,14 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
     if act == "forget":
         return Question("terraform", "erase", (host,))
     if act != "store":
-        raise ArgumentValueError("terraform asks for get, store or forget, and names a host")
+        raise ArgumentValueError("invalid Terraform request: expected get, store or forget, followed by a host")
     try:
         said: Any = json.loads(data)
         token = said["token"]
     except (ValueError, KeyError, TypeError):
         token = None
     if not isinstance(token, str) or not token or len(said) > 1:
-        raise ArgumentValueError("terraform did not pass a token")
+        raise ArgumentValueError("invalid Terraform request: expected a JSON object with only a token")
     return Question("terraform", "store", (host,), value=Secret(token))
 
 

@@ -68,14 +68,17 @@ class Agent:
         self, paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str
     ) -> ToolChange:
         if places:
-            raise ArgumentValueError(f"{self._name} uses the secrets of this project", hint="name no place")
+            raise ArgumentValueError(
+                f"{self._name} is set up for the whole project, not for individual hosts",
+                hint=f"run `fw integrate {self._name}` without further arguments",
+            )
         path, text = paths[0], texts[0]
         is_toml = path.endswith(".toml")
         key = "mcp_servers" if is_toml else "mcpServers"
         document = _toml(text or "", path) if is_toml else json_object(text, path)
         servers = document.get(key, {})
         if not isinstance(servers, dict):
-            raise taken(path, f"its {key} has another form")
+            raise taken(path, f"`{key}` has an unexpected format")
         if _NAME in servers:
             _check_entry(servers[_NAME], path)
             return ToolChange(texts)
@@ -84,10 +87,10 @@ class Agent:
             try:
                 tomllib.loads(new)
             except tomllib.TOMLDecodeError:
-                raise taken(path, f"its servers are not written as [{key}.NAME]") from None
+                raise taken(path, f"servers are not defined as [{key}.NAME] tables") from None
         else:
             new = _with_server(text, document, key, _OF_CURSOR if self._name == "cursor" else _SERVER)
-        return ToolChange((new,), advice=f"start {self._name} again in this project, and let it use the new server")
+        return ToolChange((new,), advice=f"restart {self._name} in this project and approve the new MCP server")
 
     def calls(self, login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
         return ()  # no login leaves their files
@@ -109,7 +112,9 @@ def check_server(environment: Mapping[str, str]) -> Flow[None]:
         return
     hint = re.search(r"^hint: (run: [^\r\n]+|install [^\r\n]+)", finished.errors, re.MULTILINE)
     if finished.status == UnavailableError.exit_status and hint:
-        raise UnavailableError(f"the MCP server does not start: {program} lacks the extra `agents`", hint=hint[1])
+        raise UnavailableError(
+            f"the MCP server does not start: {program} was installed without the `agents` extra", hint=hint[1]
+        )
     raise PlatformError(
         f"the MCP server does not start: `{program} mcp` exited with status {finished.status}",
         hint="run `fw mcp` to see the reason",
@@ -121,16 +126,16 @@ def _check_entry(server: object, path: str) -> None:
     entry = server if isinstance(server, dict) else {}
     arguments = entry.get("args")
     if entry.get("command") != _SERVER["command"] or not isinstance(arguments, list) or "mcp" not in arguments:
-        raise taken(path, f"it has another server with the name {_NAME}")
+        raise taken(path, f"a different server named {_NAME} is already configured")
     if entry.get("enabled") is False:
-        raise taken(path, f"its server {_NAME} has `enabled = false`")
+        raise taken(path, f"the server {_NAME} has `enabled = false`")
 
 
 def _toml(text: str, path: str) -> dict[str, Any]:
     try:
         return tomllib.loads(text)
     except tomllib.TOMLDecodeError:
-        raise CorruptError(f"{path}: this is not TOML", hint="repair the file, then run this again") from None
+        raise CorruptError(f"{path} is not valid TOML", hint="fix the file, then try again") from None
 
 
 def _with_server(text: str | None, document: Mapping[str, Any], key: str, server: Mapping[str, Any]) -> str:

@@ -30,13 +30,13 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     if there := _LIST.search(text):
         said = [each.strip() for each in there[1].split(",") if each.strip()]
         if any(each.startswith(f"{label}@") and each != one for each in said for label, one in wanted.items()):
-            raise taken(paths[0], "it has passwords for vaults")
+            raise taken(paths[0], "another source of Ansible Vault passwords is already configured")
         more = [one for one in wanted.values() if one not in said]
         if more:
             text = f"{text[: there.start(1)]} {', '.join([*said, *more])}{text[there.end(1) :]}"
         return ToolChange((text,), entry=entry)
     if _OTHER.search(text):
-        raise taken(paths[0], "it has passwords for vaults")
+        raise taken(paths[0], "another source of Ansible Vault passwords is already configured")
     line = f"vault_identity_list = {', '.join(wanted.values())}"
     at = head(text, "defaults")
     after = appended(text, f"[defaults]\n{line}\n") if at is None else below(text, at, line)

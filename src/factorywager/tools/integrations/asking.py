@@ -68,7 +68,7 @@ class Asking:
             LockedError: the store opens only for a person.
             PlatformError: the tool did not get the login.
         """
-        call, why = calls[-1], f"{_shown(calls[-1])} cannot be started"
+        call, why = calls[-1], f"cannot start {_shown(calls[-1])}"
         for each in calls:
             if program := self._found(each):
                 call = each
@@ -79,7 +79,7 @@ class Asking:
                 try:
                     done = yield Run(Command(argv, environment, _NO_PROJECT), Deadline(self._patience), given=given)
                 except DeadlineError:
-                    why = f"{_shown(call)} did not answer within {self._patience:g} seconds"
+                    why = f"{_shown(call)} timed out after {self._patience:g} seconds"
                     break
                 except PlatformError as error:
                     why = str(error)
@@ -92,15 +92,15 @@ class Asking:
                     why = _reason(done, login, call)
                     break
         if (yield from self._is_locked(login)):
-            step = "factorywager vault unlock" if sys.platform == "linux" else "factorywager vault rekey --mode sealed"
+            step = "fw vault unlock" if sys.platform == "linux" else "fw vault rekey --mode sealed"
             raise LockedError(
-                f"{self._tool} cannot be asked for {said(login)}, because the store opens only for a person; "
-                "nothing was changed",
-                hint=f"run `{step}` if it is the vault, then run this again",
+                f"cannot verify that {self._tool} can read {said(login)}, because the store must be unlocked "
+                f"interactively; nothing was changed",
+                hint=f"unlock the store (for the vault, run `{step}`), then try again",
             )
         raise PlatformError(
-            f"{self._tool} did not get {said(login)} from the store, so nothing was changed: {why}",
-            hint=call.hint or "correct that, then run this again; `fw doctor` examines the store",
+            f"{self._tool} could not get {said(login)} from the store, so nothing was changed: {why}",
+            hint=call.hint or "fix the problem and try again; run `fw doctor` to check the store",
         )
 
     def _found(self, call: LoginCall) -> str | None:
@@ -155,6 +155,6 @@ def _reason(done: Finished, login: ToolLogin, call: LoginCall) -> str:
         told = found[1]
     if not told or login.value in told:
         if call.checks:
-            return f"`{_shown(call)}` does not show what its file has now"
-        return f"it answered without this login (exit status {done.status})"
+            return f"`{_shown(call)}` does not show the updated configuration"
+        return f"it did not return the expected credentials (exit status {done.status})"
     return told

@@ -45,7 +45,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     entry = None
     for profile in places or _profiles(texts):
         if not _PROFILE.fullmatch(profile):
-            raise ArgumentValueError("expected the name of a profile")
+            raise ArgumentValueError("invalid AWS profile name")
         section = "default" if profile == "default" else f"profile {profile}"
         process = f"credential_process = {_quoted(program)}{_ASKS}{_quoted(profile)}"
         if process in map(str.strip, _lines(config, section)):
@@ -54,7 +54,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         merged = (_lines(config, section) + _lines(config, f"profile {profile}"), _lines(credentials, profile))
         for path, lines in zip(paths, merged, strict=True):
             if any(_key(line) in _OTHERS for line in lines):
-                raise taken(path, f"the profile {profile} has another source of credentials")
+                raise taken(path, f"profile {profile} already gets its credentials from another source")
         credentials, found = _without_keys(credentials, profile)
         if not found:
             config, found = _without_keys(config, section)

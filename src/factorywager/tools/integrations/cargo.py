@@ -30,21 +30,23 @@ def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence
 
 def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
     if places:
-        raise ArgumentValueError("cargo asks one provider for all registries", hint="name none")
+        raise ArgumentValueError(
+            "cargo is set up for all registries at once", hint="run `fw integrate cargo` without further arguments"
+        )
     text = texts[0] or ""
     before = _read(text, paths[0])
     kept, values = _without_tokens(texts[1], paths[1], before)
     providers = before.get("registry", {}).get(_KEY)
     tables = {"crates.io": before.get("registry", {}), **before.get("registries", {})}
     warnings = [
-        f"cargo does not ask the store for {name}; to change that, remove its {_PROVIDER} from {paths[0]}"
+        f"cargo will not use the store for {name}; to change that, remove its {_PROVIDER} from {paths[0]}"
         for name, table in tables.items()
         if isinstance(table, dict) and _PROVIDER in table and PROGRAM not in str(table[_PROVIDER])
     ]
     if providers is not None:
         if any(PROGRAM in str(each) for each in providers):
             return ToolChange((texts[0], kept), values, warnings=warnings)
-        raise taken(paths[0], f"it has {_KEY}")
+        raise taken(paths[0], f"{_KEY} is already set")
     # by its path, as an editor that the desktop has started has a PATH without it
     provider = program if _PATH.fullmatch(program) else PROGRAM
     line = f'{_KEY} = ["cargo:token", "{provider}"]'
@@ -53,11 +55,11 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         lines = text.splitlines()
         head = next((at for at, line in enumerate(lines) if line.split("#")[0].strip() == "[registry]"), None)
         if head is None:
-            raise taken(paths[0], "its registry is not written as [registry]")
+            raise taken(paths[0], "`registry` is not defined as a [registry] table")
         after = below(text, head, line)
     wanted = before | {"registry": before.get("registry", {}) | {_KEY: ["cargo:token", provider]}}
     if _read(after, paths[0]) != wanted:
-        raise taken(paths[0], "its registry is not written as [registry]")
+        raise taken(paths[0], "`registry` is not defined as a [registry] table")
     return ToolChange((after, kept), values, warnings=warnings)
 
 
@@ -97,4 +99,4 @@ def _read(text: str, path: str) -> dict[str, Any]:
     try:
         return tomllib.loads(text)
     except tomllib.TOMLDecodeError:
-        raise CorruptError(f"{path}: this is not TOML", hint="repair the file, then run this again") from None
+        raise CorruptError(f"{path} is not valid TOML", hint="fix the file, then try again") from None

@@ -67,9 +67,9 @@ def starter(path: str, text: str | None, program: str, beginning: str = ALONE) -
         from ...transports.files.reading import FileKind
 
         # an installer's launcher has the path of its Python, so it works under any name and in any directory
-        launcher = read_if_there(os.path.realpath(program), FileKind("a program", 16 << 20))
+        launcher = read_if_there(os.path.realpath(program), FileKind("an executable", 16 << 20))
         if not is_executable(launcher):
-            raise NotFoundError(f"{path}: there is no such program", hint=f"copy {program} there, then run this again")
+            raise NotFoundError(f"executable not found: {path}", hint=f"copy {program} to that path, then try again")
         return (launcher or b"").decode("utf-8", "surrogateescape")
     return text
 
@@ -113,7 +113,7 @@ def json_object(text: str | None, path: str) -> dict[str, Any]:
     except ValueError:
         document = None
     if not isinstance(document, dict):
-        raise CorruptError(f"{path}: this is not a JSON object", hint="repair the file, then run this again")
+        raise CorruptError(f"{path} does not contain a valid JSON object", hint="fix the file, then try again")
     return document
 
 
@@ -128,9 +128,7 @@ def written_json(document: Mapping[str, Any], like: str | None) -> str:
 
 def taken(path: str, what: str) -> ConflictError:
     """The error for a file that has a different arrangement in the place of ours."""
-    return ConflictError(
-        f"{path}: {what}, and was not changed", hint="remove that if the store shall be asked, then run this again"
-    )
+    return ConflictError(f"cannot update {path}: {what}", hint="change or remove that setting, then try again")
 
 
 class ToolLogin(NamedTuple):

@@ -67,8 +67,8 @@ def taken_back(present: bytes | None, before: bytes | None, after: bytes, path: 
         back_to = None if len(places) > 1 else _json_back(present, before, after) or _hunks_back(now, old, new)
         if back_to is None:
             raise ConflictError(
-                f"{path} has been changed since, and was left as it is",
-                hint="take out what names factorywager yourself",
+                f"cannot restore {path}: it has been edited since `fw integrate` changed it",
+                hint="remove the lines that mention factorywager by hand",
             )
         return back_to
     return b"".join([*now[: places[0]], *gone, *now[places[0] + len(come) :]])

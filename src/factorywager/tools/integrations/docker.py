@@ -32,7 +32,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     own = [key for key in logins if _host(key) not in elsewhere]
     for registry in dict.fromkeys(map(_host, chosen or own or logins or (_HUB,))):
         if helpers.get(registry, _OWN) != _OWN:
-            raise taken(paths[0], f"{registry} has the helper {helpers[registry]}")
+            raise taken(paths[0], f"{registry} already uses the credential helper {helpers[registry]}")
         if registry in elsewhere:
             raise _kept(paths[0], document["credsStore"], registry)
         helpers[registry] = _OWN
@@ -47,8 +47,8 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     # It can have logins that the file does not list, as Docker Desktop's has.
     if added and document.get("credsStore") not in (None, "", _OWN):
         advice = (
-            f"docker no longer asks {document['credsStore']} (credsStore) for {', '.join(added)}. If you were logged "
-            "in there, run `docker login` again for each. To go back, run `fw integrate docker --undo`"
+            f"docker no longer uses {document['credsStore']} (credsStore) for {', '.join(added)}. If you were "
+            f"logged in, run `docker login` again for each registry. To undo this, run `fw integrate docker --undo`"
         )
     document["credHelpers"] = helpers
     return ToolChange((written_json(document, texts[0]),), values, advice=advice)
@@ -79,8 +79,8 @@ def _in_another_store(document: dict[str, Any], logins: dict[str, Any], helpers:
 
 
 def _kept(path: str, store: str, registry: str) -> ConflictError:
-    error = taken(path, f"the helper {store} has the login for {registry}")
-    error.hint = f"`docker logout {registry}`, then run this again, and `docker login {registry}` stores it anew"
+    error = taken(path, f"the credentials for {registry} are in the credential helper {store}")
+    error.hint = f"run `docker logout {registry}`, repeat this command, then run `docker login {registry}`"
     return error
 
 

@@ -22,7 +22,7 @@ from .difference import shown, taken_back
 if TYPE_CHECKING:
     from ..interfaces import Integrable, Layered
 
-CONFIGURATION: Final = FileKind("a configuration", 16 << 20, Failures(hints={ConflictError: "run this again"}))
+CONFIGURATION: Final = FileKind("a configuration file", 16 << 20, Failures(hints={ConflictError: "try again"}))
 
 
 class Changed(NamedTuple):
@@ -35,7 +35,7 @@ class Changed(NamedTuple):
     def difference(self, *, back: bool = False) -> list[str]:
         """See `difference.shown`; of a change that is taken ``back``, the values that return are hidden."""
         if is_executable(self.after or self.before):
-            return [f"{'+' if self.after else '-'} (a copy of factorywager's program)"]
+            return [f"{'+' if self.after else '-'} (a copy of the FactoryWager launcher)"]
         before, after = ((text or b"").decode("utf-8", "replace") for text in (self.before, self.after))
         return shown(after, before, "+-") if back else shown(before, after)
 
@@ -104,8 +104,8 @@ def startable(program: str, environment: Mapping[str, str]) -> str:
         from ...model.installation import for_every_program
 
         raise PlatformError(
-            f"{program} is in no directory of PATH, so no other program can start it",
-            hint=f"{for_every_program()}; then run this again",
+            f"{program} is not in PATH, so other tools cannot start it",
+            hint=f"{for_every_program()}; then try again",
         ) from None
 
 
@@ -117,5 +117,5 @@ def tool_paths(tool: str, environment: Mapping[str, str] = os.environ, root: str
     """
     home = root or user_home()
     if home is None:
-        raise UnavailableError("this user has no home directory")
+        raise UnavailableError("no home directory found")
     return [os.path.realpath(path) for path in registry.integration(tool).paths(environment, home, os.path.lexists)]

@@ -28,8 +28,8 @@ _USER: Final = re.compile(r"^\s*username\s*=", re.MULTILINE | re.IGNORECASE)
 _NEEDS_QUOTES: Final = re.compile(r"[#;]|^\s|\s$")
 _URL: Final = re.compile(r'[a-z][a-z0-9+.-]*://[^\s"\\]+')
 _NO_GIT: Final = (
-    "git is not in PATH, so its other credential helpers could not be listed. git no longer asks any that it had; "
-    "to go back, run `fw integrate git --undo`"
+    "git is not in PATH, so its other credential helpers could not be listed. Any that were configured "
+    "are now disabled. To undo this, run `fw integrate git --undo`"
 )
 
 
@@ -59,7 +59,7 @@ def plan_change(
     environment: Mapping[str, str],
 ) -> Flow[ToolChange]:
     if (texts[0] or "").rstrip("\r\n").endswith("\\"):
-        raise taken(paths[0], "its last line is not finished")
+        raise taken(paths[0], "the last line ends with a backslash")
     return change(paths, texts, places, program, (yield from read_config(environment)))
 
 
@@ -90,8 +90,8 @@ def change(
     disabled = git_helpers.find_disabled(known, added)
     for each in disabled:
         if each.origin == paths[0] and each.value.startswith("store ") and not is_default_store(each, paths):
-            error = taken(paths[0], f"git has logins in a file of its own (helper = {each.value})")
-            error.hint = f"move the lines of that file to {paths[1]}, and take out that helper, then run this again"
+            error = taken(paths[0], f"git keeps credentials in a custom file (helper = {each.value})")
+            error.hint = f"move that file's lines to {paths[1]}, remove the helper setting, then try again"
             raise error
     values: dict[str, str] = {}
     left = [_without_logins(each, urls, stay, values, _asks_by_path(known)) for each in kept]
@@ -197,5 +197,5 @@ def _without_logins(
 def _url(place: str) -> str:
     url = place.rstrip("/") if "://" in place else f"https://{place}"
     if not _URL.fullmatch(url):
-        raise ArgumentValueError("expected the URL of a host, such as https://example.com")
+        raise ArgumentValueError("expected a host or URL, such as https://example.com")
     return url

@@ -84,7 +84,7 @@ def _list_settings(git: str, environment: Mapping[str, str], *options: str) -> F
     if done.status != 0 and (done.status != _NO_MATCH or done.complaint):
         raise PlatformError(
             f"cannot read git's configuration: {done.complaint or f'exit status {done.status}'}",
-            hint="fix what `git config --list` reports, then run this again",
+            hint="fix the error that `git config --list` reports, then try again",
         )
     fields = done.output.decode("utf-8", "surrogateescape").split("\0")
     settings = []

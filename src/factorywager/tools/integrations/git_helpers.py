@@ -62,9 +62,9 @@ def describe_disabled(helpers: Sequence[GitSetting]) -> str:
     values = {each.value for each in helpers}
     value = helpers[0].value if len(values) == 1 and _UNQUOTED.fullmatch(helpers[0].value) else "HELPER"
     return (
-        f"git no longer asks {_describe(helpers)}, and will prompt for logins that are only there. To copy a login to "
-        f"the store, fetch or push once with the old helper: `git -c credential.helper={value} push`. To go back, run "
-        "`fw integrate git --undo`"
+        f"git no longer uses {_describe(helpers)}, and will prompt for credentials that are only saved there. To "
+        f"copy them to the store, fetch or push once with the old helper: `git -c credential.helper={value} push`. To "
+        f"undo this, run `fw integrate git --undo`"
     )
 
 
@@ -86,10 +86,10 @@ def find_overrides(config: GitConfig, added: Sequence[GitSetting] = ()) -> list[
                 continue  # a host that keeps its own helper
             asked = _describe(others) or "no helper"
             fix = f"remove the empty credential.helper from {_describe_origin(reset)}"
-            found.append((f"git asks {asked} instead of the store{f' for {reset.url}' if reset.url else ''}", fix))
+            found.append((f"git uses {asked} instead of the store{f' for {reset.url}' if reset.url else ''}", fix))
         else:
             for each in others:
-                warning = f"git also asks {_describe([each])}, and stores there what it learns"
+                warning = f"git also uses {_describe([each])} and saves credentials there"
                 found.append((warning, f"remove that helper from {_describe_origin(each)}"))
     return list(dict.fromkeys(found))
 

@@ -18,7 +18,7 @@ from .windows import use_slashes
 PROGRAM: Final = "factorywager"
 
 _PATIENCE: Final = 30_000  # milliseconds; google-auth allows from 5 to 120 seconds
-_ADVICE: Final = "google-auth starts it only where GOOGLE_EXTERNAL_ACCOUNT_ALLOW_EXECUTABLES=1 is set"
+_ADVICE: Final = "set GOOGLE_EXTERNAL_ACCOUNT_ALLOW_EXECUTABLES=1, or google-auth will not run the credential helper"
 
 
 def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence[str]:
@@ -30,13 +30,17 @@ def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence
 
 def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
     if len(places) > 1:
-        raise ArgumentValueError("an external account has one token", hint="give one name")
+        raise ArgumentValueError("an external account uses only one token", hint="specify a single name")
     if texts[0] is None:
-        raise NotFoundError(f"{paths[0]}: there is no such file", hint="`gcloud iam workload-identity-pools` makes it")
+        raise NotFoundError(
+            f"file not found: {paths[0]}", hint="create it with `gcloud iam workload-identity-pools create-cred-config`"
+        )
     document = json_object(texts[0], paths[0])
     if document.get("type") != "external_account":
-        error = taken(paths[0], f"google-auth asks no program for an account of the type {document.get('type')}")
-        error.hint = "declare the file in factorywager.toml (`as`), and `fw run` gives it to programs in memory"
+        error = taken(
+            paths[0], f"google-auth does not support credential helpers for accounts of type {document.get('type')}"
+        )
+        error.hint = "declare the file with `as` in factorywager.toml, so that `fw run` passes it as an in-memory file"
         raise error
     name = places[0] if places else "default"
     command = f"{shlex.quote(use_slashes(program))} helper google {shlex.quote(name)}"

@@ -49,7 +49,7 @@ class IntegratedFile(NamedTuple):
     new: bool
 
 
-FORMAT: Final = StoredFormat("the record of an integration", 1)
+FORMAT: Final = StoredFormat("an integration record", 1)
 INTEGRATIONS: Final = Room(
     "integrations",
     "integration",
@@ -124,8 +124,9 @@ class Integrations:
         program = startable(module.PROGRAM, self._environment)
         if not isinstance((yield from self._operations.serving(self._operations.terms())), Lasting):
             raise ArgumentValueError(
-                f"what is in the {self._operations.name} store is lost when this process ends, so no tool could ask it",
-                hint="choose another store (FACTORYWAGER_STORE)",
+                f"other tools cannot use the {self._operations.name} store: its contents are lost when this process "
+                f"exits",
+                hint="choose another store with FACTORYWAGER_STORE",
             )
         rehearsing = self._operations.caller.rehearsing
         if not rehearsing:
@@ -180,8 +181,8 @@ class Integrations:
                 journals = [each for each in journals if each.items[0].path in paths]
             if not journals:
                 raise NotFoundError(
-                    f"there is nothing to take back: factorywager did not set up {tool} with this store",
-                    hint="name the store that it was set up with (FACTORYWAGER_STORE)",
+                    f"nothing to undo: {tool} was not set up with this store",
+                    hint="if you set it up with another store, select that store with FACTORYWAGER_STORE",
                 )
             back: list[tuple[Journal[IntegratedFile], list[Changed]]] = []
             files: dict[str, bytes | None] = {}
@@ -239,9 +240,9 @@ class Integrations:
     def _differs(self, ref: Ref) -> StoreError:
         return self._operations.error(
             ConflictError,
-            "the store and the tool's file have different values: nothing was changed",
+            "the stored value differs from the one in the tool's file; nothing was changed",
             ref,
-            hint="delete the entry, or take the value out of the file, then run this again",
+            hint="delete the stored secret or remove the value from the file, then try again",
         )
 
     def _move(

@@ -45,7 +45,7 @@ def command(path: str, text: str | None, program: str) -> str:
     if text is None or text.startswith(SHARED):
         return starter(path, text, program, SHARED)
     if "factorywager" not in text:
-        raise taken(path, "it is another program's answer to pip and uv")
+        raise taken(path, "another `keyring` command is already installed there")
     return text
 
 
@@ -54,7 +54,7 @@ def find_override(tool: str, environment: Mapping[str, str]) -> list[str]:
     variable = f"{tool.upper()}_KEYRING_PROVIDER"
     if environment.get(variable, "") in ("", "subprocess"):
         return []
-    return [f"{tool} does not ask the store while {variable}={environment[variable]} is set; to change that, unset it"]
+    return [f"{tool} will not use the store while {variable}={environment[variable]} is set; unset it to change that"]
 
 
 def without_passwords(
@@ -77,8 +77,8 @@ def without_passwords(
         comment = _COMMENT.search(line)
         said = line[: comment.start()] if comment else line
         if _REFERENCE.search(said):
-            error = taken(path, "it has a reference in the place of a URL")
-            error.hint = f"run `fw migrate --undo {quote_argument(path)}`, then this again"
+            error = taken(path, "it contains an fw:// reference instead of a URL")
+            error.hint = f"run `fw migrate --undo {quote_argument(path)}`, then try again"
             raise error
         for scheme, user, password, host, rest in _LOGIN.findall(said):
             found.setdefault((host, unquote(user)), {})[asked(f"{scheme}{host}{rest}")] = unquote(password)

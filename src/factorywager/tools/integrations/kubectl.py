@@ -55,21 +55,23 @@ def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence
 def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
     if all(text is None for text in texts):
         raise NotFoundError(
-            f"{paths[0]}: there is no such file", hint="`kubectl config set-credentials NAME` makes it, with a user"
+            f"file not found: {paths[0]}", hint="run `kubectl config set-credentials NAME` to create it with a user"
         )
     found: dict[str, tuple[int, re.Match[str]]] = {}
     for at, text in enumerate(texts):
         for match in _users(text or ""):
             found.setdefault(match[2].strip("\"'"), (at, match))  # as kubectl: the first file's user counts
     if not found:
-        error = taken(paths[0], "it has no user in the form in which kubectl writes it")
-        error.hint = "put what `kubectl config view --raw` prints in its place, then run this again"
+        error = taken(paths[0], "no users found in kubectl's standard layout")
+        error.hint = "replace the file with the output of `kubectl config view --raw`, then try again"
         raise error
     values: dict[str, str] = {}
     written, entry = list(texts), None
     for name in places or found:
         if name not in found:
-            raise NotFoundError(f"{paths[0]}: there is no user {name}", hint="`kubectl config get-users` lists them")
+            raise NotFoundError(
+                f"no user named {name} in {paths[0]}", hint="run `kubectl config get-users` to list the users"
+            )
         at, user = found[name]
         indent, _, block = user.groups()
         said = _said(block)
@@ -78,7 +80,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
             continue
         if not said.keys() <= set(_PLAIN):
             if places:
-                raise taken(paths[at], f"the user {name} has another kind of credential")
+                raise taken(paths[at], f"user {name} uses an unsupported kind of credentials")
             continue
         if said:
             values[entry_name("kubectl", name)] = _value(said)
@@ -89,7 +91,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         before, _, after = (written[at] or "").partition(user[0])
         written[at] = f"{before}{head}\n{plugin}{after}"
     if written == list(texts) and not any(_ASKS in (text or "") for text in texts):
-        raise taken(paths[0], "no user has a token or a key in it")
+        raise taken(paths[0], "no user has an embedded token or key")
     return ToolChange(written, values, entry)
 
 

@@ -56,7 +56,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
             values[_entry(place, key)] = value_of(value)
         elif not _NAMED.fullmatch(value):
             if chosen:
-                raise taken(paths[1], f"{place} has a variable")
+                raise taken(paths[1], f"the credentials for {place} already come from an environment variable")
             return found[0]
         there[place, key] = True
         return f"; `fw run` has //{place}/:{key}"
@@ -68,9 +68,9 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     for place, key in [*there, *((place, "_authToken") for place in missing)]:
         listed = appended(listed, f"//{place}/:{key}={_reference(place, key)}\n")
     advice = (
-        "for that, start it as `fw run npm …` where it needs a token: npm itself asks no program. Yarn 1, "
-        "and outside of Linux pnpm before 11, read the same file and have no token now: `fw integrate npm "
-        "--undo` returns it"
+        "npm does not support credential helpers, so run it as `fw run npm …` whenever it needs a token. Yarn 1 "
+        "reads the same file and no longer has a token; the same goes for pnpm before 11, except on Linux. To undo "
+        "this, run `fw integrate npm --undo`"
     )
     return ToolChange((listed, text), values, _entry(missing[-1], "_authToken") if missing else None, advice=advice)
 

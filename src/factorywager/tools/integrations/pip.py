@@ -38,12 +38,12 @@ print((provider.get_auth_info(*sys.argv[1:]) or ("", ""))[1])
 _NO_PIP: Final = (3, 9009)  # the second is that of Windows' python3.exe, which only points to the Microsoft Store
 _PYTHONS: Final = ("python3", "python")  # the first of the path has the pip of the path
 _HINT: Final = (
-    "update pip if it is older than 23.1; install factorywager outside of this environment (`uv tool install`), or "
-    "add ~/.local/bin to PATH; then run this again"
+    "update pip if it is older than 23.1; install FactoryWager outside this environment (`uv tool "
+    "install`) or add ~/.local/bin to PATH; then try again"
 )
 _ADVICE: Final = (
-    "pip no longer asks the Python package keyring or its plug-ins in environments that have it. To copy a password "
-    "from there, run `factorywager-keyring set HOST USER`. To go back, run `fw integrate pip --undo`"
+    "pip no longer uses the Python `keyring` package or its plugins. To copy a password from there, run "
+    "`factorywager-keyring set HOST USER`. To undo this, run `fw integrate pip --undo`"
 )
 _OTHER: Final = re.compile(r"^keyring[-_]provider\s*[=:]\s*(.*?)\s*$", re.MULTILINE)
 
@@ -76,13 +76,15 @@ def plan_change(
 
 def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
     if places:
-        raise ArgumentValueError("pip asks one program for all indexes", hint="name none")
+        raise ArgumentValueError(
+            "pip is set up for all indexes at once", hint="run `fw integrate pip` without further arguments"
+        )
     # `_get_index_url` of pip ends each URL with a slash
     text, passwords = keyring.without_passwords(paths[0], texts[0], lambda url: f"{url.rstrip('/')}/")
     advice = None if _OTHER.search(text) else _ADVICE
     if found := _OTHER.search(text):
         if found[1] != "subprocess":
-            raise taken(paths[0], f"its keyring-provider is {found[1]}")
+            raise taken(paths[0], f"keyring-provider is already set to {found[1]}")
         if _MARK not in text:
             text = text[: found.start()] + _MARK + text[found.start() :]
     elif (at := head(text, "global")) is not None:

@@ -21,9 +21,7 @@ from .windows import shorten_directory, use_slashes
 PROGRAM: Final = npm.PROGRAM
 
 _TOKEN: Final = re.compile(r"^//(\S+?)/?:_authToken[ \t]*=[ \t]*(\S.*?)[ \t\r]*(?:\n|\Z)", re.MULTILINE)
-_HINT: Final = (
-    "update pnpm to 11.13 or later; or let `fw integrate npm` move the token, and start pnpm as `fw run pnpm …`"
-)
+_HINT: Final = "update pnpm to 11.13 or later, or run `fw integrate npm` and start pnpm with `fw run pnpm …`"
 _HELPER: Final = re.compile(r"^//(\S+?)/?:tokenHelper[ \t]*=[ \t]*(\S.*?)[ \t\r]*$", re.MULTILINE)
 
 
@@ -43,7 +41,10 @@ def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence
 def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
     program = use_slashes(shorten_directory(program) if " " in program else program)
     if " " in program:
-        raise ArgumentValueError("pnpm takes no program whose path has a space", hint="install factorywager elsewhere")
+        raise ArgumentValueError(
+            "pnpm cannot run a token helper whose path contains a space",
+            hint="install FactoryWager in a directory without spaces",
+        )
     own, listed, shared = (text or "" for text in texts)
     chosen = [npm.registry(place) for place in places]
     there = [*(place for text in (own, shared) for place, _ in _TOKEN.findall(text)), *npm.moved_places(listed)]
@@ -61,7 +62,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     for place in wanted:
         line = f"{program} helper pnpm {place}"
         if helpers.get(place, line) != line:
-            raise taken(paths[0], f"{place} has the helper {helpers[place]}")
+            raise taken(paths[0], f"{place} already uses the token helper {helpers[place]}")
         own = appended(own, f"//{place}/:tokenHelper={line}\n")
     kept = [place for place, value in _TOKEN.findall(shared) if place in wanted and "${" not in value]
     of_npm = texts[1:]

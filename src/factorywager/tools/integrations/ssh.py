@@ -29,8 +29,8 @@ _BLOCK: Final = (
 )
 _PLAIN_ON_WINDOWS: Final = re.compile(r"[\w:/.~@+-]+")  # the same for cmd.exe
 _WINDOWS_ADVICE: Final = (
-    "ssh needs a running agent. Windows has one, the service ssh-agent, which is disabled by default and keeps a key "
-    "until `ssh-add -d` removes it"
+    "ssh needs a running agent. The Windows ssh-agent service is disabled by default, and keeps "
+    "a key until you remove it with `ssh-add -d`"
 )
 
 
@@ -45,7 +45,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     if not keys:
         keys = [path.removesuffix(".pub") for path, key in zip(paths[1:], public, strict=True) if key is not None]
     if not keys:
-        raise NotFoundError("there is no key that ssh tries by itself", hint="name the file of a key")
+        raise NotFoundError("no default ssh key found in ~/.ssh", hint="specify the key file: `fw integrate ssh PATH`")
     if is_windows_path(program):
         for key in keys:
             text = appended(text, _build_windows_line(program, key))
@@ -53,7 +53,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     for each in (program, *keys):
         if not _PLAIN.fullmatch(each):
             raise ArgumentValueError(
-                f"{each}: ssh's configuration takes only an absolute path without spaces and quotation marks"
+                f"cannot use {each} in the ssh configuration: expected an absolute path without spaces or quotes"
             )
     for key in keys:
         text = appended(text, _BLOCK.format(key=key, program=program))
@@ -62,14 +62,16 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
 
 def _build_windows_line(program: str, key: str) -> str:
     if not is_windows_path(key):
-        raise ArgumentValueError(f"{key}: expected the absolute path of a key", hint="begin it with the drive letter")
+        raise ArgumentValueError(
+            f"{key}: expected the absolute path of a key", hint="start the path with a drive letter"
+        )
     command = use_slashes(program)
     if not _PLAIN_ON_WINDOWS.fullmatch(command):
         command = use_slashes(shorten_directory(program))
     if not _PLAIN_ON_WINDOWS.fullmatch(command):  # by its name, cmd.exe would look for it in the current directory
         raise ArgumentValueError(
-            f"{program}: ssh cannot start a path with spaces or punctuation, and this one has no short (8.3) name",
-            hint="install factorywager in a directory such as C:\\tools, then run this again",
+            f"ssh cannot run {program}: the path contains spaces or punctuation and has no short (8.3) name",
+            hint="install FactoryWager in a directory such as C:\\tools, then try again",
         )
     return f'Match exec "{command} {ssh_agent.ADD_KEY} {ssh_agent.encode_path(spell_key(key))}"\n'
 

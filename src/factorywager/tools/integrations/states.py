@@ -66,18 +66,20 @@ def remarks(tool: str, environment: Mapping[str, str] = os.environ) -> Flow[Sequ
         change = None
     if change and (number := len(change.values) + len(change.passwords)):
         held = [path for path, old, new in zip(paths, texts, change.texts, strict=True) if old and old != new]
-        still = "still has" if len(held) == 1 else "still have"
-        hint = f"`fw integrate {tool}` moves what is there to the store"
-        found.append((f"{', '.join(held)} {still} {number} in plain text", hint))
+        still = "still contains" if len(held) == 1 else "still contain"
+        hint = f"run `fw integrate {tool}` to move {'it' if number == 1 else 'them'} to the store"
+        found.append((f"{', '.join(held)} {still} {number} plaintext {'secret' if number == 1 else 'secrets'}", hint))
     for path, text in zip(paths, texts, strict=True):
         started = _STARTED.search(text or "")
         if started and not os.path.exists(started[1]):
-            found.append((f"{path} starts {started[1]}, which is gone", f"`fw integrate {tool}` renews it"))
+            found.append(
+                (f"{path} runs {started[1]}, which no longer exists", f"run `fw integrate {tool}` to update it")
+            )
         named = re.findall(rf"(?<![^\s'\"=@])/[^\s'\"=@]*/{module.PROGRAM}(?![\w./-])", "" if started else text or "")
         for each in dict.fromkeys(named):
             if not os.path.exists(each):
-                hint = f"`fw integrate {tool} --undo` takes that back; then set it up again"
-                found.append((f"{path} starts {each}, which is gone", hint))
+                hint = f"run `fw integrate {tool} --undo`, then `fw integrate {tool}`"
+                found.append((f"{path} runs {each}, which no longer exists", hint))
     if tool == "git" and (config := (yield from read_config(environment))):
         found += find_overrides(config)
     return found

@@ -63,19 +63,21 @@ def plan_change(
         directory = glob.escape(os.path.dirname(paths[2]))
         for path in (*glob.glob(f"{directory}/*.tfrc"), *glob.glob(f"{directory}/*.tfrc.json")):
             if _HELPER.search(read_if_there(path, CONFIGURATION) or b""):
-                raise taken(path, "it has another credentials helper")
+                raise taken(path, "another credentials helper is already configured")
     return change(paths, texts, places, program)
 
 
 def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
     if places:
-        raise ArgumentValueError("terraform asks one helper for all hosts", hint="name none")
+        raise ArgumentValueError(
+            "terraform is set up for all hosts at once", hint="run `fw integrate terraform` without further arguments"
+        )
     (helper, tokens), configurations = texts[1:3], [texts[0], *texts[3:]]
     said = {host: token for text in reversed(configurations) for host, token in _TOKEN.findall(text or "")}
     text, *others = (each and _TOKEN.sub("", each) for each in configurations)
     for path, each in zip([paths[0], *paths[3:]], [text, *others], strict=True):
         if _BLOCK not in (each or "") and _OTHER.search(each or ""):
-            raise taken(path, "it has credentials, or a helper for them")
+            raise taken(path, "it has a `credentials` block that cannot be moved, or another credentials helper")
     document = json_object(tokens, paths[2])
     logins = {
         host: login["token"]

@@ -43,14 +43,16 @@ def plan_change(
 
 def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
     if places:
-        raise ArgumentValueError("uv asks one program for all indexes", hint="name none")
+        raise ArgumentValueError(
+            "uv is set up for all indexes at once", hint="run `fw integrate uv` without further arguments"
+        )
     text, passwords = keyring.without_passwords(paths[0], texts[0], str)
     try:
         said = tomllib.loads(text).get(_KEY)
     except tomllib.TOMLDecodeError:
-        raise CorruptError(f"{paths[0]}: this is not TOML", hint="repair the file, then run this again") from None
+        raise CorruptError(f"{paths[0]} is not valid TOML", hint="fix the file, then try again") from None
     if said not in (None, "subprocess"):
-        raise taken(paths[0], f"its {_KEY} is {said}")
+        raise taken(paths[0], f"{_KEY} is already set to {said}")
     if _MARK not in text:
         text = f"{_MARK}{'' if said else f'{_KEY} = {chr(34)}subprocess{chr(34)}{chr(10)}'}{text}"
     return ToolChange((text, keyring.command(paths[1], texts[1], program)), passwords=passwords)
