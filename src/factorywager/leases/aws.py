@@ -44,86 +44,87 @@ _REFUSALS: Final[tuple[tuple[str, type[FactoryWagerError], str, str], ...]] = (
     (
         "RequestExpired|RequestTimeTooSkewed|Signature expired|Signature not yet current",
         AuthenticationError,
-        "AWS gives no {what}, because this machine's clock is wrong",
+        "cannot create a {what}: this machine's clock is wrong",
         format_clock_advice(),
     ),
     (
         "^ExpiredToken",
         AuthenticationError,
-        "the login that asks for a {what} has expired",
+        "cannot create a {what}: your AWS credentials have expired",
         "{again}",
     ),
     (
         "^(InvalidClientTokenId|SignatureDoesNotMatch|IncompleteSignature|MissingAuthenticationToken)",
         AuthenticationError,
-        "AWS does not know the access key that asks for a {what}",
+        "cannot create a {what}: AWS does not recognize your access key",
         "{key}",
     ),
     (
         "^AccessDenied.* with session credentials",
         AccessDeniedError,
-        "your login is a session itself, which gets no other one without a role",
-        "name a `role`, or an entry with a long-lived access key: auth = {{ key = … }}",
+        "your AWS credentials are already temporary, so a new session requires a role",
+        "set `role` in the lease, or use a stored long-lived access key: auth = {{ key = … }}",
     ),
     (
         "^AccessDenied",
         AccessDeniedError,
-        "AWS does not allow a {what}",
-        "`aws iam get-role --role-name {name}` shows whom the role trusts; your policies must allow sts:AssumeRole",
+        "AWS denied permission to create a {what}",
+        "check the role's trust policy with `aws iam get-role --role-name {name}`, and that your own policies allow "
+        "sts:AssumeRole",
     ),
     (
         "role chaining",
         ArgumentValueError,
-        "a {what} lasts an hour at most if another role asks for it",
-        'set `duration = "1h"`, or less',
+        "a {what} is limited to one hour when it is requested by another role (role chaining)",
+        'set `duration` to "1h" or less',
     ),
     (
         "MaxSessionDuration",
         ArgumentValueError,
-        "the role does not allow a {what} to last so long",
-        "shorten `duration`: `aws iam get-role --role-name {name}` shows the role's MaxSessionDuration, in seconds",
+        "the requested duration exceeds the maximum for a {what}",
+        "shorten `duration`; run `aws iam get-role --role-name {name}` to see the role's MaxSessionDuration in seconds",
     ),
     (
         "'durationSeconds'",
         ArgumentValueError,
-        "AWS does not make a {what} of this duration",
-        "set `duration` to 15 minutes or more; a role allows 12 hours at most, and your own access key 36",
+        "invalid duration for a {what}",
+        "set `duration` to at least 15 minutes, and at most 12 hours with a role or 36 hours without one",
     ),
     (
         "ARN is invalid|'roleArn'",
         ArgumentValueError,
-        "{role} is not the ARN of a role",
-        "`aws iam get-role --role-name NAME --query Role.Arn` shows it",
+        "invalid role ARN: {role}",
+        "run `aws iam get-role --role-name NAME --query Role.Arn` to find the ARN",
     ),
     (
         "'externalId'",
         ArgumentValueError,
-        "AWS does not take this `external_id` for a {what}",
-        "ask the owner of the role for it",
+        "invalid `external_id` for a {what}",
+        "ask the role's owner for the external ID",
     ),
     (
         "'roleSessionName'",
         ArgumentValueError,
-        "AWS does not take this name for a {what}",
-        "correct AWS_ROLE_SESSION_NAME, or unset it",
+        "invalid session name for a {what}",
+        "fix or unset AWS_ROLE_SESSION_NAME",
     ),
     (
         "^(MalformedPolicyDocument|PackedPolicyTooLarge)|'policyArns",
         ArgumentValueError,
-        "AWS does not take these `policies` for a {what}",
-        "name up to ten of the role's account: `aws iam list-policies` shows their ARNs",
+        "invalid `policies` for a {what}",
+        "specify up to ten policies from the role's account; run `aws iam list-policies` to see their ARNs",
     ),
     (
         "^RegionDisabled",
         UnavailableError,
-        "this region gives no {what}",
-        "set AWS_REGION to another one, or have STS activated there",
+        "cannot create a {what}: STS is disabled in this region",
+        "set AWS_REGION to another region, or ask an administrator to activate STS in this one",
     ),
     (
         r"^\d+:",
         PlatformError,
-        "what answers for AWS gives no {what}",
-        "check AWS_ENDPOINT_URL_STS, and any proxy",
+        "cannot create a {what}: unexpected response from the AWS endpoint",
+        "check AWS_ENDPOINT_URL_STS and your proxy settings",
     ),
 )
 
@@ -156,19 +157,22 @@ class AwsLender(TimedLender):
         try:
             answer = yield from self._forms.ask(access, request, terms.deadline, repeats=True)
         except (DeadlineError, UnavailableError) as error:
-            error.message = f"AWS gave no {self._what}: {error.message}"
+            error.message = f"cannot create a {self._what}: {error.message}"
             raise
         if answer.kind:
             raise self._refused(answer)
         text = answer.body["text"]
         values = {name: element(text, member) for name, member in _NAMES.items()}
         if not all(values.values()):
-            raise CorruptError(f"the answer has no {self._what}", hint="check AWS_ENDPOINT_URL_STS, and any proxy")
+            raise CorruptError(
+                f"the response from AWS does not contain a {self._what}",
+                hint="check AWS_ENDPOINT_URL_STS and your proxy settings",
+            )
         return self._granted(values, min(self._seconds, _left(element(text, "Expiration"))))
 
     @property
     def _what(self) -> str:
-        return f"session of the role {self._name}" if self._role else "session of your access key"
+        return f"session for AWS role {self._name}" if self._role else "session for your AWS access key"
 
     def _access(self, terms: Terms) -> Flow[AwsAccess]:
         """The login that asks for the session."""
@@ -187,7 +191,7 @@ class AwsLender(TimedLender):
         if self._role is None:
             if external or policies:
                 raise ArgumentValueError(
-                    "`external_id` and `policies` are for the session of a role", hint="add `role`, or remove them"
+                    "`external_id` and `policies` require `role`", hint="add `role` to the lease, or remove those keys"
                 )
             return {"Action": "GetSessionToken", **duration}
         return {
@@ -205,15 +209,17 @@ class AwsLender(TimedLender):
             "what": self._what,
             "role": self._role,
             "name": self._name,
-            "key": "`aws sts get-caller-identity` shows whether it is valid",
+            "key": "run `aws sts get-caller-identity` to check your credentials",
             "again": "log in again, for example with `aws sso login`",
         }
         if self._is_stored:
-            words["key"] = words["again"] = "store a valid one in the entry that `auth` names"
+            words["key"] = words["again"] = "store a valid access key in the secret that `auth.key` refers to"
         for pattern, kind, message, hint in _REFUSALS:
             if re.search(pattern, said):
                 return kind(message.format_map(words), hint=hint.format_map(words))
-        return PlatformError(f"AWS refused a {self._what}", hint="CloudTrail shows the reason", native=answer.kind)
+        return PlatformError(
+            f"AWS rejected the request for a {self._what}", hint="look for the reason in CloudTrail", native=answer.kind
+        )
 
 
 def _session_name(environment: Mapping[str, str]) -> str:
@@ -240,4 +246,6 @@ def _left(moment: str) -> float:
     try:
         return (datetime.fromisoformat(moment) - datetime.now(UTC)).total_seconds()
     except (TypeError, ValueError):
-        raise CorruptError("AWS does not say when the session ends", hint="check AWS_ENDPOINT_URL_STS") from None
+        raise CorruptError(
+            "the response from AWS has no valid expiration time", hint="check AWS_ENDPOINT_URL_STS"
+        ) from None

@@ -46,21 +46,23 @@ class AzureLender(TimedLender):
         try:
             yield from super().revoke(key, terms)
         except UnrevokedError as error:
-            error.hint = "Azure alone decides how long its tokens are valid"
+            error.hint = "wait for the token to expire; Azure sets its lifetime"
             raise
 
     def _error(self, refusal: Refusal) -> FactoryWagerError:
         error: FactoryWagerError
         if not _NO_RESOURCE.isdisjoint((refusal.kind, refusal.code)):
             error = ArgumentValueError(
-                f"Azure does not know the resource {self._resource}, or your tenant does not use it",
-                hint="correct `resource` in the project's file, for example: https://management.azure.com",
+                f"Azure resource {self._resource} not found in your tenant",
+                hint="fix `resource` in factorywager.toml, for example https://management.azure.com",
             )
         elif refusal.code == _OUTDATED:
             what = "the client secret of AZURE_CLIENT_ID has expired"
-            error = AuthenticationError(what, hint="create a new one: `az ad app credential reset`", store=STORE)
+            error = AuthenticationError(
+                what, hint="create a new client secret with `az ad app credential reset`", store=STORE
+            )
         elif refusal.code and not refusal.kind:
-            what = "the login of `az` has expired, or does not suffice for this resource"
+            what = "your `az` session has expired, or is not sufficient for this resource"
             error = AuthenticationError(what, hint=f"run `az login --scope {self._resource}{_SCOPE}`", store=STORE)
         else:
             error = refused(refusal)

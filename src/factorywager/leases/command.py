@@ -58,7 +58,9 @@ class CommandLender:
         said = self._said("obtain", finished)
         values = said.get("values")
         if not isinstance(values, dict) or not all(isinstance(each, str) for each in values.values()):
-            raise CorruptError(f"{self._argv[0]} does not print the credentials", hint=_PAGE)
+            raise CorruptError(
+                f"{self._argv[0]} did not print credentials: expected a `values` object of strings", hint=_PAGE
+            )
         kept = Secret(dumps({**loads(key.reveal()), "values": values}))
         return Granted({name: Secret(text) for name, text in values.items()}, kept, self._seconds(said))
 
@@ -83,7 +85,7 @@ class CommandLender:
         except (ValueError, RecursionError):
             said = None
         if not isinstance(said, dict):
-            raise CorruptError(f"`{self._argv[0]} {verb}` does not print a JSON object", hint=_PAGE)
+            raise CorruptError(f"`{self._argv[0]} {verb}` did not print a JSON object", hint=_PAGE)
         return said
 
     def _seconds(self, said: Mapping[str, Any]) -> float | None:
@@ -91,10 +93,13 @@ class CommandLender:
         if found is None:
             return None
         if isinstance(found, bool) or not isinstance(found, int | float) or not found > 0:
-            raise CorruptError(f"{self._argv[0]} prints a duration that is not a number of seconds", hint=_PAGE)
+            raise CorruptError(
+                f"{self._argv[0]} printed an invalid duration: expected `seconds` to be a positive number", hint=_PAGE
+            )
         return float(found)
 
     def _failed(self, verb: str, status: int) -> PlatformError:
         return PlatformError(
-            f"`{self._argv[0]} {verb}` ended with status {status}", hint="run it by hand to see its error message"
+            f"`{self._argv[0]} {verb}` exited with status {status}",
+            hint="run the command yourself to see its error message",
         )

@@ -100,16 +100,25 @@ class GitHubLender(TimedLender):
     def begin(self, terms: Terms) -> Flow[Secret]:
         for name, example in (("app", "Iv23liExample"), ("account", "acme")):
             if not self._known.get(name):
-                raise ArgumentValueError(f"`{name}` is missing", hint=f'github = {{ {name} = "{example}" }}')
+                raise ArgumentValueError(
+                    f"the GitHub lease is missing `{name}`",
+                    hint=f'add it in factorywager.toml, for example: github = {{ {name} = "{example}" }}',
+                )
         for name in ("repositories", "permissions"):
             if name in self._known and not self._known[name]:
-                raise ArgumentValueError(f"`{name}` is empty", hint="leave it out for all that the app has")
+                raise ArgumentValueError(
+                    f"`{name}` is empty in the GitHub lease",
+                    hint=f"remove `{name}` to give the token all of the app's {name}",
+                )
         return (yield from super().begin(terms))
 
     def obtain(self, key: Secret, terms: Terms) -> Flow[Granted]:
         found = None if self._auth is None else (yield from self._auth("key", terms.deadline))
         if found is None:
-            raise ArgumentValueError("the source has no key of the app", hint='auth = { key = "store:github-app" }')
+            raise ArgumentValueError(
+                "the GitHub lease needs the app's private key",
+                hint='add it in factorywager.toml, for example: auth = { key = "store:github-app" }',
+            )
         try:
             signed = signed_in(self._known["app"], private_key(found), time.time())
         finally:
@@ -149,8 +158,9 @@ class GitHubLender(TimedLender):
             left = said - int(time.time())
             if left > 0:
                 raise UnrevokedError(
-                    f"its run was killed while GitHub answered: a token may be valid for {-(-left // 60)} min",
-                    hint="suspend the app's installation at GitHub to end it at once",
+                    f"`fw run` was killed while GitHub was issuing the token, which may stay valid for "
+                    f"{-(-left // 60)} min",
+                    hint="to revoke the token now, suspend the app's installation on GitHub",
                 )
             return
         while time.time() < said["at"] + _LASTS:
@@ -198,7 +208,7 @@ class GitHubLender(TimedLender):
         app, account = self._known.get("app"), self._known.get("account")
         if answer.wait is not None:
             return UnavailableError.for_now(
-                "GitHub accepts no more requests now", hint=f"try again in {-(-int(answer.wait) // 60)} min"
+                "GitHub's rate limit was exceeded", hint=f"try again in {-(-int(answer.wait) // 60)} min"
             )
         if answer.status == 401 and "claim ('" in answer.message:
             return AuthenticationError(
@@ -206,23 +216,28 @@ class GitHubLender(TimedLender):
                 hint=format_clock_advice(),
             )
         if "Integration" in answer.message:
-            return NotFoundError(f"GitHub knows no app {app}", hint="the app's page shows its client ID")
+            return NotFoundError(
+                f"GitHub App {app} not found", hint="check `app` against the client ID on the app's settings page"
+            )
         if answer.status == 401:
             return AuthenticationError(
-                f"the key is not one of the GitHub App {app}",
-                hint="the app's page shows its client ID, and makes new keys",
+                f"the private key does not belong to GitHub App {app}",
+                hint="check the client ID on the app's settings page, or generate a new private key there",
             )
         if answer.status == 404:
             return NotFoundError(
-                f"the GitHub App {app} is not installed on {account}",
-                hint="its page has `Install App`",
+                f"GitHub App {app} is not installed on {account}",
+                hint="choose `Install App` on the app's settings page",
             )
         if "suspended" in answer.message:
             return self._suspended()
         if answer.status >= 500:
-            return UnavailableError.for_now("GitHub is not available now", hint="www.githubstatus.com may say why")
+            return UnavailableError.for_now(
+                "GitHub is temporarily unavailable", hint="check www.githubstatus.com and try again later"
+            )
         return PlatformError(
-            f"GitHub refused the request with status {answer.status}", hint="check `server`, and any proxy"
+            f"GitHub rejected the request (HTTP {answer.status})",
+            hint="check `server` in factorywager.toml and your proxy settings",
         )
 
     def _beyond(self, answer: GitHubAnswer, has: Mapping[str, str]) -> StoreError:
@@ -230,25 +245,30 @@ class GitHubLender(TimedLender):
         app, account = self._known["app"], self._known["account"]
         if "repositor" in answer.message:
             return AccessDeniedError(
-                f"the GitHub App {app} is not installed on each of these: {', '.join(self._known['repositories'])}",
-                hint=f"add them to its installation on {account}; names are without the owner",
+                f"GitHub App {app} cannot access one or more of these repositories: "
+                f"{', '.join(self._known['repositories'])}",
+                hint=f"add the repositories to the app's installation on {account}, and list them without the owner "
+                f"prefix",
             )
         wanted = self._known.get("permissions", {})
         beyond = {name: level for name, level in wanted.items() if _level(level) > _level(has.get(name))} or wanted
         return AccessDeniedError(
-            f"the GitHub App {app} has no such permission on {account}: "
+            f"GitHub App {app} lacks these permissions on {account}: "
             + ", ".join(f"{name} = {level}" for name, level in beyond.items()),
-            hint=f"add it on the app's page, then accept it in the settings of {account}",
+            hint=f"add the permissions on the app's settings page, then approve them in the settings of {account}",
         )
 
     def _suspended(self) -> StoreError:
         return AccessDeniedError(
-            f"the GitHub App {self._known.get('app')} is suspended on {self._known.get('account')}",
-            hint="the settings of the account, or of the app, unsuspend it",
+            f"GitHub App {self._known.get('app')} is suspended on {self._known.get('account')}",
+            hint="unsuspend the installation in the account's or the app's settings",
         )
 
     def _odd(self) -> StoreError:
-        return CorruptError("the answer is not one of GitHub's", hint="check `server`, and any proxy")
+        return CorruptError(
+            "unexpected response from the GitHub API",
+            hint="check `server` in factorywager.toml and your proxy settings",
+        )
 
 
 def api_of(server: str) -> str:
@@ -283,10 +303,10 @@ def private_key(saved: Secret) -> RSAPrivateKey:
     except (ValueError, TypeError, UnsupportedAlgorithm):
         key = None
     if not isinstance(key, RSAPrivateKey):
-        command = redirect_input("factorywager set github-app", "NAME.private-key.pem")
+        command = redirect_input("fw set github-app", "NAME.private-key.pem")
         raise ArgumentValueError(
-            "`auth.key` does not lead to the private key of a GitHub App",
-            hint=f"store the file that the app's page gave you: `{command}`",
+            "`auth.key` does not refer to a GitHub App private key",
+            hint=f"store the key file that you downloaded from the app's settings page: `{command}`",
         )
     return key
 

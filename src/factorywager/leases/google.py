@@ -46,7 +46,7 @@ class _Identity:
         """No project is asked."""
 
     def access(self, terms: Terms) -> Flow[Access]:
-        url = origin(self._endpoint, 443, f"the endpoint {_SERVICE}", f"correct {_OWN_ENDPOINT}: https://HOST[:PORT]")
+        url = origin(self._endpoint, 443, f"the {_SERVICE} endpoint", f"set {_OWN_ENDPOINT} to https://HOST[:PORT]")
         return (yield from self._login.token(terms)).at(url)
 
 
@@ -57,8 +57,8 @@ class GoogleLender(TimedLender):
         self._account = str(means["account"])
         self._lifetime = int(means.get("duration", _HOUR))
         if not 0 < self._lifetime <= _LONGEST:
-            hint = "correct `duration` in the project's file"
-            raise ArgumentValueError("a token of Google Cloud is valid for 12 h at most", hint=hint)
+            hint = "fix `duration` in factorywager.toml"
+            raise ArgumentValueError("Google Cloud tokens are valid for at most 12 hours", hint=hint)
         super().__init__("Google Cloud", self._lifetime)
         self._scopes = [each if "://" in each else _SCOPES + each for each in means.get("scopes") or [CLOUD_PLATFORM]]
         self._api = Rest(_Identity(environment), _parsed, self._error)
@@ -76,36 +76,36 @@ class GoogleLender(TimedLender):
             raise self._error(answer)
         token, ends = answer.body.get("accessToken"), answer.body.get("expireTime")
         if not isinstance(token, str) or not isinstance(ends, str):
-            raise CorruptError("the answer has no token", store=STORE)
+            raise CorruptError("the response from Google Cloud does not contain a token", store=STORE)
         left = datetime.fromisoformat(ends).timestamp() - time.time()
         if left <= 0:
-            what = "the new token has expired already, by this machine's clock"
-            raise PlatformError(what, hint="set the clock", store=STORE)
+            what = "the new token has already expired according to this machine's clock"
+            raise PlatformError(what, hint="check the system clock", store=STORE)
         return self._granted({"token": token}, left)
 
     def _misfit(self) -> ArgumentValueError:
         """The error for a request that the service does not accept; its text alone says which part is wrong."""
         if self._lifetime > _HOUR:
             return ArgumentValueError(
-                f"tokens of {self._account} may not be valid for more than an hour",
+                f"tokens for {self._account} are limited to one hour",
                 hint="shorten `duration`, or add the account to the organization policy "
                 "constraints/iam.allowServiceAccountCredentialLifetimeExtension",
             )
         return ArgumentValueError(
-            f"Google Cloud does not accept the account {self._account}, or the scopes",
-            hint="correct `account` and `scopes` in the project's file",
+            f"Google Cloud rejected the service account {self._account} or the scopes",
+            hint="check `account` and `scopes` in factorywager.toml",
         )
 
     def _error(self, answer: Answer) -> StoreError:
         project = _PROJECT.fullmatch(answer.message)
         denied = (
             AccessDeniedError,
-            f"you may not create tokens of {self._account}, or there is no such account",
-            "the role roles/iam.serviceAccountTokenCreator on this account allows it",
+            f"cannot create a token for {self._account}: permission denied, or the service account does not exist",
+            "ask for the role roles/iam.serviceAccountTokenCreator on that service account",
         )
         translate = ServiceErrors(
             STORE,
-            "the service for tokens",
+            "the IAM Credentials API",
             {
                 "UNAUTHENTICATED": UNKNOWN_LOGIN,
                 "PERMISSION_DENIED": denied,
@@ -117,7 +117,7 @@ class GoogleLender(TimedLender):
                 ),
                 "ACCESS_TOKEN_SCOPE_INSUFFICIENT": (
                     AccessDeniedError,
-                    "the login to Google Cloud lacks the scope cloud-platform",
+                    "your Google Cloud credentials lack the cloud-platform scope",
                     "run `gcloud auth application-default login`",
                 ),
             },

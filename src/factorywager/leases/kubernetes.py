@@ -42,19 +42,23 @@ class KubernetesLender(TimedLender):
         self._known = known
         self._lasts: int = known.get("duration", _USUAL)
         self._bare = False  # whether there is no object, because the user may not create one
-        super().__init__("without the right to create Secrets, Kubernetes", self._lasts)
+        super().__init__("without permission to create Secrets, Kubernetes", self._lasts)
 
     def begin(self, terms: Terms) -> Flow[Secret]:
         if not self._known.get("account"):
-            raise ArgumentValueError("no service account is named", hint='kubernetes = { account = "deployer" }')
+            raise ArgumentValueError(
+                "the Kubernetes lease is missing `account` (the service account)",
+                hint='add it in factorywager.toml, for example: kubernetes = { account = "deployer" }',
+            )
         if self._lasts < _LEAST:
             raise ArgumentValueError(
-                f"Kubernetes issues no token for less than {_LEAST // 60} minutes", hint='correct `duration`: "10m"'
+                f"Kubernetes tokens must be valid for at least {_LEAST // 60} minutes",
+                hint='set `duration` to "10m" or more',
             )
         try:
             place = yield from Kubectl(self._known.get("context", "")).place(terms)
         except ArgumentValueError as error:
-            error.hint = "`kubectl config get-contexts` names those that it knows: `context` chooses one"
+            error.hint = "run `kubectl config get-contexts` to list the contexts, and set `context` to one of them"
             raise
         where = {**place._asdict(), "namespace": self._known.get("namespace") or place.namespace}
         return self._key({**where, "name": f"factorywager-lease-{os.urandom(8).hex()}"}, self._lasts)
@@ -82,7 +86,8 @@ class KubernetesLender(TimedLender):
             token, seconds = answer["status"]["token"], float(answer["spec"]["expirationSeconds"])
         except (KeyError, TypeError, ValueError):
             raise CorruptError(
-                "the cluster's answer has no token", hint="`kubectl version` shows its version"
+                "the response from the cluster does not contain a token",
+                hint="check the cluster's version with `kubectl version`",
             ) from None
         granted = self._granted({"token": token}, seconds)
         return granted if self._bare else granted._replace(key=self._key(said, seconds))
@@ -104,13 +109,14 @@ class KubernetesLender(TimedLender):
         if reason == "NotFound":  # it has been deleted, or this is another cluster
             if (yield from cluster.place(terms)).server != said["server"]:
                 raise PlatformError(
-                    f"the context {said['context']} of kubectl leads to another cluster now",
-                    hint=f"set KUBECONFIG as it was, for {said['server']}",
+                    f"the kubectl context {said['context']} now points to a different cluster",
+                    hint=f"set KUBECONFIG to the configuration that you used for {said['server']}",
                 )
         elif reason == "Forbidden":
             raise AccessDeniedError(
-                f"you may not delete Secrets in {said['namespace']}, so its token is valid until its end",
-                hint="allow the verb `delete` on secrets there",
+                f"permission denied to delete Secrets in namespace {said['namespace']}, so the token stays valid "
+                f"until it expires",
+                hint="grant the `delete` verb on secrets in that namespace",
             )
         elif reason is not None:
             raise translate(reason)
@@ -122,16 +128,16 @@ class KubernetesLender(TimedLender):
         account = self._known["account"]
         if reason == "Forbidden":
             return AccessDeniedError(
-                f"you may not create tokens of the service account {account} in {namespace}",
-                hint="allow the verb `create` on serviceaccounts/token there",
+                f"permission denied to create a token for service account {account} in namespace {namespace}",
+                hint="grant the `create` verb on serviceaccounts/token in that namespace",
             )
         if reason == "NotFound":
             return NotFoundError(
-                f"there is no service account {account} in {namespace}",
-                hint=f"`kubectl get serviceaccounts -n {namespace}` names them",
+                f"service account {account} not found in namespace {namespace}",
+                hint=f"run `kubectl get serviceaccounts -n {namespace}` to list the service accounts",
             )
         if reason == "Invalid":
-            return ArgumentValueError("the cluster does not accept this token's duration or audiences")
+            return ArgumentValueError("the cluster rejected the token's `duration` or `audiences`")
         return translate(reason)
 
 

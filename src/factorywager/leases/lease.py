@@ -50,7 +50,7 @@ class Lease(NamedTuple):
         return f"{issuer} {self.means.get(key, '')}".rstrip()
 
 
-FORMAT: Final = StoredFormat("the record of a lease", 1)
+FORMAT: Final = StoredFormat("the lease record", 1)
 ROOM: Final = Room("leases", "lease", Codec(FORMAT, Lease._asdict, lambda document: Lease(**document)))
 
 
@@ -158,8 +158,8 @@ class TimedLender:
         left = int(key.reveal()) - int(time.time())
         if left > 0:
             raise UnrevokedError(
-                f"{self._issuer} cannot revoke it: it ends by itself in {-(-left // 60)} min",
-                hint="a shorter `duration` in the project's file limits the next one",
+                f"{self._issuer} cannot revoke this lease; it expires in {-(-left // 60)} min",
+                hint="set a shorter `duration` in factorywager.toml to limit future leases",
             )
 
     def _granted(self, values: Mapping[str, str], seconds: float) -> Granted:

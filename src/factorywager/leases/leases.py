@@ -104,9 +104,9 @@ class Leases:
         for journal, failure in (yield from self._register.clean(Terms(Deadline(_PATIENCE), False))):
             if failure is not None and not isinstance(failure, UnrevokedError):
                 source = journal.items[0].source
-                self.report(f"the lease {source} of an earlier run could not be revoked: {failure}; {_CLEANUP}")
+                self.report(f"could not revoke lease {source} from an earlier run: {failure}; {_CLEANUP}")
 
-    def renew(self, advice: str = "start the command again for a new one") -> Flow[list[str]]:
+    def renew(self, advice: str = "restart the command to get a new lease") -> Flow[list[str]]:
         """Renew the leases that are due.  One that cannot be renewed is reported once, shortly before its end.
 
         Args:
@@ -120,7 +120,7 @@ class Leases:
             now = _now()
             if held.due is None or held.ends is None or now < held.due:
                 continue
-            before, why = held.ends, "its source does not renew it"
+            before, why = held.ends, "the issuer cannot renew it"
             try:
                 seconds = yield from held.lender.renew(held.key, Terms(Deadline(_PATIENCE), False))
             except StoreError as error:
@@ -135,7 +135,7 @@ class Leases:
             if left < _TOO_LATE:
                 held.due = None
                 ending.append(source)
-                self.report(f"the lease {source} ends now: {why}; {advice}")
+                self.report(f"lease {source} is about to expire: {why}; {advice}")
         return ending
 
     def pause(self) -> float:
@@ -168,7 +168,7 @@ class Leases:
                 yield from held.lender.revoke(held.key, Terms(Deadline(_PATIENCE), False))
             yield from self._register.strike(held.journal)
         except StoreError as error:
-            self.report(f"the lease {source} could not be revoked: {error}; {_CLEANUP}")
+            self.report(f"could not revoke lease {source}: {error}; {_CLEANUP}")
         finally:
             held.lender.close()
             for value in (*held.values.values(), held.key):
@@ -184,4 +184,4 @@ def _now() -> float:
     return time.clock_gettime(time.CLOCK_MONOTONIC)
 
 
-_CLEANUP: Final = "the next run tries again, and so does `fw lease cleanup`"
+_CLEANUP: Final = "run `fw lease cleanup` to try again (the next `fw run` also does)"

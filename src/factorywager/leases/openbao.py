@@ -75,14 +75,14 @@ class OpenBao:
         answer = yield from self._session.ask("POST", _TOKENS, terms, dumps(body).encode())
         if answer.says("batch tokens cannot"):
             raise AccessDeniedError(
-                "your token is a batch token, which cannot create the token for a lease",
-                hint="log in as a role with token_type=service",
+                "your token is a batch token, which cannot create the child token that a lease needs",
+                hint="log in with a role that has token_type=service",
                 store=STORE,
             )
         if answer.status == 403:
             raise AccessDeniedError(
-                "your token is not allowed to create the token for a lease",
-                hint=f'this policy allows it: path "{_TOKENS}" {{ capabilities = ["update"] }}',
+                "your token is not allowed to create the child token that a lease needs",
+                hint=f'add this rule to your policy: path "{_TOKENS}" {{ capabilities = ["update"] }}',
                 store=STORE,
             )
         return Secret(_token(_done(answer)))
@@ -93,12 +93,12 @@ class OpenBao:
         try:
             answer = yield from self._session.ask("GET" if body is None else "POST", path, terms, body, token=token)
         except DeadlineError as error:  # the database behind the server may be unreachable
-            error.message = f"the server created no credential at {path}: {error.message}"
+            error.message = f"cannot get credentials from {path}: {error.message}"
             error.hint = self._by_hand(path)
             raise
         if answer.status in (400, 404):
             raise ArgumentValueError(
-                f"the server issues no credentials at {path}",
+                f"the server does not issue credentials at {path}",
                 hint=self._by_hand(path),
             )
         _done(answer)
@@ -113,14 +113,14 @@ class OpenBao:
             if answer.body["auth"].get("orphan"):
                 yield from self._end(values["token"], terms)
                 raise ArgumentValueError(
-                    f"tokens of {path} are orphans, which would outlive the lease",
+                    f"{path} issues orphan tokens, which would outlive the lease",
                     hint="set orphan=false in the role",
                 )
         seconds = min(lasts, UNATTENDED) if isinstance(lasts, int) and lasts > 0 else UNATTENDED
         return Granted({name: Secret(text) for name, text in values.items()}, key, seconds)
 
     def _by_hand(self, path: str) -> str:
-        return f"`bao {'read' if self._request is None else 'write -f'} {path}` shows why"
+        return f"run `bao {'read' if self._request is None else 'write -f'} {path}` to see the server's error"
 
     def renew(self, key: Secret, terms: Terms) -> Flow[float | None]:
         with suppress(StoreError):  # the user's own token: everything that it has created ends with it
@@ -143,13 +143,13 @@ class OpenBao:
             answer = yield from self._session.ask("GET", "auth/token/lookup-self", terms, token=token)
             if answer.status == 403:
                 return
-            raise AccessDeniedError("the lease's token may not revoke itself", hint=_DEFAULT, store=STORE)
+            raise AccessDeniedError("the lease's token is not allowed to revoke itself", hint=_DEFAULT, store=STORE)
         _done(answer)
 
 
 _RENEWS: Final = "auth/token/renew-self"
 _FOR: Final = dumps({"increment": f"{UNATTENDED}s"}).encode()
-_DEFAULT: Final = "allow auth/token/revoke-self in the policy `default` again"
+_DEFAULT: Final = "allow auth/token/revoke-self in the `default` policy"
 
 
 def _done(answer: OpenBaoAnswer) -> OpenBaoAnswer:
@@ -162,14 +162,16 @@ def _token(answer: OpenBaoAnswer) -> str:
     found = answer.body.get("auth")
     token = found.get("client_token") if isinstance(found, dict) else None
     if not isinstance(token, str):
-        raise CorruptError("the server's answer has no token", hint="check BAO_ADDR, and any proxy", store=STORE)
+        raise CorruptError(
+            "the server's response does not contain a token", hint="check BAO_ADDR and your proxy settings", store=STORE
+        )
     return token
 
 
 def _lasts(answer: OpenBaoAnswer) -> float:
     """Seconds that a renewed credential lasts."""
     if answer.status in (400, 403):
-        raise AuthenticationError("the server no longer renews it", store=STORE)
+        raise AuthenticationError("the server rejected the renewal", store=STORE)
     found = _done(answer).body
     lasts = (found.get("auth") or found).get("lease_duration")
     return float(lasts) if isinstance(lasts, int) else 0.0

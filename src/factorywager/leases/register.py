@@ -114,7 +114,7 @@ class Register:
         """
         key = yield from (yield from self._look()).kept(journal, _KEY)
         if key is None:
-            raise NotFoundError("this lease has ended in the meantime")
+            raise NotFoundError("the lease is no longer active")
         lender: Lender = lender_of(journal.items[0], self._environment)
         try:
             yield from lender.revoke(key, terms)

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ..operations import Operations
     from .rotated import Rotated
 
-FORMAT: Final = StoredFormat("a claim to an entry that is rotated", 1)
+FORMAT: Final = StoredFormat("the rotation lock", 1)
 
 # Each machine has its own copy of a team's file until git merges them, so nothing can be claimed there.
 _SHARED: Final = frozenset({"openbao", "aws", "ssm", "gcp", "azure", "onepassword", "k8s", "doppler", "infisical"})
@@ -59,9 +59,9 @@ class Claims:
                 yield from self._operations.set(ref, self._made())
             elif not self._is_own(said):
                 raise ConflictError(
-                    f"{said.get('machine', 'another machine')} rotates it: nothing was changed",
-                    hint="wait until that has ended; if that machine is gone, end its claim: `fw delete "
-                    f"--internal --service {ref.service} {ref.name}`",
+                    f"this secret is being rotated on {said.get('machine', 'another machine')}; nothing was changed",
+                    hint=f"wait for that rotation to finish, or, if the machine is gone, remove its lock with `fw "
+                    f"delete --internal --service {ref.service} {ref.name}`",
                 )
 
     def check(self) -> Flow[None]:
@@ -76,8 +76,8 @@ class Claims:
                 continue
             if not self._force:
                 raise ConflictError(
-                    "another machine has taken this entry over: nothing more was done here",
-                    hint="look at the entry, or go on all the same with `--force`",
+                    "another machine has taken over the rotation of this secret, so this rotation was stopped",
+                    hint="check the secret's current value, or add --force to continue anyway",
                 )
             yield from self._operations.set(ref, self._made())
 

@@ -61,7 +61,7 @@ def _ssh_key(value: bytes) -> _PrivateKey:
             continue
         if isinstance(key, _PrivateKey):
             return key
-    raise CorruptError("the value is not a private key without a passphrase")
+    raise CorruptError("expected the secret to be an SSH private key without a passphrase")
 
 
 _CURVES: Final = {"secp256r1": ("P-256", "ES256"), "secp384r1": ("P-384", "ES384"), "secp521r1": ("P-521", "ES512")}
@@ -121,7 +121,7 @@ def _signing_key(pem: bytes) -> _PrivateKey:
         return key
     if isinstance(key, ec.EllipticCurvePrivateKey) and key.curve.name in _CURVES:
         return key
-    raise CorruptError("the value is not a private key that signs tokens, in PEM and without a passphrase")
+    raise CorruptError("expected the secret to be a private signing key in PEM format, without a passphrase")
 
 
 def _integer(number: int, size: int = 0) -> str:

@@ -97,7 +97,7 @@ class Machine:
             yield from self._reach(following)
         yield from self._driver.revoke(old, new, sessions=self.rotated.leaked)
         if self._driver.facts.answers and (yield from self._accepts(old, wanted=False)):
-            raise self._error(ConflictError, "the target still accepts the old value, although it was revoked")
+            raise self._error(ConflictError, "the target still accepts the old value after it was revoked")
         self.journal = yield from self._ledger.reach(self.journal, Stage.DONE)
         self.is_open = False
         yield from self._claims.release()
@@ -134,7 +134,7 @@ class Machine:
             if ended or (facts.answers and not (yield from self._driver.verify(old))):
                 yield from self._put_back(old, new)
             if not (yield from self._accepts(old, wanted=True)):
-                raise self._error(ConflictError, "the target does not accept the old value any more")
+                raise self._error(ConflictError, "the target no longer accepts the old value")
             yield from self._publish(new, back=True)
         if new is not None and (rotated.touched or facts.mints):
             yield from self._driver.revoke(new, old, sessions=False)
@@ -152,8 +152,14 @@ class Machine:
         if facts.at_once or (ended and facts.by_hand and not rotated.lost):
             ended = not (yield from self._accepts((yield from self._kept(0)), wanted=True))
         if ended or (rotated.published and rotated.lost) or (self._is_only_one and not self._force):
-            hint = "rotate it once more" if self.journal.stage is Stage.DONE else f"{self._resume} goes on"
-            raise self._error(ConflictError, "the old value cannot or must not become valid again", hint)
+            hint = (
+                "rotate the secret again instead"
+                if self.journal.stage is Stage.DONE
+                else f"run {self._resume} to finish the rotation instead"
+            )
+            raise self._error(
+                ConflictError, "cannot undo the rotation: the old value has leaked or can no longer be restored", hint
+            )
         new = yield from self._ledger.kept(self.journal, "new")
         if rotated.touched and new is not None and (yield from self._later(new)) is None:
             yield from self._changes(new, back=True)
@@ -231,8 +237,10 @@ class Machine:
                 if not (yield from self._driver.verify(new)):
                     raise
             self.journal = yield from self._ledger.reach(self.journal, Stage.ACTING)
-            what = f"the target does not take the old value back: {error.message}"
-            raise self._error(ConflictError, what, f"{self._resume} stores the one that it accepts") from None
+            what = f"cannot restore the old value on the target: {error.message}"
+            raise self._error(
+                ConflictError, what, f"run {self._resume} to finish the rotation with the new value"
+            ) from None
 
     def _remind(self, new: Secret, old: Secret) -> Flow[None]:
         """Have a target that has forgotten the new value accept it again: it was restored, or a late replica leads.
@@ -256,11 +264,13 @@ class Machine:
             return
         if not self._is_only_one:
             yield from self.backwards()
-            raise self._error(ConflictError, "the target does not accept the new value: nothing was changed")
+            raise self._error(ConflictError, "the target does not accept the new value; nothing was changed")
         yield from self._reach(RotationState.PUBLISHING)
         yield from self._publish(new, back=False)
-        what = "the target has the new value, but refuses it, like the former one: the entry has the new one now"
-        raise self._error(ConflictError, what, f"find out why; then {self._resume} ends the rotation")
+        what = "the new value was set on the target and stored, but the target rejects it, as it did the old value"
+        raise self._error(
+            ConflictError, what, f"find out why authentication fails, then run {self._resume} to finish the rotation"
+        )
 
     def _publish(self, new: Secret, *, back: bool) -> Flow[None]:
         """Write the new value into each entry that has the old one, or the other way round; and read them back.
@@ -295,7 +305,7 @@ class Machine:
             raise
         except ConflictError as error:
             if (yield from self._later(new)) is not None:
-                error.hint = f"`{self.rotated.command('--undo')}` keeps that value, and ends this rotation"
+                error.hint = f"run `{self.rotated.command('--undo')}` to keep that value and cancel this rotation"
             raise
 
     def _later(self, new: Secret | None) -> Flow[Secret | None]:
@@ -322,8 +332,11 @@ class Machine:
         held = yield from self._operations.get_many(rotated.service, rotated.names)
         for number, name in enumerate(rotated.names):
             if held.get(name) == (yield from self._kept(number)):
-                hint = f"`{rotated.command('--undo')}` keeps it; or restore the new value, then resume"
-                what = f"{name} holds the old value again, which would end now: it stays valid"
+                hint = (
+                    f"run `{rotated.command('--undo')}` to keep the old value, or restore the new value and resume "
+                    f"the rotation"
+                )
+                what = f"{name} was set back to the old value, so the old value was not revoked"
                 raise self._error(ConflictError, what, hint)
 
     def _changes(self, new: Secret, *, back: bool) -> Flow[dict[str, Secret]]:
@@ -342,8 +355,8 @@ class Machine:
             if now == after:
                 continue
             if now != before and not self._force:
-                what = f"{name} was changed after the rotation began, and was left as it is"
-                raise self._error(ConflictError, what, "look at it, or overwrite it (force=True)")
+                what = f"{name} was changed after the rotation started, so it was not overwritten"
+                raise self._error(ConflictError, what, "check its current value, or overwrite it (force=True)")
             changes[name] = after
         return changes
 

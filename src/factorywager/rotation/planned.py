@@ -24,7 +24,7 @@ _HARMLESS: Final = frozenset({"generated"})  # the value goes nowhere but into t
 
 _WHOLE: Final = frozenset({"ssh", "jwks"})  # whose drivers replace a key that is all of an entry
 
-_NOT_ALLOWED: Final = "the project's files decide where it goes: review them, then run `fw allow`"
+_NOT_ALLOWED: Final = "the project is not allowed yet; review factorywager.toml, then run `fw allow`"
 
 
 class Planned(NamedTuple):
@@ -54,8 +54,8 @@ class Planned(NamedTuple):
         """
         if self.person == _NOT_ALLOWED:
             raise AccessDeniedError(
-                "the project's files decide where the new value goes",
-                hint="review them, then run `fw allow`",
+                "this project is not allowed yet, and its manifest decides which server receives the new value",
+                hint="review factorywager.toml, then run `fw allow`",
             )
         return self.task
 
@@ -102,7 +102,7 @@ def plan(
         task = _task(resolver, declaration, ref)
         planned = Planned(name, ref, task, dates.get(name), _person(declaration, task, allowed), declaration.window)
         if declaration.on_leak == "due" and ref in leaked:
-            due = Due("on_leak", leaked[ref].found, f"others may have seen it ({leaked[ref].where})")
+            due = Due("on_leak", leaked[ref].found, f"the value may have leaked ({leaked[ref].where})")
             planned = planned._replace(due=due, task=task and task._replace(leaked=True), window=None)
         found.append(planned)
     return found
@@ -114,7 +114,7 @@ def declared(resolver: Resolver, allowed: Callable[[], bool], name: str) -> Flow
         if name in (variable, declaration.entry):
             for each in (yield from plan(resolver, allowed, [variable])):
                 return each
-            raise NotFoundError(f"{variable} has no value in the store in use")
+            raise NotFoundError(f"{variable} has no value in the current store")
     return None
 
 
@@ -148,12 +148,12 @@ def _member(pointer: str) -> str:
 
 def _person(declaration: Declaration, task: Task | None, allowed: Callable[[], bool]) -> str | None:
     if task is None:
-        return "the project's file names no driver for it (rotate.driver)"
+        return "no `rotate.driver` is set in factorywager.toml"
     if task.driver == "by-hand":
-        return "a person must create the new value"
+        return "the new value must be created manually"
     if task.driver not in _HARMLESS and not allowed():
         return _NOT_ALLOWED
-    return "a person must approve the rotation" if declaration.approve else None
+    return "the rotation requires approval (approve = true)" if declaration.approve else None
 
 
 def due_then(resolver: Resolver) -> set[Ref]:

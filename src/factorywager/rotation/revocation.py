@@ -195,7 +195,9 @@ def find_secrets(value: Secret | None, at: str | None) -> Contents:
         else:
             contents.issued.append(Issued(interface, credential, at or interface.at))
     if not tokens or _has_other_secret(text, within, tokens):
-        contents.others.append(f"Revoke {'its other secrets where they were' if tokens else 'it where it was'} made.")
+        contents.others.append(
+            f"Revoke {'the other secrets in it with their issuers' if tokens else 'it with its issuer'}."
+        )
     return contents
 
 
@@ -236,7 +238,9 @@ def revoke(operations: Operations, issued: Issued) -> Flow[bool]:
     patience = Deadline(_PATIENCE)
     while revoked and check is not None and (yield from _accepts(operations, at, check)):
         if patience.passed:
-            raise PlatformError(f"{at} took the request, but still accepts the old value", hint="try again later")
+            raise PlatformError(
+                f"{at} accepted the revocation request, but the old value is still valid", hint="try again later"
+            )
         yield Pause(_AGAIN)
     return revoked
 
@@ -274,4 +278,4 @@ def _asked(operations: Operations, at: str, call: RevocationRequest) -> Flow[Rep
 
 
 def _unclear(at: str, status: int) -> PlatformError:
-    return PlatformError(f"{at} answered {status}: it is not known whether the old value is revoked")
+    return PlatformError(f"{at} returned HTTP {status}; the old value may or may not be revoked")

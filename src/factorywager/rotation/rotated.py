@@ -58,7 +58,7 @@ class Rotated(NamedTuple):
 
     def command(self, option: str) -> str:
         """What goes on with this rotation, wherever it is typed: without the entry, it is for the services in use."""
-        return f"factorywager rotate {option} {typed(self.ref)}"
+        return f"fw rotate {option} {typed(self.ref)}"
 
     @property
     def waits_until(self) -> int | None:
@@ -86,7 +86,7 @@ def _decode(document: dict[str, Any]) -> Rotated:
     return Rotated(**document | {"names": tuple(document["names"]), "state": RotationState(document["state"])})
 
 
-FORMAT: Final = StoredFormat("the record of a rotation", 1)
+FORMAT: Final = StoredFormat("the rotation record", 1)
 ROOM: Final = Room(
     "rotations",
     "rotation",

@@ -220,7 +220,7 @@ class Rotations:
         ledger = yield from self._hold()
         now = {each.identity: each for each in (yield from ledger.journals())}  # another process may have gone on
         if journal.identity not in now:
-            raise NotFoundError("this rotation was undone, or finished long ago")
+            raise NotFoundError("rotation not found: it was undone, or is too old to be kept")
         journal = now[journal.identity]
         (rotated,) = journal.items
         driver = yield from self._driver(rotated.ref, rotated.driver, rotated.options, rotated.directory)
@@ -255,7 +255,9 @@ class Rotations:
             text = self._operations.text((task.ref.service, name), Secret(held[name].bytes))
             if not holds(text, secrets_in(first.reveal())):
                 raise self._operations.error(
-                    ArgumentValueError, f"it does not hold the value of {task.ref.name}", Ref(task.ref.service, name)
+                    ArgumentValueError,
+                    f"this secret does not contain the value of {task.ref.name}",
+                    Ref(task.ref.service, name),
                 )
         return [held[name] for name in (task.ref.name, *task.also)]
 
@@ -291,12 +293,14 @@ def _check_free(journals: Sequence[Journal[Rotated]], task: Task) -> None:
         (rotated,) = journal.items
         if journal.unfinished and rotated.service == task.ref.service and not names.isdisjoint(rotated.names):
             raise ConflictError(
-                "its last rotation is not finished: nothing was changed", hint=_both(rotated), **_of(rotated)
+                "the previous rotation of this secret is not finished; nothing was changed",
+                hint=_both(rotated),
+                **_of(rotated),
             )
 
 
 def _both(rotated: Rotated) -> str:
-    return f"`{rotated.command('--resume')}` continues it, `{rotated.command('--undo')}` undoes it"
+    return f"run `{rotated.command('--resume')}` to finish it, or `{rotated.command('--undo')}` to undo it"
 
 
 def _either(given: int | None, usual: int) -> int:
@@ -336,7 +340,11 @@ def note_ended(operations: Operations, ledger: Ledger[Rotated], machine: Machine
                 old = yield from ledger.kept(machine.journal, f"old/{number}")
                 yield from leaks.revoke(operations, ref, [] if old is None else [old], now)
     except StoreError as error:  # the rotation itself is done
-        warn(f"`scan` goes on to search for the old value of {rotated.ref}: {error.message}", HistoryWarning)
+        warn(
+            f"could not mark the old value of {rotated.ref} as revoked, so `fw scan` will keep searching for it: "
+            f"{error.message}",
+            HistoryWarning,
+        )
 
 
 def _has_ended(machine: Machine) -> bool:

@@ -16,7 +16,7 @@ from ..matching.parts import Part, parts
 from ..model import Secret
 from .driver import Driver
 
-MEMBER: Final = {"member": "which secret to replace, by its name, if the entry is a document with several"}
+MEMBER: Final = {"member": "name of the field to rotate, if the secret is a document with several credentials"}
 
 
 def secret_of(value: Secret, member: str | None = None) -> Secret:
@@ -89,12 +89,12 @@ def _found(text: str, member: str | None) -> list[Part] | None:
     found = [part for part in inner if member in (None, part.name)]
     if not found:
         raise ArgumentValueError(
-            "the entry holds a document or an address without a secret in it"
+            "the secret is a document or URL that contains no password or token"
             if member is None
-            else f"the entry has no secret of this name: {member}",
-            hint=f"it has: {_listed(part.name for part in inner)}"
+            else f"the secret has no credential field named {member}",
+            hint=f"choose one of: {_listed(part.name for part in inner)}"
             if inner
-            else "`fw edit NAME` shows and changes all of it",
+            else "run `fw edit NAME` to view or change the whole value",
         )
     if len({part.text for part in found}) > 1:
         raise several([part.name for part in found])
@@ -104,7 +104,8 @@ def _found(text: str, member: str | None) -> list[Part] | None:
 def several(names: Iterable[str]) -> ArgumentValueError:
     """The error for an entry with several secrets."""
     return ArgumentValueError(
-        f"the entry has several secrets: {_listed(names)}", hint="name the one to replace (options=member=NAME)"
+        f"the secret contains several credentials: {_listed(names)}",
+        hint="specify which one to rotate (options=member=NAME)",
     )
 
 

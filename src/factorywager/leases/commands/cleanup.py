@@ -1,6 +1,6 @@
-"""Revokes the credentials of runs that were killed.
+"""Revoke leases that were left behind when `fw run` was killed.
 
-The next `fw run` that obtains a lease does this too.
+The next `fw run` that obtains a lease also does this automatically.
 """
 
 from __future__ import annotations

@@ -13,12 +13,12 @@ class LeaseShown(TypedDict):
     lease: str
     source: str
     project: str
-    place: Annotated[str, Schema(description="the server's path, or the program, that it is from")]
+    place: Annotated[str, Schema(description="the server path or command that issued the lease")]
     begun: Moment
-    left: Annotated[bool, Schema(description="whether its run has ended without revoking it")]
+    left: Annotated[bool, Schema(description="whether `fw run` exited without revoking the lease")]
 
 
 class LeasesRevoked(TypedDict):
     revoked: list[str]
-    failed: Annotated[list[str], Schema(description="leases that may be alive still")]
+    failed: Annotated[list[str], Schema(description="leases that could not be revoked and may still be valid")]
     dry_run: DryRun

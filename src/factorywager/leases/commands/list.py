@@ -1,4 +1,7 @@
-"""Lists the credentials that were created for `fw run` and have not ended, without their values."""
+"""List active leases: the short-lived credentials that `fw run` has obtained.
+
+The credentials themselves are not shown.
+"""
 
 from __future__ import annotations
 
@@ -39,12 +42,12 @@ def run(session: Session, options: Options) -> Result[list[LeaseShown]]:
             each["project"],
             each["place"],
             each["begun"],
-            "has ended" if each["left"] else "goes on",
+            "exited" if each["left"] else "running",
         )
         for each in found
     ]
     return Result(
         lambda: found,
-        table=Table(("LEASE", "SOURCE", "PROJECT", "FROM", "BEGUN", "ITS RUN"), rows) if rows else None,
-        note=() if rows else "there are no leases",
+        table=Table(("LEASE", "SOURCE", "PROJECT", "FROM", "STARTED", "COMMAND"), rows) if rows else None,
+        note=() if rows else "no active leases",
     )

@@ -31,9 +31,9 @@ def revoked(found: Sequence[tuple[Open, StoreError | None]], *, dry_run: bool) -
     done = [journal for journal, failure in found if failure is None]
     failures = {number(journal): failure for journal, failure in found if failure is not None}
     names = ", ".join(f"{each.items[0].source} ({number(each)})" for each in done)
-    what = "this would revoke" if dry_run else "revoked"
+    what = "would revoke" if dry_run else "revoked"
     return Result(
         lambda: {"revoked": list(map(number, done)), "failed": list(failures), "dry_run": dry_run},
-        note=f"{what} {names}" if done else () if failures else "there is nothing to revoke",
+        note=f"{what} {names}" if done else () if failures else "no leases to revoke",
         failure=next(iter(failures.values()), None),
     )

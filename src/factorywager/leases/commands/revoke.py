@@ -1,6 +1,7 @@
-"""Revokes credentials that were created for a run, even if the run is still going on; its command is not informed.
+"""Revoke a lease, even if the command that uses it is still running.
 
-`fw lease list` shows them.  Use `--forget` for a lease whose server will never answer again.
+The command is not notified. Run `fw lease list` to see the active leases. If the server that issued a lease is gone
+for good, use `--forget` to remove the lease from the list.
 """
 
 from __future__ import annotations
@@ -19,20 +20,20 @@ if TYPE_CHECKING:
 
 
 class Options(RehearsedOptions):
-    forget: bool = flag("--forget", help="remove them from the list even if they cannot be revoked")
-    leases: tuple[str, ...] = remaining("LEASE", "the lease's number, or the name of its source")
+    forget: bool = flag("--forget", help="remove the leases from the list even if they cannot be revoked")
+    leases: tuple[str, ...] = remaining("LEASE", "lease ID, or the name of its source in factorywager.toml")
 
 
 def run(session: Session, options: Options) -> Result[LeasesRevoked]:
     if not options.leases:
-        raise ArgumentValueError("no lease is named", hint="`fw lease list` shows them")
+        raise ArgumentValueError("specify the lease to revoke", hint="run `fw lease list` to see the active leases")
     with register(session) as leases:
         every = session.run(leases.open())
         chosen: dict[str, Open] = {}
         for name in options.leases:
             found = named(every, name)
             if not found:
-                raise NotFoundError(f"there is no lease {name!r}", hint="`fw lease list` shows them")
+                raise NotFoundError(f"lease {name!r} not found", hint="run `fw lease list` to see the active leases")
             chosen.update({each.identity: each for each in found})
         ended: list[tuple[Open, StoreError | None]] = []
         for journal in chosen.values():

@@ -12,7 +12,7 @@ class RotationShown(TypedDict):
 
     service: str
     name: str
-    also: Annotated[list[str], Schema(description="further entries that hold the value")]
+    also: Annotated[list[str], Schema(description="other secrets that contain the same value")]
     driver: str
     state: Literal[
         "planned",
@@ -38,15 +38,17 @@ class RotationPlanned(TypedDict):
     name: str
     driver: str | None
     due: Moment | None
-    person: Annotated[str | None, Schema(description="why a person has to be there")]
+    person: Annotated[str | None, Schema(description="why the secret cannot be rotated unattended")]
 
 
 class RotationsShown(TypedDict):
     store: str
     rotations: list[RotationShown]
-    planned: Annotated[list[RotationPlanned], Schema(description="with --plan")]
+    planned: Annotated[list[RotationPlanned], Schema(description="the rotation schedule (only with --plan)")]
     timer: NotRequired[
-        Annotated[str, Schema(description="with --install-timer: the file that was written, or the text")]
+        Annotated[
+            str, Schema(description="the path of the timer file, or the timer's definition (only with --install-timer)")
+        ]
     ]
     dry_run: DryRun
 
@@ -55,5 +57,5 @@ class Revoked(TypedDict):
     service: str
     name: str
     store: str
-    revoked: Annotated[int, Schema(minimum=0, description="old values that are searched for no more")]
+    revoked: Annotated[int, Schema(minimum=0, description="number of old values that `fw scan` no longer searches for")]
     dry_run: DryRun

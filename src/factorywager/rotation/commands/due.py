@@ -20,6 +20,7 @@ from ...project.trust import Trust
 from ..planned import Planned
 from ..planned import plan as planned
 from ..rotated import Rotated
+from .labels import label_secret
 from .report import name_copies, note_of, shown
 
 if TYPE_CHECKING:
@@ -59,8 +60,8 @@ def plan(session: Session) -> Result[RotationsShown]:
     }
     return Result(
         lambda: cast("RotationsShown", document),
-        table=Table(("VARIABLE", "ENTRY", "DRIVER", "DUE", "NEEDS"), rows) if rows else None,
-        note=() if rows else "no value of the project has a policy or a driver",
+        table=Table(("VARIABLE", "SECRET", "DRIVER", "DUE", "NEEDS ATTENTION"), rows) if rows else None,
+        note=() if rows else "no secret in this project has a rotation schedule or driver",
     )
 
 
@@ -77,9 +78,14 @@ def due(session: Session, rotations: Rotations, *, dry_run: bool) -> Result[Rota
     busy = {each.items[0].ref for each in unfinished} - leaked
     wanted = [each for each in plans if each.is_due(datetime.now().astimezone()) and each.ref not in busy]
     if dry_run:
-        notes = [f"this would continue the rotation of {each.items[0].ref}" for each in unfinished]
-        notes += [f"this would rotate {each.ref}" for each in wanted if each.person is None]
-        return shown(session, [], notes or "nothing is due: this would change nothing", status=_status(session, wanted))
+        notes = [f"would resume the rotation of {label_secret(session, each.items[0].ref)}" for each in unfinished]
+        notes += [f"would rotate {each.variable}" for each in wanted if each.person is None]
+        return shown(
+            session,
+            [],
+            notes or "no secrets are due for rotation; nothing would change",
+            status=_status(session, wanted),
+        )
     result = resumed(session, rotations, unfinished, ended=leaked)
     done, notes, failure = [], list(result.notes), result.failure
     for each in wanted:
@@ -93,7 +99,7 @@ def due(session: Session, rotations: Rotations, *, dry_run: bool) -> Result[Rota
         else:
             notes.append(note_of(session, done[-1]))
     status = _status(session, wanted)
-    return shown(session, done, notes or "nothing is due", status=status, failure=failure)
+    return shown(session, done, notes or "no secrets are due for rotation", status=status, failure=failure)
 
 
 def resumed(
@@ -131,7 +137,9 @@ def _planned(session: Session) -> list[Planned]:
         declared, here = project.manifest.declarations, {each.variable for each in found}
         others = [name for name, each in declared.items() if name not in here and has_policy(each)]
         if shared := in_team_file(project.manifest, others):
-            session.output.warning(f"skipped {', '.join(shared)} in the team file: run this again with `--store team`")
+            session.output.warning(
+                f"skipped {', '.join(shared)} (stored in the team file); run this command again with `--store team`"
+            )
     return found
 
 
@@ -139,7 +147,7 @@ def _status(session: Session, wanted: Sequence[Planned]) -> int:
     """Report the values that need a person; returns the exit status."""
     waiting = [each for each in wanted if each.person is not None]
     for each in waiting:
-        session.output.warning(f"{each.variable} is due, and needs a person: {each.person}")
+        session.output.warning(f"{each.variable} is due for rotation and needs attention: {each.person}")
     return PERSON if waiting else 0
 
 

@@ -17,6 +17,7 @@ from ...model.shell import quote_argument
 from ...project.team_changes import find_other_copies
 from ..rotated import Rotated, said
 from ..rotations import texts_of
+from .labels import label_secret
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -29,17 +30,17 @@ def name_copies(session: Session, rotations: Rotations, task: Task) -> None:
     """Warn of the entries that would keep the old value: their users could no longer log in."""
     with suppress(FactoryWagerError):  # not every store can show all of its entries
         for ref, host in session.run(rotations.copies(task)):
-            also = f"--also {quote_argument(ref.name)} changes both"
+            also = f"use `--also {quote_argument(ref.name)}` to rotate both"
             if ref.service != task.ref.service:
                 session.output.warning(
-                    f"{ref} also holds the old value, and keeps it: {_edit(session, ref)} changes it"
+                    f"{ref} also contains the old value and will not be updated; update it with {_edit(session, ref)}"
                 )
             elif host is not None:
                 session.output.warning(
-                    f"{ref.name} also holds the old value, for {host}: if that is the same server, {also}"
+                    f"{ref.name} also contains the old value, for host {host}; if that is the same server, {also}"
                 )
             else:
-                session.output.warning(f"{ref.name} also holds the old value, and keeps it: {also}")
+                session.output.warning(f"{ref.name} also contains the old value and will not be updated; {also}")
     with suppress(FactoryWagerError):  # a user who is no member cannot read the team file
         _name_team_copies(session, task)
 
@@ -53,7 +54,9 @@ def _name_team_copies(session: Session, task: Task) -> None:
     for ref, text in session.run(texts_of(other.operations, task.ref.service, everywhere=False)).items():
         if ref.name not in (task.ref.name, *task.also) and holds(text, secrets):
             edit = f"`fw edit --store {other.operations.name} {typed(ref)}`"
-            session.output.warning(f"{ref} in {other.place} also holds the old value, and keeps it: {edit} changes it")
+            session.output.warning(
+                f"{ref} in {other.place} also contains the old value and will not be updated; update it with {edit}"
+            )
 
 
 @contextmanager
@@ -63,7 +66,9 @@ def name_kept_secrets(session: Session, task: Task) -> Iterator[None]:
     yield
     after = _read_secrets(session, task.ref) if len(before) > 1 else {}
     if kept := [name for text, name in after.items() if text in before]:
-        session.output.warning(f"{task.ref} still has secrets from the leaked value: replace {', '.join(kept)} too")
+        session.output.warning(
+            f"{label_secret(session, task.ref)} still contains other leaked secrets; replace {', '.join(kept)} too"
+        )
 
 
 def _read_secrets(session: Session, ref: Ref) -> dict[str, str]:
@@ -87,17 +92,20 @@ def note_of(session: Session, journal: Journal[Rotated], *, remind: bool = True)
         remind: whether to remind a person of the old value, which they have to revoke.
     """
     (rotated,) = journal.items
+    name = label_secret(session, rotated.ref)
     if journal.stage is Stage.UNDOING:
-        return f"{rotated.ref} has its former value again"
+        return f"restored the old value of {name}"
     if journal.stage is Stage.DONE:
-        done = f"rotated {rotated.ref} in the {session.store} store"
+        done = f"rotated {name} (store: {session.store})"
         if remind and rotated.driver == "by-hand" and "check" not in rotated.options:  # the issuer could not be asked
             page = rotated.options.get("page")
-            return f"{done}; the old value works until you revoke it {f'on {page}' if page else 'where it was made'}"
+            return (
+                f"{done}; the old value stays valid until you revoke it {f'at {page}' if page else 'with its issuer'}"
+            )
         return done
-    until = f"until {iso_of(rotated.waits_until)}" if rotated.waits_until else "for now"
+    until = f"after {iso_of(rotated.waits_until)}" if rotated.waits_until else "later"
     resume = f"{rotated.command('--resume')}{session.store_option}"
-    return f"the rotation of {rotated.ref} waits {until}: `{resume}` ends it then"
+    return f"the rotation of {name} is waiting; run `{resume}` {until} to finish it"
 
 
 def shown(
@@ -119,7 +127,7 @@ def shown(
     rows = [_row(journal, state or said(journal)) for journal in journals]
     document = {"store": session.store, "rotations": rows, "planned": [], "dry_run": session.dry_run}
     table = Table(
-        ("ENTRY", "STATE", "DRIVER", "BEGUN", "WAITS UNTIL"),
+        ("SECRET", "STATE", "DRIVER", "STARTED", "WAITING UNTIL"),
         [
             (f"{row['service']}/{row['name']}", row["state"], row["driver"], row["begun"], row["waits_until"] or "-")
             for row in rows

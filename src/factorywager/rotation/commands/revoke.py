@@ -1,8 +1,9 @@
-"""Ends the old values of an entry, which others may have, or notes that you have ended them.
+"""Revoke a secret's previous values, or record that you have revoked them.
 
-`scan` and `prove` search for every value that the entry had, until it is revoked.  Some issuers revoke a credential
-that is sent to them: GitHub, GitLab, Slack, npm, crates.io and Google.  `revoke` asks before it sends one.  It tells
-you how to revoke any other, and asks whether you have done it.  The present value of the entry stays as it is.
+`fw scan` and `fw prove` keep searching for a secret's previous values until they are revoked. GitHub, GitLab, Slack,
+npm, crates.io and Google can revoke a token that is sent to them, and this command asks before it sends one. For other
+issuers, it explains how to revoke the value and asks whether you have done so. The secret's current value is not
+changed.
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ from ...ledger import leaks
 from ...project.naming import to_change, words
 from ...project.team_changes import choose_session, find_other_copies
 from . import revoking
+from .labels import label_secret
 
 if TYPE_CHECKING:
     from ...model import Ref
@@ -26,13 +28,15 @@ if TYPE_CHECKING:
 class Options(RehearsedOptions):
     EXCLUSIVE = (("by_hand", "undo", "yes"), ("by_hand", "at"), ("undo", "at"))
 
-    name: str = argument("NAME", "the entry")
-    by_hand: bool = flag("--done", help="you have revoked them yourself: search for them no more")
-    undo: bool = flag("--undo", help="they are valid after all: search for them again")
-    at: str | None = option(
-        "--at", "URL", "the issuer's server, if it is your own, such as GitLab's", read=revoking.issuer_address
+    name: str = argument("NAME", "name of the secret")
+    by_hand: bool = flag(
+        "--done", help="record that you have revoked the values yourself, so that `fw scan` stops searching for them"
     )
-    yes: bool = flag("--yes", "-y", help="send them to their issuer without asking")
+    undo: bool = flag("--undo", help="mark the values as valid again, so that `fw scan` searches for them")
+    at: str | None = option(
+        "--at", "URL", "URL of a self-hosted issuer, such as your own GitLab server", read=revoking.issuer_address
+    )
+    yes: bool = flag("--yes", "-y", help="send the values to their issuer without asking for confirmation")
 
 
 def run(session: Session, options: Options) -> Result[Revoked]:
@@ -45,8 +49,8 @@ def run(session: Session, options: Options) -> Result[Revoked]:
     if not old:
         if not session.run(session.operations.exists(ref)):
             raise session.operations.missing(ref)
-        rotate = f"`fw rotate {words(session, ref)} --leaked` replaces the present one"
-        return _result(session, ref, 0, f"no old value of {ref} is known to be valid still; {rotate}")
+        rotate = f"to replace the current value, run `fw rotate {words(session, ref)} --leaked`"
+        return _result(session, ref, 0, f"{label_secret(session, ref)} has no previous values to revoke; {rotate}")
     if not options.dry_run and (other := find_other_copies(session)) is not None:
         other.warn(ref, deleted=not session.run(session.operations.exists(ref)))
     notes, left, how = revoking.RevocationOutcome([], old)
@@ -57,18 +61,20 @@ def run(session: Session, options: Options) -> Result[Revoked]:
             _ask(session, ref, how, notes)
         revoking.tell(session, ref, left)
     if left:
-        noted = "this would note" if options.dry_run else "noted"
-        notes.append(f"{noted} {_old(len(left))} of {ref} as revoked, for which `scan` no longer searches")
+        noted = "would mark" if options.dry_run else "noted"
+        notes.append(
+            f"{noted} {_old(len(left))} of {label_secret(session, ref)} as revoked (`fw scan` ignores revoked values)"
+        )
     return _result(session, ref, len(old), notes)
 
 
 def _undo(session: Session, options: Options, ref: Ref) -> Result[Revoked]:
     if options.dry_run:
-        return _result(session, ref, 0, f"this would search for the old values of {ref} again")
+        return _result(session, ref, 0, f"would mark the old values of {label_secret(session, ref)} as valid again")
     number = session.run(leaks.take_back(session.operations, ref))
     if not number:
-        raise session.operations.error(NotFoundError, "nothing is noted as revoked", ref)
-    return _result(session, ref, 0, f"`scan` searches for {_old(number)} of {ref} again")
+        raise session.operations.error(NotFoundError, "no previous value is marked as revoked", ref)
+    return _result(session, ref, 0, f"`fw scan` will search for {_old(number)} of {label_secret(session, ref)} again")
 
 
 def _ask(session: Session, ref: Ref, how: str, notes: list[str]) -> None:
@@ -79,12 +85,12 @@ def _ask(session: Session, ref: Ref, how: str, notes: list[str]) -> None:
     """
     while notes:
         session.output.note(notes.pop(0))
-    if not (session.at_terminal and session.prompts.confirm(f"{how} Is it revoked?")):
+    if not (session.at_terminal and session.prompts.confirm(f"{how} Have you revoked it?")):
         raise session.operations.error(
             InteractionRequiredError,
             f"an old value may still be valid. {how}",
             ref,
-            hint=f"then run `fw revoke {words(session, ref)} --done`",
+            hint=f"after revoking it, run `fw revoke {words(session, ref)} --done`",
         )
 
 

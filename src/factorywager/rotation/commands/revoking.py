@@ -21,6 +21,7 @@ from ...project.naming import words
 from ...project.team_changes import find_other_copies
 from ...stores.origin import origin
 from .. import revocation
+from .labels import label_secret
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -35,8 +36,8 @@ def issuer_address(text: str) -> str:
     """
     found = re.fullmatch(r"(https?://[^/]+)((?:/[\w~-][\w.~-]*)*)/*", text.strip(), re.ASCII)
     server, path = (text, "") if found is None else found.groups()
-    hint = "write it as https://HOST[:PORT][/PATH]"
-    return origin(server, 443 if server.startswith("https") else 80, "the address", hint) + path
+    hint = "use the form https://HOST[:PORT][/PATH]"
+    return origin(server, 443 if server.startswith("https") else 80, "the issuer's URL", hint) + path
 
 
 class RevocationOutcome(NamedTuple):
@@ -90,9 +91,9 @@ def send(
             if sender.holders:
                 raise session.operations.error(
                     ConflictError,
-                    f"{', '.join(sender.holders)} has the old value now: it was not revoked",
+                    f"did not revoke the old value because it is still used by {', '.join(sender.holders)}",
                     ref,
-                    hint="give that entry a new value first",
+                    hint="store a new value there first",
                 )
     except FactoryWagerError:
         for note in sender.notes:
@@ -127,12 +128,16 @@ class _Sender:
         # --at is the server of one issuer, which must not get the tokens of another
         is_ambiguous = self._at is not None and len({each.interface.issuer for each in issued}) > 1
         if is_ambiguous:
-            self.notes.append("the old value has tokens of several issuers, so each needs your confirmation for --at")
+            self.notes.append(
+                "the old value contains tokens from several issuers, so you must confirm each token before it is sent "
+                "to the --at server"
+            )
+        name = shown(label_secret(self._session, self._ref))
         revoked: list[Secret] = []
         is_done = False
         try:
             for number, each in enumerate(issued, 1):
-                what = f"{'' if is_single else f'token {number} in '}the old value of {shown(str(self._ref))}"
+                what = f"{'' if is_single else f'token {number} in '}the old value of {name}"
                 if not is_single and self._known.is_revoked(Secret(each.credential)):
                     self._outcomes[each.credential] = True
                 if each.credential not in self._outcomes:
@@ -152,18 +157,21 @@ class _Sender:
         """Send one token, if the user agrees and no entry has it; returns whether it is revoked."""
         session, issuer = self._session, issued.interface.issuer
         if session.dry_run:
-            self.notes.append(f"this would send {what} to {issued.at}, where {issuer} revokes it")
+            self.notes.append(f"would send {what} to {issued.at} for {issuer} to revoke")
             return True
-        question = f"Send {what} to {issued.at}, where {issuer} revokes it?"
+        question = f"Send {what} to {issued.at} so that {issuer} revokes it?"
         if not yes and not (session.at_terminal and session.prompts.confirm(question)):
             return False
         if holders := self._find_holders(issued.credential):
             self.holders |= dict.fromkeys(holders)
             return False
         if session.run(revocation.revoke(session.operations, issued)):
-            self.notes.append(f"{issuer} has revoked {what}")
+            self.notes.append(f"{issuer} revoked {what}")
             return True
-        self.notes.append(f"{issued.at} does not accept {what}: it is revoked already, or of another server (--at URL)")
+        self.notes.append(
+            f"{issued.at} does not recognize {what}: it is already revoked, or was issued by another server (use --at "
+            f"URL)"
+        )
         return False
 
     def _find_holders(self, credential: str) -> list[str]:
@@ -189,5 +197,5 @@ def after_leak(session: Session, ref: Ref, at: str | None) -> list[str]:
         notes, left, how = [error.message], old, ""
     if left:
         then = f"{how} Then run" if how else "To try again, run"
-        notes.append(f"the old value works until it is revoked. {then} `fw revoke {words(session, ref)}`")
+        notes.append(f"the old value stays valid until it is revoked. {then} `fw revoke {words(session, ref)}`")
     return notes

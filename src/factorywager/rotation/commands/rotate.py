@@ -1,14 +1,15 @@
-"""Replaces a value by a new one, in the system that accepts it and in the store, and then ends the old one.
+"""Rotate a secret: update the target system and the store, then revoke the old value.
 
-A driver changes the value in that system, its target.  `--driver` or the project's file names the driver.  URLs of
-databases, tokens of known issuers, and what `generate-jwt` and `store-db` store need none.  With `--leaked`, you are
-asked for any other new value.
+The target is the system that accepts the secret, such as a database, and a driver makes the change there. Choose the
+driver with `--driver` or in factorywager.toml. It is detected automatically for database URLs, tokens from known
+issuers, and secrets stored by `fw generate-jwt` and `fw store-db`. For any other secret, `--leaked` prompts you for
+the new value.
 
-Each step is recorded before it is taken.  So at any moment the target accepts the stored value, or the one that
-`--undo` restores.  `--resume` continues an interrupted rotation, and `--undo` reverses one, whether it was interrupted
-or completed.
+Each step is recorded before it runs, so the target always accepts either the stored value or the value that `--undo`
+restores. Use `--resume` to continue an interrupted rotation, and `--undo` to roll back an interrupted or completed one.
 
-`--due` is for timers.  It continues open rotations, then rotates the values that are due by the project's file.
+`--due` is meant for scheduled jobs. It resumes unfinished rotations, then rotates the secrets that are due according
+to factorywager.toml.
 """
 
 from __future__ import annotations
@@ -30,13 +31,14 @@ from ...errors import ArgumentValueError, NotFoundError
 from ...model import standard_names
 from ...project import current
 from ...project.demands import warn_of_rules
-from ...project.naming import to_change
+from ...project.naming import to_change, words
 from ...project.team_changes import choose_session, find_other_copies
 from ...project.trust import Trust
 from ...transports.timers import AUTO, KINDS
-from ..drivers import DRIVERS, fitting, make, names
+from ..drivers import DRIVERS, fitting, make
 from ..planned import declared
 from ..rotations import Rotations, Task
+from .labels import label_secret
 from .report import name_copies, name_kept_secrets, note_of, shown
 from .revoking import after_leak, issuer_address
 
@@ -58,37 +60,40 @@ def _option(text: str) -> tuple[str, str]:
 class Options(RehearsedOptions, ReadingOptions):
     EXCLUSIVE = (_VERBS, ("overlap", "leaked"))
 
-    name: str | None = optional("NAME", "the entry, or its variable in the project's file")
+    name: str | None = optional("NAME", "name of the secret, or its variable in factorywager.toml")
     driver: str | None = option(
-        "--driver", "NAME", f"what accepts the value: {', '.join(DRIVERS)}, or what a package adds"
+        "--driver", "NAME", f"how to rotate the secret: {', '.join(DRIVERS)}, or a driver from a plugin"
     )
     given: tuple[tuple[str, str], ...] = repeated(
-        "--with", "KEY=VALUE", "an option of the driver (repeatable; a repeated KEY makes a list)", read=_option
+        "--with", "KEY=VALUE", "set a driver option (repeatable; repeat a KEY to pass a list)", read=_option
     )
     also: tuple[str, ...] = repeated(
-        "--also", "NAME", "another entry that has the value, alone or among others (repeatable)"
+        "--also", "NAME", "also update this secret, which contains the same value (repeatable)"
     )
-    overlap: int | None = option("--overlap", "SPAN", "how long the old value remains valid, such as 12h", read=span)
-    leaked: bool = flag(
-        "--leaked", help="others may have the old value: end it at once, together with its open sessions"
+    overlap: int | None = option(
+        "--overlap", "DURATION", "how long the old value stays valid, for example 12h", read=span
     )
+    leaked: bool = flag("--leaked", help="the old value has leaked: revoke it immediately and close its open sessions")
     at: str | None = option(
-        "--at", "URL", "with --leaked: the server that revokes the old value, if it is your own", read=issuer_address
+        "--at", "URL", "with --leaked: URL of the self-hosted issuer that revokes the old value", read=issuer_address
     )
-    due: bool = flag("--due", help="continue open rotations, then rotate the values that are due by the project's file")
-    plan: bool = flag("--plan", help="show the policies of the project's file, and when each value is due")
-    resume: bool = flag("--resume", help="continue rotations that were interrupted or had to wait")
+    due: bool = flag("--due", help="resume unfinished rotations, then rotate the secrets that are due")
+    plan: bool = flag("--plan", help="show the project's rotation schedule and when each secret is due")
+    resume: bool = flag("--resume", help="continue rotations that were interrupted or are waiting")
     undo: bool = flag("--undo", help="undo the latest rotation")
-    status: bool = flag("--status", help="show the progress of rotations")
+    status: bool = flag("--status", help="show rotations that are in progress or can be undone")
     install_timer: str | None = option(
         "--install-timer",
         "KIND",
-        f"have the system run `rotate --due` here, once an hour: {', '.join(KINDS)} (default: this system's own)",
+        f"set up an hourly `fw rotate --due` for this project with one of: {', '.join(KINDS)} (default: the system's "
+        f"scheduler)",
         choices=KINDS,
         implied=AUTO,
     )
-    no_wait: bool = flag("--no-wait", help="with --resume: end the old value now")
-    force: bool = flag("--force", help="with --resume or --undo: overwrite values that were changed in the meantime")
+    no_wait: bool = flag("--no-wait", help="with --resume: revoke the old value now instead of waiting")
+    force: bool = flag(
+        "--force", help="with --resume or --undo: overwrite values that changed after the rotation started"
+    )
 
     def check(self) -> None:
         """Refuse options that would have no effect.
@@ -105,17 +110,19 @@ class Options(RehearsedOptions, ReadingOptions):
             "install_timer": ("profile", "dry_run"),
         }
         if self.install_timer == AUTO and self.name is not None:  # probably a mistyped scheduler
-            raise ArgumentValueError(f"--install-timer takes no NAME, only a scheduler: {', '.join(KINDS)}")
+            raise ArgumentValueError(
+                f"--install-timer does not accept a secret name; expected a scheduler: {', '.join(KINDS)}"
+            )
         for verb in _VERBS:
             if getattr(self, verb):
                 self.alone(_label(verb), besides=heeds[verb])
                 return
         if self.name is None:
-            raise ArgumentValueError(f"name the entry, or give one of: {', '.join(map(_label, _VERBS))}")
+            raise ArgumentValueError(f"specify the secret to rotate, or one of: {', '.join(map(_label, _VERBS))}")
         if self.at is not None and not self.leaked:
-            raise ArgumentValueError("--at does nothing without --leaked")
+            raise ArgumentValueError("--at requires --leaked")
         if self.no_wait or self.force:
-            raise ArgumentValueError("--no-wait and --force do nothing without --resume or --undo")
+            raise ArgumentValueError("--no-wait requires --resume, and --force requires --resume or --undo")
 
 
 def _label(verb: str) -> str:
@@ -162,8 +169,8 @@ def _rotate(session: Session, options: Options, rotations: Rotations) -> Result[
     name_copies(session, rotations, task)
     if options.dry_run:
         accepted = session.run(rotations.rehearse(task))
-        note = f"this would rotate {task.ref} in the {session.store} store"
-        return shown(session, [], note if accepted else f"{note}, whose old value its target refuses already")
+        note = f"would rotate {label_secret(session, task.ref)} (store: {session.store})"
+        return shown(session, [], note if accepted else f"{note}; the target already rejects its current value")
     with _update_copies(session), name_kept_secrets(session, task):
         journal = session.run(rotations.rotate(task))
     if task.driver in _UNCHECKED and session.in_project:
@@ -198,12 +205,21 @@ def _task(session: Session, options: Options) -> Task:
     if driver is None and options.leaked:  # as `scan` and `status` propose it for any entry
         driver = "by-hand"
     if driver is None:
-        raise ArgumentValueError(
-            "say what accepts the value (--driver)",
-            hint=f"`--driver by-hand` asks you for the new value; drivers are: {', '.join(names())}",
-        )
+        raise _explain_missing_driver(session, ref)
     here = os.getcwd()
     return Task(ref, driver, given, here, options.also, options.overlap, options.leaked)
+
+
+def _explain_missing_driver(session: Session, ref: Ref) -> ArgumentValueError:
+    """The error for a secret that no driver fits, with the two commands that the user most likely wants."""
+    name = label_secret(session, ref)
+    typed = words(session, ref) if name == str(ref) else f"{name}{session.store_option}"
+    return ArgumentValueError(
+        f"don't know how to rotate {name}\n"
+        f"  to generate a random value:   fw rotate {typed} --driver generated\n"
+        f"  to enter a new one yourself:  fw rotate {typed} --driver by-hand",
+        hint="run `fw rotate --help` to see the drivers for databases, AWS, SSH and more",
+    )
 
 
 def _standard(session: Session, ref: Ref) -> tuple[str | None, dict[str, str]]:
@@ -244,23 +260,31 @@ def _earlier(session: Session, options: Options, rotations: Rotations) -> Result
         if journal.items[0].service in services and (names is None or not names.isdisjoint(journal.items[0].names))
     ]
     if options.status:
-        note = () if found else "no rotation is under way or can be undone"
+        note = () if found else "no rotations in progress, and none to undo"
         return shown(session, found, note, listed=True)
     if options.resume:
         from .due import resumed
 
         found = [journal for journal in found if journal.unfinished]
         if options.dry_run or not found:
-            note = f"this would continue {len(found)} of them" if found else "there is nothing to resume"
+            note = (
+                f"would resume {len(found)} rotation{'' if len(found) == 1 else 's'}"
+                if found
+                else "no rotations to resume"
+            )
             return shown(session, found, note)
         return resumed(session, rotations, found, waits=not options.no_wait, force=options.force)
     if not found:
-        raise NotFoundError("there is no rotation to undo", service=session.service, name=options.name)
+        raise NotFoundError("no rotation to undo", service=session.service, name=options.name)
     journal = found[-1]
-    ref = journal.items[0].ref
+    name = label_secret(session, journal.items[0].ref)
     if options.dry_run:
         session.run(rotations.rehearse_undo(journal, force=options.force))
-        return shown(session, [journal], f"this would undo the rotation of {ref}")
+        return shown(session, [journal], f"would undo the rotation of {name}")
     is_back = session.run(rotations.undo(journal, force=options.force))
-    became = "has its former value again" if is_back else "keeps the value that it got since; the rotation is over"
-    return shown(session, [journal], f"{ref} {became}", state="undone")
+    note = (
+        f"restored the old value of {name}"
+        if is_back
+        else f"canceled the rotation of {name} and kept the newer value that was stored after it started"
+    )
+    return shown(session, [journal], note, state="undone")

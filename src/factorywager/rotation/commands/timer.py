@@ -28,7 +28,7 @@ def install_rotation(session: Session, options: Options, kind: str) -> Result[Ro
         directory = os.getcwd()
     timer = Timer(
         f"factorywager-rotate-{digest(directory)}",
-        f"Replace the credentials of {directory} that are due",
+        f"Rotate the secrets that are due in {directory}",
         directory,
         ("rotate", "--due", "--quiet", *options.spelled(_ROTATING)),
         session.settings.given(),

@@ -7,6 +7,7 @@ An installed package adds one by an entry point in the group ``factorywager.driv
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from contextlib import suppress
 from importlib import import_module
 from types import MappingProxyType
@@ -17,6 +18,7 @@ from ...errors import ArgumentValueError, CorruptError
 from ...flow import Flow
 from ...matching.accesses import accesses
 from ...model import Secret
+from ...model.suggestions import suggest_name
 from ...stores.plugins import Plugins
 from ..driver import Driver, Means
 
@@ -37,17 +39,17 @@ if TYPE_CHECKING:  # as in `stores.provider`
 
 DRIVERS: Final = MappingProxyType(
     {
-        "generated": "a random value that only its readers need to know",
-        "postgresql": "the password of a role of PostgreSQL, or of two roles that take turns",
-        "mariadb": "the password of a user of MariaDB or MySQL",
-        "redis": "the password of a user of Redis",
-        "rabbitmq": "the password of a user of RabbitMQ, or of two users that take turns",
-        "openbao": "a token of OpenBao or HashiCorp Vault, a role's secret id, or a password that it replaces",
-        "aws": "the access key of a user of AWS (IAM), or a secret that AWS rotates",
-        "ssh": "a private key that logs in by SSH",
-        "jwks": "a private key that signs tokens, and the file of public keys that others read",
-        "by-hand": "a person makes the new value, types it, and removes the old one",
-        "command": "a program of yours does what the target needs",
+        "generated": "a random value that no other system needs to be told about",
+        "postgresql": "the password of a PostgreSQL role, or of two alternating roles",
+        "mariadb": "the password of a MariaDB or MySQL user",
+        "redis": "the password of a Redis user",
+        "rabbitmq": "the password of a RabbitMQ user, or of two alternating users",
+        "openbao": "an OpenBao or HashiCorp Vault token, AppRole secret ID or static role password",
+        "aws": "an AWS IAM access key, or a secret that AWS Secrets Manager rotates",
+        "ssh": "an SSH private key",
+        "jwks": "a private key for signing tokens, and its public JWKS file",
+        "by-hand": "a value that you create, enter and revoke yourself",
+        "command": "anything that your own script can change",
     }
 )
 
@@ -91,16 +93,26 @@ def make(name: str, means: Means) -> Flow[Driver]:
     module = import_module(f".{name.replace('-', '_')}", __name__) if name in DRIVERS else _installed(name)
     for option in means.options:
         if option not in module.OPTIONS:
-            known = ", ".join(module.OPTIONS) or "none"
-            raise ArgumentValueError(f"the driver {name} has no such option", hint=f"its options are: {known}")
+            known = ", ".join(module.OPTIONS)
+            raise ArgumentValueError(
+                f"unknown option for the `{name}` driver{_suggest_name(option, module.OPTIONS)}",
+                hint=f"use one of: {known}" if known else "remove the option; this driver has none",
+            )
     made: Driver = yield from module.make(means)
     return made
+
+
+def _suggest_name(word: str, known: Iterable[str]) -> str:
+    near = suggest_name(word, known)
+    return "" if near is None else f"; did you mean `{near}`?"
 
 
 def _installed(name: str) -> Any:
     found = _PLUGINS.load(name)
     if found is None:
-        raise ArgumentValueError("there is no such driver", hint=f"drivers are: {', '.join(names())}")
+        raise ArgumentValueError(
+            f"unknown driver{_suggest_name(name, names())}", hint=f"use one of: {', '.join(names())}"
+        )
     module, advice = found
     lacking = [member for member in ("OPTIONS", "make") if not hasattr(module, member)]
     if lacking:

@@ -44,8 +44,8 @@ from .generated import Generated
 from .issuer import Issuer
 
 OPTIONS: Final = {
-    "admin": "the entry with a key that may change the user's keys (default: the key itself)",
-    "secret": "the secret of AWS Secrets Manager whose value it is, and which AWS rotates",
+    "admin": "secret with an access key that is allowed to manage the user's keys (default: the key being rotated)",
+    "secret": "AWS Secrets Manager secret that holds the value and has a rotation function",
     **MEMBER,
 }
 
@@ -63,7 +63,9 @@ def make(means: Means) -> Flow[AccessKey | ManagedSecret]:
     """
     if "secret" in means.options:
         if "admin" in means.options:
-            raise ArgumentValueError("admin is for access keys; a secret is rotated with the environment's login")
+            raise ArgumentValueError(
+                "`admin` only applies to access keys; with `secret`, the AWS credentials from your environment are used"
+            )
         return ManagedSecret(means)
     admin: StoredKey | None = None
     if "admin" in means.options:
@@ -91,7 +93,9 @@ class AccessKey(Generated):
         """A second key; one that was made before, and whose answer was lost, goes first."""
         own, text = stored_key(old), Secret(old.bytes).reveal()
         if own.secret not in text:
-            raise CorruptError("the value has its access key with escapes, so it cannot be replaced there", hint=HINT)
+            raise CorruptError(
+                "cannot replace the access key because it contains escape sequences in the stored value", hint=HINT
+            )
         user = yield from self._user(own)
         yield from self._remove_lost(own, user, int(identity.partition("-")[0]) // 10**9)
         answer = yield from self._done("CreateAccessKey", user, own)
@@ -154,11 +158,14 @@ class AccessKey(Generated):
             return text
         if code == "LimitExceeded":
             raise ConflictError(
-                "the user has two access keys already",
-                hint="`aws iam get-access-key-last-used` shows whether a key is in use; delete the one that is not",
+                "the IAM user already has two access keys, which is the limit",
+                hint="find the unused key with `aws iam get-access-key-last-used` and delete it",
             )
         if code in ("AccessDenied", *_UNKNOWN):
-            raise AccessDeniedError(f"AWS does not allow {action}", hint=f"allow iam:{action}, or name an admin")
+            raise AccessDeniedError(
+                f"AWS denied permission for {action}",
+                hint=f"grant iam:{action} to the user, or specify a secret with admin credentials (options=admin=NAME)",
+            )
         raise _unclear(status)
 
     def _ask(self, service: str, said: Mapping[str, str], own: StoredKey) -> Flow[tuple[int, str]]:
@@ -182,7 +189,7 @@ class AccessKey(Generated):
 
 
 def _unclear(status: int) -> PlatformError:
-    return PlatformError(f"AWS answered {status}: it is not known whether the change was made", native=status)
+    return PlatformError(f"AWS returned HTTP {status}; the change may or may not have been made", native=status)
 
 
 class ManagedSecret(Issuer):
@@ -207,21 +214,24 @@ class ManagedSecret(Issuer):
         said = yield from self._done("DescribeSecret")
         if not said.get("RotationEnabled"):
             raise ConflictError(
-                "AWS does not rotate this secret", hint="give it a function: aws secretsmanager rotate-secret"
+                "rotation is not enabled for this secret in AWS Secrets Manager",
+                hint="set up a rotation function with `aws secretsmanager rotate-secret`",
             )
         if not _is_pending(said):  # by the same number AWS knows a request that is sent again
             yield from self._done("RotateSecret", ClientRequestToken=str(uuid5(NAMESPACE_OID, identity)))
 
     def verify(self, value: Secret) -> Flow[bool]:
         if _is_pending((yield from self._done("DescribeSecret"))):
-            raise UnavailableError.for_now("AWS is replacing the value now, or has failed to", hint="try again later")
+            raise UnavailableError.for_now(
+                "AWS is still rotating this secret, or its last rotation failed", hint="try again later"
+            )
         return (yield from super().verify(value))
 
     def _done(self, action: str, **members: str) -> Flow[dict[str, Any]]:
         terms = self._means.operations.terms()
         answer = yield from self._session.ask(action, {"SecretId": self._secret, **members}, terms)
         if absent(answer):
-            raise ArgumentValueError(f"AWS has no secret {self._secret}")
+            raise ArgumentValueError(f"secret {self._secret} not found in AWS Secrets Manager")
         if not answer.done:
             raise self._session.error(answer, action)
         return answer.body

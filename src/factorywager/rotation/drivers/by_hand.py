@@ -13,9 +13,9 @@ from ..driver import Facts, Means
 from ..within import MEMBER, Within
 
 OPTIONS: Final = {
-    "page": "where tokens are made and removed",
+    "page": "web page where tokens are created and revoked",
     **MEMBER,
-    "check": "a URL that answers 200 to a valid token, sent as `Authorization: Bearer`, and 401 to any other",
+    "check": "URL that returns 200 for a valid token (sent as `Authorization: Bearer`) and 401 otherwise",
 }
 
 
@@ -37,11 +37,11 @@ class ByHand:
         yield from ()
         name = self._means.ref.name
         if self._means.ask is None:
-            raise InteractionNotAllowedError("a person must create the new value, and prompts are not allowed here")
+            raise InteractionNotAllowedError("the new value must be entered manually, but prompts are disabled")
         page = self._means.options.get("page")
-        new = self._means.ask(f"New value of {name}{f', from {page}' if page else ''}")
+        new = self._means.ask(f"New value for {name}{f' (create it at {page})' if page else ''}")
         if new == old:
-            raise ConflictError("this is the old value")
+            raise ConflictError("the new value is the same as the old one")
         return new
 
     def install(self, new: Secret, old: Secret | None) -> Flow[None]:
@@ -58,7 +58,9 @@ class ByHand:
             return True
         if reply.status == 401:
             return False
-        raise PlatformError(f"{self._check} answered {reply.status}: it is not known whether it accepts the value")
+        raise PlatformError(
+            f"cannot verify the value: {self._check} returned HTTP {reply.status} instead of 200 or 401"
+        )
 
     def drain(self, old: Secret) -> Flow[bool]:
         yield from ()
@@ -70,8 +72,8 @@ class ByHand:
         with value.bytes as view:
             token = known_in(view)
         page = self._means.options.get("page")
-        how = token.revoke if token else f"Remove it on {page}." if page else "Remove it where it was made."
+        how = token.revoke if token else f"Revoke it at {page}." if page else "Revoke it with its issuer."
         raise InteractionRequiredError(
-            f"a value that is not needed any more is still valid. {how}",
-            hint=f"then `fw rotate --resume {typed(self._means.ref)}` checks that it is refused",
+            f"the value that is no longer needed is still valid. {how}",
+            hint=f"after revoking it, run `fw rotate --resume {typed(self._means.ref)}` to verify that it is rejected",
         )

@@ -32,7 +32,7 @@ from ..driver import Facts, Means
 from .generated import OPTIONS as RECIPE
 from .generated import Generated
 
-OPTIONS: Final = {"command": "the program, and its arguments", **RECIPE}
+OPTIONS: Final = {"command": "command to run, with its arguments", **RECIPE}
 
 _VERBS: Final = {"mint", "install", "verify", "drain", "revoke"}
 _FACTS: Final = {"overlap": bool, "mints": bool, "patience": int, "settling": int}
@@ -51,7 +51,9 @@ def make(means: Means) -> Flow[CommandDriver]:
     given = means.options.get("command")
     argv = [given] if isinstance(given, str) else list(given or ())
     if not argv:
-        raise ArgumentValueError("the driver `command` needs a program", hint="name it (options=command=PROGRAM)")
+        raise ArgumentValueError(
+            "the `command` driver needs a command to run", hint="specify the command (options=command=PROGRAM)"
+        )
     command = CommandDriver(means, argv)
     yield from command.describe()
     return command
@@ -77,9 +79,13 @@ class CommandDriver(Generated):
             facts = {name: kind(said[name]) for name, kind in _FACTS.items() if name in said}
             self._verbs = frozenset(said["verbs"])
         except (ValueError, TypeError, KeyError):
-            raise CorruptError(f"{self._argv[0]} does not print its verbs", hint=_PAGE) from None
+            raise CorruptError(
+                f"`{self._argv[0]} describe` did not print a JSON object with a list of `verbs`", hint=_PAGE
+            ) from None
         if not self._verbs <= _VERBS or "install" not in self._verbs:
-            raise CorruptError(f"{self._argv[0]} has verbs that do not exist, or not `install`", hint=_PAGE)
+            raise CorruptError(
+                f"`{self._argv[0]} describe` lists an unknown verb, or omits the required verb `install`", hint=_PAGE
+            )
         self.facts = Facts(answers="verify" in self._verbs, **facts)
 
     def check(self, old: Secret) -> Flow[None]:
@@ -97,7 +103,7 @@ class CommandDriver(Generated):
 
     def install(self, new: Secret, old: Secret | None) -> Flow[None]:
         if not (yield from self._said("install", {"new": new, "old": old})):
-            raise ConflictError("the target refused the new value, and nothing was changed")
+            raise ConflictError("the target rejected the new value; nothing was changed")
 
     def verify(self, value: Secret) -> Flow[bool]:
         return (yield from self._said("verify", {"value": value}))
@@ -129,7 +135,7 @@ class CommandDriver(Generated):
 
     def _unknown(self, verb: str, status: int) -> PlatformError:
         return PlatformError(
-            f"`{self._argv[0]} {verb}` ended with status {status}: it is not known what the target did"
+            f"`{self._argv[0]} {verb}` exited with status {status}; the state of the target is unknown"
         )
 
 

@@ -14,9 +14,9 @@ from ..driver import Facts, Means
 from ..within import MEMBER, secret_of, with_secret
 
 OPTIONS: Final = {
-    "kind": "password, hex, base64 or uuid (default: password; without any option, hex if the old value is)",
-    "length": "characters of a password, bytes of the others (default: 32)",
-    "characters": "the characters of a password (default: letters and digits)",
+    "kind": "password, hex, base64 or uuid (default: password, or hex if the old value is hex and no option is set)",
+    "length": "number of characters for a password, or of random bytes for other kinds (default: 32)",
+    "characters": "characters to use in a password (default: letters and digits)",
     **MEMBER,
 }
 
@@ -40,9 +40,9 @@ def read_recipe(options: Mapping[str, Any]) -> dict[str, Any]:
     """
     kind, length = options.get("kind", "password"), str(options.get("length", 32))
     if kind not in _KINDS:
-        raise ArgumentValueError(f"expected the kind to be one of: {', '.join(_KINDS)}")
+        raise ArgumentValueError(f"invalid `kind`: expected one of {', '.join(_KINDS)}")
     if not length.isdecimal() or not 16 <= int(length) <= _LONGEST:  # 16 hexadecimal digits would be 64 bits
-        raise ArgumentValueError(f"expected a length between 16 and {_LONGEST}")
+        raise ArgumentValueError(f"invalid `length`: expected an integer between 16 and {_LONGEST}")
     recipe = {"kind": kind, "length": int(length)}
     return recipe | ({"characters": options["characters"]} if "characters" in options else {})
 
@@ -88,8 +88,8 @@ class Generated:
         with secret.bytes as view:
             if _KEY.search(view) is not None:
                 raise ArgumentValueError(
-                    "it is a private key, whose place a random value cannot take",
-                    hint="make another key with `--driver ssh` or `--driver jwks`",
+                    "cannot replace a private key with a random value",
+                    hint="generate a new key with `--driver ssh` or `--driver jwks`",
                 )
         return secret
 

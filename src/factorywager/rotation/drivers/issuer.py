@@ -34,7 +34,7 @@ class Issuer(Generated):
             patience = Deadline(_PATIENCE)
             while (yield from self.valid(text)) == text:
                 if patience.passed:
-                    raise DeadlineError("the server has not replaced the value yet")
+                    raise DeadlineError("timed out waiting for the server to rotate the value")
                 yield Pause(_AGAIN)
         return Secret((yield from self.valid(text)))
 

@@ -24,13 +24,13 @@ from ..driver import Facts, Means
 from ..key_pairs import new_signing_key, public_jwk
 
 OPTIONS: Final = {
-    "file": "the key set, from which others read the public keys",
-    "url": "where they read it; then it is looked for there",
-    "announce": "how long before it signs the new key is announced (default: 15m)",
-    "tokens": "how long the longest token is valid (default: the overlap, or 24h)",
+    "file": "JWKS file that holds the public keys",
+    "url": "URL where the JWKS file is published, to check that the new key is served",
+    "announce": "how long to publish the new key before it is used for signing (default: 15m)",
+    "tokens": "longest lifetime of a signed token (default: the overlap, or 24h)",
 }
 
-_KIND: Final = FileKind("a key set", 1 << 20)
+_KIND: Final = FileKind("a JWKS file", 1 << 20)
 _CACHED: Final = 30.0  # seconds for which a server may still give an earlier file
 
 
@@ -42,7 +42,9 @@ def make(means: Means) -> Flow[KeySet]:
     """
     yield from ()
     if "file" not in means.options:
-        raise ArgumentValueError("the path of the key set is missing", hint="name its file (options=file=PATH)")
+        raise ArgumentValueError(
+            "the `jwks` driver needs the path of the JWKS file", hint="specify the file (options=file=PATH)"
+        )
     return KeySet(means)
 
 
@@ -100,7 +102,7 @@ class KeySet:
 
         reply = yield from page(Client(), str(self._url), Deadline(self._timeout))
         if reply.status != 200:
-            raise PlatformError(f"{self._url} answered {reply.status}: it is not known which keys are there")
+            raise PlatformError(f"cannot read the published keys: {self._url} returned HTTP {reply.status}")
         return bytes(reply.body)
 
     def _work(self, function: Callable[[], Any]) -> Flow[Any]:
@@ -114,7 +116,7 @@ def _keys(raw: bytes) -> dict[str, Any]:
             return dict(document)
     except (ValueError, TypeError, KeyError):
         pass
-    raise CorruptError("the key set is not a JSON document with a list of `keys`")
+    raise CorruptError("invalid JWKS: expected a JSON object with a list of `keys`")
 
 
 def _another(old: Secret) -> Secret:

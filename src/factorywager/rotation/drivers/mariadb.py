@@ -53,7 +53,7 @@ def accounts_of(session: MariaDB, user: str, *passwords: str | None) -> list[Mar
             if len(hosts) == 1 or any(word and account.find(word) for word in passwords):
                 accounts.append(account)
     if not accounts:
-        raise ConflictError(f"there are {len(hosts)} accounts of {user}, and none accepts the entry's password")
+        raise ConflictError(f"the stored password does not match any of the {len(hosts)} accounts named {user}")
     return accounts
 
 
@@ -76,7 +76,8 @@ class MariaDbAccount:
         plugin = ways[0][0] if ways else NATIVE
         if plugin not in PLUGINS or any(way != plugin for way, _ in ways):
             raise ConflictError(
-                f"{self.label} can log in without a password, or by a different kind of it: change that first"
+                f"{self.label} can also log in without a password or with a different authentication plugin; change "
+                f"that before rotating"
             )
         self._name = plugin
         self._plugin = PLUGINS[plugin]
@@ -170,7 +171,9 @@ class MariaUser(ServerDriver):
                 kept = account.find(password)
                 before = account.other(kept) if former is None else account.find(former)
                 if former is not None and kept is before is None:
-                    raise ConflictError(f"the password of {account.label} has just been changed by someone else")
+                    raise ConflictError(
+                        f"the password of {account.label} was changed by someone else during the rotation"
+                    )
                 changes.append((account, kept or account.make(password), before))
             first, *others = changes
             first[0].accept(*first[1:])
@@ -185,14 +188,14 @@ class MariaUser(ServerDriver):
         with self.manager(old) as session:
             if self.follows(session):
                 raise ConflictError(
-                    "the server is read-only, as replicas are",
-                    hint="name an entry whose login may change the password, at the primary (options=admin=ENTRY)",
+                    "the server is read-only; it may be a replica",
+                    hint="specify a secret with admin credentials for the primary (options=admin=NAME)",
                 )
             for account in self._accounts(session, old):
                 if not account.kept:
                     raise ConflictError(
-                        f"{account.label} has no password, and a new one would be another way to log in",
-                        hint=f"if that is wanted, give it one (set password for {account.label}), and store that",
+                        f"{account.label} has no password, and setting one would add a new way to log in",
+                        hint=f"to use a password, set one with `set password for {account.label}` and store it first",
                     )
 
     def _revoke(self, value: str, valid: str, sessions: bool) -> None:

@@ -33,13 +33,13 @@ from .redis import RedisUser
 from .server import ServerDriver
 
 OPTIONS: Final = {
-    "role": "the AppRole whose secret id it is; without it, the value is a token",
-    "auth": "where the server has AppRole (default: approle)",
-    "static": "the static role of a database whose password it is",
-    "engine": "where the server has its database engine (default: database)",
-    "admin": "the entry with a token that may make and revoke the value (default for a token: itself; for a static "
-    "role: what `bao login` has left, or BAO_TOKEN)",
-    "url": "the server, or those of a cluster: openbao://HOST[:PORT],… (default: BAO_ADDR)",
+    "role": "AppRole that the secret ID belongs to (omit for a token)",
+    "auth": "mount path of the AppRole auth method (default: approle)",
+    "static": "static database role that the password belongs to",
+    "engine": "mount path of the database secrets engine (default: database)",
+    "admin": "secret with a token that is allowed to create and revoke the value (default: the token being rotated; "
+    "for a static role, the token from `bao login` or BAO_TOKEN)",
+    "url": "server, or all servers of a cluster: openbao://HOST[:PORT],… (default: BAO_ADDR)",
     **MEMBER,
 }
 
@@ -63,18 +63,21 @@ def make(means: Means) -> Flow[Within | StaticRole]:
     url = options.get("url", "").removeprefix(f"{SCHEME}://")
     if "static" in options:
         if "role" in options:
-            raise ArgumentValueError("role is an AppRole, static is a role of a database: name one of them")
+            raise ArgumentValueError(
+                "`role` (an AppRole) and `static` (a static database role) cannot be used together"
+            )
         return StaticRole(_Server(means, url, admin or ""), means)
     server = _Server(means, url, admin)
     if "role" not in options:
         return Within(TokenDriver(server), options.get("member"))
     if admin is None:
         raise ArgumentValueError(
-            "a login that may change the role's secret ids is missing", hint="name the entry (options=admin=ENTRY)"
+            "rotating a secret ID requires a token that is allowed to manage the role's secret IDs",
+            hint="specify the secret that holds such a token (options=admin=NAME)",
         )
     path = f"auth/{quote(options.get('auth', 'approle').strip('/'))}/role/{quote(options['role'], safe='')}"
     if (yield from server.ask("GET", path)).absent:  # the paths below it answer 500 then, as if it were for now
-        raise ArgumentValueError(f"the server has no role {options['role']}")
+        raise ArgumentValueError(f"AppRole {options['role']} not found on the server")
     return Within(SecretId(server, options["role"], path), options.get("member"))
 
 
@@ -129,20 +132,22 @@ class TokenDriver(Generated):
         answer = yield from self._server.ask("GET", "auth/token/lookup-self", own=old)
         said = answer.data
         if not answer.done:
-            raise ConflictError("the server refuses the token, so its permissions are not known")
+            raise ConflictError("the server rejects the stored token, so its policies cannot be copied to a new one")
         if not str(said.get("path")).startswith("auth/token/create") or said.get("type") != "service":
-            raise ConflictError("a login has made this token: rotate the credential that logs in")
+            raise ConflictError(
+                "this token was issued by logging in; rotate the credentials that you log in with instead"
+            )
         role = said.get("role")
         if said.get("identity_policies"):
-            raise ConflictError("an identity gives the token further permissions, which a new one would lack")
+            raise ConflictError("this token gets extra policies from an identity, which a new token would not have")
         if role and not (said.get("orphan") or self._server.has_admin):
             raise ConflictError(
-                f"the role {role} makes tokens that end with the one that asks for them, here the old one",
-                hint="name the entry of another token that may make them (options=admin=ENTRY)",
+                f"role {role} creates child tokens, so the new token would be revoked together with the old one",
+                hint="specify a secret with another token that is allowed to create tokens (options=admin=NAME)",
             )
         uses = said.get("num_uses") or 0
         if 0 < uses < _USES:
-            raise ConflictError(f"the token can be used {uses} more times, and a rotation would use them up")
+            raise ConflictError(f"the token has only {uses} uses left, which is not enough for a rotation")
         policies = said.get("policies") or []
         wanted = {
             "policies": policies,
@@ -167,8 +172,8 @@ class TokenDriver(Generated):
             if error.native != _INVALID or self._server.has_admin:
                 raise
             raise ConflictError(
-                "the token may not make another one that is periodic, or for a limited number of uses, as it is itself",
-                hint="name the entry of a token that may (options=admin=ENTRY)",
+                "this token is periodic or has a use limit, and is not allowed to create another token like itself",
+                hint="specify a secret with an admin token (options=admin=NAME)",
             ) from None
         return str(answer.body["auth"]["client_token"])
 
@@ -246,7 +251,7 @@ class StaticRole(Issuer):
     def valid(self, text: str) -> Flow[str]:
         answer = yield from self._server.ask("GET", f"{self._engine}/static-creds/{quote(self._role, safe='')}")
         if answer.absent or answer.says("unknown role"):
-            raise ArgumentValueError(f"the server has no static role {self._role}")
+            raise ArgumentValueError(f"static role {self._role} not found on the server")
         if not answer.done:
             raise translate(answer)
         return with_access(

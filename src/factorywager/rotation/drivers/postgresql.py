@@ -29,7 +29,7 @@ from . import ENGINES, server
 from .server import ServerDriver, unclear
 
 OPTIONS: Final = {
-    "roles": "two roles that take turns (given twice); the entry has the URL of one",
+    "roles": "two roles to alternate between (pass the option twice); the secret holds the URL of one of them",
     **server.OPTIONS,
 }
 
@@ -79,7 +79,7 @@ class Postgres(ServerDriver):
             # one at a time, whichever machine they are on; it ends with the transaction
             session.query(f"select pg_advisory_xact_lock({_number(role or '')})")
             if old is not None and not self.accepts(old) and not self.accepts(new):
-                raise ConflictError(f"the password of {role} has just been changed by someone else")
+                raise ConflictError(f"the password of {role} was changed by someone else during the rotation")
             ((method, rounds),) = session.query(_SETTINGS)
             kept = (
                 verifier(password, rounds=int(rounds or ROUNDS))
@@ -108,19 +108,19 @@ class Postgres(ServerDriver):
         with self.manager(old) as session:
             if self.follows(session):
                 raise ConflictError(
-                    "the server is a standby, which cannot change a password",
-                    hint="name an entry whose login may, at the primary (options=admin=ENTRY)",
+                    "the server is a read-only standby and cannot change passwords",
+                    hint="specify a secret with admin credentials for the primary (options=admin=NAME)",
                 )
             if not self.users and _has_no_password(session, role):
                 raise ConflictError(
-                    f"{role} has no password, and a new one would be another way to log in",
-                    hint=f"if that is wanted, give it one with psql (\\password {role}), and store that",
+                    f"{role} has no password, and setting one would add a new way to log in",
+                    hint=f"to use a password, set one with `\\password {role}` in psql and store it first",
                 )
             after = self._user_after(old) or role
             for (until,) in session.query(_EXPIRED.format(literal(after))):
                 raise ConflictError(
-                    f"the password of {after} has expired at {until}, and a new one would be refused, too",
-                    hint=f"allow it again: alter role {name(after)} valid until 'infinity'",
+                    f"the password of {after} expired at {until}, so a new password would be rejected too",
+                    hint=f"remove the expiry date with `alter role {name(after)} valid until 'infinity'`",
                 )
 
     def _revoke(self, old: str, new: str, sessions: bool) -> None:
@@ -143,7 +143,7 @@ class Postgres(ServerDriver):
             if error.native != _DENIED:
                 raise
             admin = name(self.login(self._admin or new).user or "")
-            error.hint = f"allow it (grant pg_signal_backend to {admin}), then resume the rotation"
+            error.hint = f"run `grant pg_signal_backend to {admin}`, then resume the rotation"
             if self.users:
                 raise
             with self.enter(new, leads=True) as own:  # every role may end its own
@@ -155,8 +155,8 @@ class Postgres(ServerDriver):
             if session.query("select pg_backend_pid()") != [[str(session.process)]]:
                 place = self.places(new)[0]
                 warn(
-                    f"{place.hostname}:{place.port or self.port} is a pooler, which may keep sessions that began with "
-                    "the old password: restart it",
+                    f"{place.hostname}:{place.port or self.port} is a connection pooler and may keep sessions that "
+                    f"were opened with the old password; restart it",
                     BestPracticeWarning,
                 )
 

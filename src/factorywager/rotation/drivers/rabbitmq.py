@@ -27,8 +27,8 @@ from . import ENGINES, server
 from .server import ServerDriver
 
 OPTIONS: Final = {
-    "users": "two users that take turns (given twice); the entry has the URL of one",
-    "management": "the server's management interface (default: https://HOST:15671, on this machine http://HOST:15672)",
+    "users": "two users to alternate between (pass the option twice); the secret holds the URL of one of them",
+    "management": "URL of the management API (default: https://HOST:15671, or http://HOST:15672 for localhost)",
     **server.OPTIONS,
 }
 
@@ -70,11 +70,13 @@ class RabbitUser(ServerDriver):
     def put(self, new: str, old: str | None) -> None:
         user, password = self.login(new)
         if self.users and old is not None and not self.accepts(old) and not self.accepts(new):
-            raise ConflictError(f"the password of {self.login(old).user} has just been changed by someone else")
+            raise ConflictError(
+                f"the password of {self.login(old).user} was changed by someone else during the rotation"
+            )
         said = self._ask("GET", _path(user), new, old)
         known = [self.login(value).password for value in (new, old) if value is not None]
         if not self.users and old is not None and not any(_is_of(said, each) for each in known):
-            raise ConflictError(f"the password of {user} has just been changed by someone else")
+            raise ConflictError(f"the password of {user} was changed by someone else during the rotation")
         self._set(user, _hashed(password, said), said, new, old)
 
     def examine(self, old: str) -> None:
@@ -82,15 +84,15 @@ class RabbitUser(ServerDriver):
         self.accepts(old)  # a server that fails the URL's TLS options must not get a password over HTTP either
         if not self.users and not self._ask("GET", _path(user), old)["password_hash"]:
             raise ConflictError(
-                f"{user} has no password, and a new one would be another way to log in",
-                hint=f"if that is wanted, give it one (rabbitmqctl change_password {user}), and store that",
+                f"{user} has no password, and setting one would add a new way to log in",
+                hint=f"to use a password, set one with `rabbitmqctl change_password {user}` and store it first",
             )
         try:
             nodes = self._ask("GET", "nodes?columns=type", old)
         except PlatformError:  # not allowed
             return
         if nodes and all(node.get("type") == "ram" for node in nodes):
-            raise ConflictError("the server keeps its users in memory only, and forgets a change when it stops")
+            raise ConflictError("the server has only RAM nodes, so it would lose the new password on restart")
 
     def _set(self, user: str | None, kept: str, said: Any, *values: str | None) -> None:
         """Give a user this password, and leave its other settings, which the server has reported, as they are."""
@@ -128,10 +130,10 @@ class RabbitUser(ServerDriver):
         data = None if body is None else json.dumps(body).encode()
         reply = Http(self._client, method, f"{base}/api/{path}", self.deadline, headers=headers, body=data).perform()
         if reply.status in (400, 401, 403, 404) and method != "DELETE":
-            what = "there is no such user" if reply.status == 404 else f"{login.user} may not change it"
+            what = "user not found" if reply.status == 404 else f"{login.user} is not allowed to change the password"
             raise PlatformError(what, native=reply.status)
         if reply.status >= 300 and reply.status != 404:
-            raise PlatformError(f"{base} answered {reply.status}: it is not known whether the change was made")
+            raise PlatformError(f"{base} returned HTTP {reply.status}; the change may or may not have been made")
         return json.loads(reply.body or b"null") if reply.status == 200 else None
 
     def _base(self, url: SplitResult) -> str:
@@ -145,8 +147,8 @@ class RabbitUser(ServerDriver):
         base = str(self._management or usual).rstrip("/")
         if not base.startswith("https://") and urlsplit(base).hostname not in _HERE:
             raise ArgumentValueError(
-                "the management interface has no TLS, so passwords could be read on the way",
-                hint="name its address with TLS (options=management=https://HOST:15671)",
+                "the management API does not use TLS, so passwords would be sent unencrypted",
+                hint="specify its HTTPS URL (options=management=https://HOST:15671)",
             )
         return base
 

@@ -25,7 +25,7 @@ OPTIONS: Final = server.OPTIONS
 _NOT_THERE: Final = "does not exist"  # a password that is to be removed
 _NO_FILE: Final = ("not configured to use an ACL file", "without a config file")
 _ELSEWHERE: Final = (
-    "change it where the server reads it at its start, then store it with `fw rotate NAME --driver by-hand`"
+    "change the password in the server's startup configuration, then store it with `fw rotate NAME --driver by-hand`"
 )
 
 
@@ -54,7 +54,9 @@ class RedisUser(ServerDriver):
                 _keep(session)  # before anything is changed
             except PlatformError as error:
                 raise ConflictError(
-                    f"the server cannot write its file, and would forget the change: {error.message}", hint=_ELSEWHERE
+                    f"the server cannot save its configuration, so it would lose the new password on restart: "
+                    f"{error.message}",
+                    hint=_ELSEWHERE,
                 ) from None
             self._set(session, new, "#")
 
@@ -65,7 +67,7 @@ class RedisUser(ServerDriver):
     def _revoke(self, value: str, valid: str, sessions: bool) -> None:
         with self.manager(valid) as session:
             if session.command("ACL", "GETUSER", self.login(value).user or "default") is None:
-                raise ConflictError(f"there is no user {self.login(value).user}")  # a change would make one
+                raise ConflictError(f"Redis user {self.login(value).user} not found")  # a change would make one
             self._set(session, value, "!")
             if sessions:  # of every password, since the server does not know with which one a session began
                 session.command("CLIENT", "KILL", "USER", self.login(value).user or "default")
@@ -83,7 +85,7 @@ class RedisUser(ServerDriver):
         except PlatformError as error:
             if _has_no_file(error):  # `put` refuses that; it may have been started anew since
                 return
-            raise PlatformError(f"the server has not kept the change on its disk: {error.message}") from None
+            raise PlatformError(f"the server could not save the change to disk: {error.message}") from None
 
     def _examine(self, session: Redis, user: str) -> None:
         """Refuse a user whose new password would change more than that, or be forgotten.
@@ -93,12 +95,12 @@ class RedisUser(ServerDriver):
         """
         said = session.command("ACL", "GETUSER", user)
         if not isinstance(said, list):  # a change would make one
-            raise ConflictError(f"there is no user {user}")
+            raise ConflictError(f"Redis user {user} not found")
         flags = said[1] if len(said) > 1 and isinstance(said[1], list) else []
         if b"nopass" in flags:
             raise ConflictError(
-                f"{user} logs in without a password, which a new one would end for all clients",
-                hint=f"give it a password first: ACL SETUSER {user} >PASSWORD",
+                f"{user} has no password (nopass), and setting one would lock out its existing clients",
+                hint=f"set a password first with `ACL SETUSER {user} >PASSWORD`",
             )
         facts = dict(line.partition(":")[::2] for line in _said(session, "INFO").splitlines())
         if (
@@ -107,19 +109,19 @@ class RedisUser(ServerDriver):
             or facts.get("cluster_enabled") == "1"
         ):
             raise ConflictError(
-                "the server is one of several, and each has passwords of its own: the others would refuse the new one",
-                hint="change it on each of them, then store it with `fw rotate NAME --driver by-hand`",
+                "the server uses replication or Redis Cluster, and the other nodes would reject the new password",
+                hint="change the password on every node, then store it with `fw rotate NAME --driver by-hand`",
             )
         if _acl_file(session):
             return
         if not facts.get("config_file", "unknown"):
             raise ConflictError(
-                "the server has no file of its own, and forgets a change when it stops", hint=_ELSEWHERE
+                "the server has no configuration file, so it would lose the new password on restart", hint=_ELSEWHERE
             )
         if risk := find_rewrite_risk(session):
             raise ConflictError(
-                f"saving the password needs CONFIG REWRITE, after which the server might not start: {risk}",
-                hint=f"move its users to an `aclfile`; or {_ELSEWHERE}",
+                f"saving the password requires CONFIG REWRITE, which could prevent the server from restarting: {risk}",
+                hint=f"move the server's users to an `aclfile`, or {_ELSEWHERE}",
             )
 
 
@@ -135,7 +137,7 @@ def _keep(session: Redis) -> None:
         if not _has_no_file(error):
             raise
         if risk := find_rewrite_risk(session):
-            raise PlatformError(f"after CONFIG REWRITE, it might not start: {risk}") from None
+            raise PlatformError(f"CONFIG REWRITE could prevent the server from restarting: {risk}") from None
         session.command("CONFIG", "REWRITE")
 
 

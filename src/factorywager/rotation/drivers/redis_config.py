@@ -32,7 +32,7 @@ def find_rewrite_risk(session: Redis) -> str | None:
         has_requirepass = any(_decode_list(session.command("CONFIG", "GET", "requirepass"))[1:])
         default = session.command("ACL", "GETUSER", "default")
     except PlatformError:
-        return "this login may not list its users and settings"
+        return "this user is not allowed to list the server's users and settings"
     facts = dict(line.partition(":")[::2] for line in info)
     if facts.get("config_file") == "":
         return None  # there is nothing to rewrite, and the server says so
@@ -42,10 +42,10 @@ def find_rewrite_risk(session: Redis) -> str | None:
     if has_requirepass or (isinstance(default, list) and {"on", "nopass"} <= set(_decode_list(default[1]))):
         users.discard("default")  # it needs no `user` line
     if users - {argument for name, argument in main if name == "user"}:
-        return "it has users that may come from an included file or the command line"
+        return "some users may be defined in an included file or on the command line"
     modules = [line.removeprefix("module:name=").partition(",")[0] for line in info if line.startswith("module:")]
     if sum(name not in _BUILT_IN_MODULES for name in modules) > sum(name == "loadmodule" for name, _ in main):
-        return "it has modules that may come from an included file or the command line"
+        return "some modules may be loaded by an included file or on the command line"
     return None
 
 

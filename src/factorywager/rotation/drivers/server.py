@@ -28,9 +28,10 @@ from . import ENGINES
 from .generated import Generated
 
 OPTIONS: Final = {
-    "url": "where the server is, and who logs in, if the entry does not have that: SCHEME://USER@HOST:PORT/…",
-    "admin": "the entry with the URL of a login that may change the password (default: the user itself)",
-    "length": "characters of the new password (default: 32)",
+    "url": "server and user, if the secret does not contain them: SCHEME://USER@HOST:PORT/…",
+    "admin": "secret with the URL of an account that is allowed to change the password (default: the user being "
+    "rotated)",
+    "length": "number of characters in the new password (default: 32)",
     **MEMBER,
 }
 
@@ -74,8 +75,10 @@ class ServerDriver(Generated):
         if self.users:
             if isinstance(self.users, str) or len(set(self.users)) != 2 or "admin" not in means.options:
                 raise ArgumentValueError(
-                    f"two {self.turns} take turns, which needs a login that may change both passwords",
-                    hint=f"name both (options={self.turns}=ONE), and the entry of that login (options=admin=ENTRY)",
+                    f"alternating requires exactly two {self.turns} and an admin account that can change both "
+                    f"passwords",
+                    hint=f"specify each of the two (options={self.turns}=NAME) and the secret with the admin "
+                    f"credentials (options=admin=NAME)",
                 )
             self.facts = self.facts._replace(overlap=True)
 
@@ -130,7 +133,7 @@ class ServerDriver(Generated):
         except PlatformError as error:
             if error.native is None:
                 raise
-            raise ConflictError(f"the server refused, and nothing was changed: {error.message}") from None
+            raise ConflictError(f"the server rejected the request, and nothing was changed: {error.message}") from None
 
     def check(self, old: Secret) -> Flow[None]:
         """Refuse what the server would refuse or forget, before anything is written down.
@@ -144,9 +147,10 @@ class ServerDriver(Generated):
         unsure = accesses(text) if self.access(text) is None else ()
         if unsure and not (yield from self.verify(old)):
             raise ArgumentValueError(
-                f"the server refuses the entry as a password; it may be a login of {unsure[0].login.user}",
-                hint=f"if it is, name the user (options=url={self.schemes[0]}://USER@HOST/…); if it is an outdated "
-                "password, replace it first: `fw set NAME --generate`",
+                f"the server rejects the stored value as a password; it may be USER:PASSWORD for the user "
+                f"{unsure[0].login.user}",
+                hint=f"if so, specify the user (options=url={self.schemes[0]}://USER@HOST/…); if it is an outdated "
+                f"password, replace it first with `fw set NAME --generate`",
             )
 
     def _user_after(self, before: str) -> str | None:
@@ -155,7 +159,7 @@ class ServerDriver(Generated):
             return None
         access = self.access(before)
         if access is None or access.login.user not in self.users:
-            raise ArgumentValueError(f"the entry must hold the URL of {' or '.join(self.users)}")
+            raise ArgumentValueError(f"the secret must contain a URL for {' or '.join(self.users)}")
         return next(other for other in self.users if other != access.login.user)
 
     # --- for the drivers --------------------------------------------------------------------------
@@ -242,8 +246,8 @@ class ServerDriver(Generated):
                 except AuthenticationError:
                     continue
         raise ConflictError(
-            "no known login may change the password: the server refuses them all",
-            hint="name the entry of a login that may (options=admin=ENTRY)",
+            "cannot log in to change the password: the server rejects all known credentials",
+            hint="specify a secret with admin credentials (options=admin=NAME)",
         )
 
     def work(self, function: Callable[[], T]) -> Flow[T]:
@@ -284,8 +288,10 @@ class ServerDriver(Generated):
         if not wanted:
             others = [name for name, engines in ENGINES.items() for each in found if re.search(engines, each.engine)]
             raise ArgumentValueError(
-                f"the entry holds no password of a user of {self.schemes[0]}",
-                hint=f"it fits `--driver {others[0]}`" if others else "`fw edit NAME` shows and changes it",
+                f"the secret does not contain a {self.schemes[0]} password",
+                hint=f"try `--driver {others[0]}`, which matches the stored value"
+                if others
+                else "run `fw edit NAME` to view or change the value",
             )
         if len({access.login for access in wanted}) > 1:
             raise several(access.name for access in wanted)
@@ -312,8 +318,8 @@ class ServerDriver(Generated):
         is_named = not self.names_user or (access is not None and access.login.user)
         if not found or not (is_named or found[0].username):
             raise ArgumentValueError(
-                f"the entry has no address of the server, or no user: {self.schemes[0]}://USER:…@HOST",
-                hint=f"name both (options=url={self.schemes[0]}://USER@HOST/…)",
+                f"the secret does not contain a server address and user name ({self.schemes[0]}://USER:…@HOST)",
+                hint=f"specify the user and server (options=url={self.schemes[0]}://USER@HOST/…)",
             )
         return found
 

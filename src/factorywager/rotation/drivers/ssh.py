@@ -17,10 +17,10 @@ from ..driver import Facts, Means
 from ..key_pairs import new_ssh_key, public_ssh_key
 
 OPTIONS: Final = {
-    "host": "who logs in, and where: USER@HOST",
-    "port": "the server's port (default: 22)",
-    "file": "the file with the public keys there (default: .ssh/authorized_keys)",
-    "option": "an option as ssh_config(5) has it: UserKnownHostsFile=… (may be given several times)",
+    "host": "user and server: USER@HOST",
+    "port": "SSH port (default: 22)",
+    "file": "authorized keys file on the server (default: .ssh/authorized_keys)",
+    "option": "ssh_config(5) option, for example UserKnownHostsFile=… (repeatable)",
 }
 
 # ssh's own status: it did not get as far as the command
@@ -60,7 +60,8 @@ def make(means: Means) -> Flow[SshKey]:
     yield from ()
     if "@" not in means.options.get("host", "") or means.options["host"].startswith("-"):
         raise ArgumentValueError(
-            "it is not known where the key logs in", hint="give the server and its user (options=host=USER@HOST)"
+            "the `ssh` driver needs the user and server that the key logs in to",
+            hint="specify the user and server (options=host=USER@HOST)",
         )
     return SshKey(means)
 
@@ -87,7 +88,7 @@ class SshKey:
 
     def install(self, new: Secret, old: Secret | None) -> Flow[None]:
         if old is None:
-            raise ConflictError("the server refuses the stored key, so that no other one can be added")
+            raise ConflictError("the server rejects the stored key, so a new key cannot be added")
         ours, theirs = _bytes(new), _bytes(old)
         for value in (theirs, ours):  # after an interruption either may be the one that logs in
             if (yield from self._run(value, _ADD, public_ssh_key(ours), public_ssh_key(theirs))):
@@ -135,12 +136,12 @@ class SshKey:
         if finished.status == _FAILED and _REFUSED in finished.complaint:
             return False
         if finished.status:
-            raise PlatformError(f"{self._words[-1]}: {finished.complaint or 'no reason'}", native=finished.status)
+            raise PlatformError(f"{self._words[-1]}: {finished.complaint or 'unknown error'}", native=finished.status)
         if _RAN.encode() not in finished.output:
             raise ConflictError(
-                f"{self._words[-1]} runs a command of its own for this key, and nothing else",
-                hint="replace the key in that line by hand, then store the new one: "
-                f"`{redirect_input('factorywager set NAME')}`",
+                f"{self._words[-1]} restricts this key to a forced command, so it cannot be rotated automatically",
+                hint=f"replace the key in authorized_keys yourself, then store the new private key with "
+                f"`{redirect_input('fw set NAME')}`",
             )
         return True
 

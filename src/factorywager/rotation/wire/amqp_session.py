@@ -44,15 +44,15 @@ class Amqp(ServerSession):
     def _expect(self, method: tuple[int, int]) -> None:
         found, rest = self._frame()
         if found == _CLOSE and struct.unpack_from(">H", rest)[0] == _REFUSED:
-            raise AuthenticationError(f"{self._stream.place} refuses the login")
+            raise AuthenticationError(f"{self._stream.place} rejected the credentials")
         if found != method:
-            raise PlatformError(f"{self._stream.place} does not go on with the login")
+            raise PlatformError(f"{self._stream.place} sent an unexpected response during authentication")
 
     def _frame(self) -> tuple[tuple[int, int], bytes]:
         """The method of the next frame, and its arguments."""
         kind, _, size = struct.unpack(">BHL", self._stream.read(7))
         if kind not in (1, 8) or size > _LONGEST:
-            raise PlatformError(f"{self._stream.place} does not speak AMQP 0-9-1")
+            raise PlatformError(f"{self._stream.place} does not appear to be an AMQP 0-9-1 server")
         payload = self._stream.read(size + 1)[:-1]
         return struct.unpack_from(">HH", payload.ljust(4, b"\x00")), payload[4:]
 

@@ -43,7 +43,7 @@ def greeting(body: bytes) -> Greeting:
     """
     _, _, rest = body[1:].partition(b"\0")
     if body[:1] != b"\x0a" or len(rest) < 44:
-        raise PlatformError("the server does not speak MariaDB's protocol")
+        raise PlatformError("the server does not appear to be MariaDB or MySQL")
     (capabilities,) = unpack_from("<H", rest, 13)
     return Greeting(bool(capabilities & _TLS), rest[4:12] + rest[31:43])
 

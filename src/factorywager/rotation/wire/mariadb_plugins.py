@@ -121,7 +121,7 @@ def _nacl() -> Any:
         from ...model.installation import with_extra
 
         raise UnavailableError(
-            "MariaDB's ed25519 passwords need the package PyNaCl", hint=with_extra("mariadb")
+            "MariaDB's ed25519 authentication requires the PyNaCl package", hint=with_extra("mariadb")
         ) from None
     return bindings
 
@@ -131,7 +131,7 @@ def _parsec(password: str, asked: LoginChallenge) -> bytes:
     if kept is None:
         return b""  # asks for the salt
     if kept[:1] != b"P" or len(kept) != 20 or kept[1] > _MOST_WORK:
-        raise PlatformError("the server wants an unknown form of the login parsec")
+        raise PlatformError("the server requested an unsupported variant of parsec authentication")
     own = os.urandom(_LONG_CHALLENGE)
     return own + _parsec_key(password, kept[2:], kept[1]).sign(asked.challenge[:_LONG_CHALLENGE] + own)
 
@@ -173,8 +173,8 @@ def _plain(password: str, asked: LoginChallenge) -> bytes:
     """
     if not asked.private:
         raise PlatformError(
-            "the server asks for the password itself, which only a server that you trust may see",
-            hint="add ?sslmode=verify-full&sslrootcert=FILE to its URL; sslmode=require does not check who it is",
+            "the server asks for the plaintext password, but its identity has not been verified",
+            hint="add ?sslmode=verify-full&sslrootcert=FILE to the URL; sslmode=require does not verify the server",
         )
     return password.encode() + b"\0"
 

@@ -71,7 +71,7 @@ class MariaDB(ServerSession):
             elif plugin is not None:
                 asked = asked._replace(more=body.removeprefix(wire.GOES_ON))
             if plugin is None or body[0] == wire.ANOTHER_FACTOR:
-                raise PlatformError(f"{self._stream.place} wants a login other than a password")
+                raise PlatformError(f"{self._stream.place} requires an authentication method other than a password")
             reply = plugin.answer(login.password, asked)
             if reply is not None:
                 self._send(reply)
@@ -85,7 +85,7 @@ class MariaDB(ServerSession):
         self._number = (head[3] + 1) % 256
         body = self._stream.read(int.from_bytes(head[:3], "little"))
         if not body:
-            raise UnavailableError.for_now(f"{self._stream.place} does not speak MariaDB's protocol")
+            raise UnavailableError.for_now(f"{self._stream.place} does not appear to be a MariaDB or MySQL server")
         if body[0] != wire.ERROR:
             return body
         number, said = wire.failure(body)

@@ -60,7 +60,7 @@ class Redis(ServerSession):
         except ValueError:
             number = _LONGEST + 1
         if number > _LONGEST or kind not in (b":", b"$", b"*"):
-            raise PlatformError(f"{self._stream.place} does not speak the protocol of Redis")
+            raise PlatformError(f"{self._stream.place} does not appear to be a Redis server")
         if kind == b":":
             return number
         if number < 0:
