@@ -63,7 +63,7 @@ class Composition:
             try:
                 values[name] = text.decode()
             except UnicodeDecodeError:
-                problem = f"it needs {name}, which is not UTF-8 text"
+                problem = f"it depends on {name}, which is not valid UTF-8"
                 return ValueOutcome(declaration, ValueStatus.INVALID, None, None, (), problem)
         return self._checked(declaration, Secret(composed(declaration.compose, values)), "compose", ())
 
@@ -71,21 +71,21 @@ class Composition:
         """A composed value one of whose inputs has no value."""
         match inner.status:
             case ValueStatus.FAILED:
-                problem = f"it needs {inner.name}, which could not be read"
+                problem = f"it depends on {inner.name}, which could not be read"
                 return ValueOutcome(declaration, ValueStatus.FAILED, None, None, (), problem, inner.error)
             case ValueStatus.INVALID:
                 return ValueOutcome(
-                    declaration, ValueStatus.INVALID, None, None, (), f"it needs {inner.name}, which is not valid"
+                    declaration, ValueStatus.INVALID, None, None, (), f"it depends on {inner.name}, which is invalid"
                 )
             case ValueStatus.WOULD_GENERATE | ValueStatus.WOULD_ASK | ValueStatus.WOULD_LEASE:
                 how = _HOW[inner.status]
-                problem = f"it needs {inner.name}, which would be {how}"
+                problem = f"it depends on {inner.name}, which would be {how}"
                 return ValueOutcome(declaration, inner.status, None, None, (), problem)
-        return self._missing(declaration, (), f"it needs {inner.name}, which is missing")
+        return self._missing(declaration, (), f"it depends on {inner.name}, which is missing")
 
 
 _HOW = {
     ValueStatus.WOULD_GENERATE: "generated",
-    ValueStatus.WOULD_ASK: "asked for",
-    ValueStatus.WOULD_LEASE: "made for each run",
+    ValueStatus.WOULD_ASK: "prompted for",
+    ValueStatus.WOULD_LEASE: "leased for each run",
 }

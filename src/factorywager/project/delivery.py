@@ -36,7 +36,7 @@ def visible(
     admitted: Collection[str] = declared
     if scope is not None:
         if scope not in manifest.scopes:
-            raise ArgumentValueError(f"there is no scope {scope!r}", hint=_choices(scope, manifest.scopes))
+            raise ArgumentValueError(f"unknown scope {scope!r}", hint=_choices(scope, manifest.scopes))
         admitted = set(manifest.scopes[scope])
     return [
         name
@@ -90,7 +90,7 @@ def check_declared(manifest: Manifest, names: Iterable[str]) -> None:
     for name in names:
         if name not in manifest.declarations:
             raise ArgumentValueError(
-                f"{name} is not declared in the project's file", hint=_choices(name, manifest.declarations)
+                f"{name} is not declared in the manifest", hint=_choices(name, manifest.declarations)
             )
 
 
@@ -99,4 +99,4 @@ def _choices(name: str, known: Iterable[str]) -> str:
     from .manifest.problem import nearest
 
     near = nearest(name, every)
-    return near or (f"there are: {', '.join(every)}" if every else "there are none")
+    return near or (f"choose from: {', '.join(every)}" if every else "the manifest does not declare any")

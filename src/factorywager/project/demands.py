@@ -45,8 +45,8 @@ def warn_of_rules(session: Session, ref: Ref, value: Secret) -> None:
     for _, declaration in declarations_of(session, ref):
         if (problem := problem_of(declaration, value)) is not None:
             session.output.warning(
-                f"this value of {declaration.variable} {problem}: programs do not start with it, unless you correct it "
-                "or the rule in the project's file"
+                f"{declaration.variable} {problem}; `fw run` will fail until you fix the value or its rule in the "
+                f"manifest"
             )
 
 
@@ -55,6 +55,5 @@ def warn_of_need(session: Session, ref: Ref) -> None:
     for manifest, declaration in declarations_of(session, ref):
         if manifest.requires(declaration):
             session.output.warning(
-                f"the project's file demands {declaration.variable}: if no program needs it, delete "
-                "its declaration there"
+                f"the manifest still requires {declaration.variable}; remove its declaration if you no longer need it"
             )

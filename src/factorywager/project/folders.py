@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from .manifest_file import ManifestChange
     from .project import Project
 
-FORMAT: Final = StoredFormat("the service of a folder", 1)
+FORMAT: Final = StoredFormat("the record of a directory's service", 1)
 
 _LONGEST: Final = 4096  # bytes of one record
 _RECORD: Final = "service"  # no folder's own name here: those end with a plus sign

@@ -42,7 +42,7 @@ def make(
         CorruptError: the new value does not meet the declaration.
     """
     said: Mapping[str, Any] = told or declaration.generate
-    problem = InvalidError("has a field, and a whole JSON document is not made")
+    problem = InvalidError("cannot be used with `field`, which requires a JSON or INI document")
     if declaration.field is None:
         for _ in range(1 if said["kind"] in ("command", "rsa") else _TRIES):
             value = (yield from run(list(said["command"]))) if said["kind"] == "command" else drawn(said)

@@ -32,7 +32,7 @@ def require_absent(session: Session, name: str, missing: Ref) -> None:
     if (found := _find_leftover(session, name, missing)) is not None:
         where, command = found
         raise session.operations.error(
-            ConflictError, f"nothing was deleted, and this name still has a value in {where}", missing, hint=command
+            ConflictError, f"nothing was deleted, but a secret with this name exists at {where}", missing, hint=command
         )
 
 
@@ -41,7 +41,7 @@ def warn_of_leftover(session: Session, name: str, removed: Ref) -> None:
     with suppress(FactoryWagerError):  # the removal itself has succeeded
         if (found := _find_leftover(session, name, removed)) is not None:
             where, command = found
-            session.output.warning(f"{name} still has a value in {where}; {command}")
+            session.output.warning(f"{name} still has a value at {where}; {command}")
 
 
 def create_named_set(_: Session) -> set[tuple[str, Ref]]:
@@ -61,7 +61,7 @@ def _find_leftover(session: Session, name: str, removed: Ref) -> tuple[str, str]
             shared = ", which all projects share" if ref.service == session.shared else ""
             command = f"fw {session.command}{store} {typed(ref)}"
             session.once(create_named_set).add((operations.name, ref))
-            return f"{ref} (store: {operations.name}){shared}", f"to remove it, run `{command}`"
+            return f"{ref} (store: {operations.name}){shared}", f"run `{command}` to delete it"
     return None
 
 

@@ -22,10 +22,10 @@ def started_from(directory: str | None) -> str:
         NotFoundError: the current directory no longer exists.
     """
     if directory is None and not here():
-        raise NotFoundError("the current directory no longer exists", hint="change to another one")
+        raise NotFoundError("the current directory no longer exists", hint="change to a directory that exists")
     path = os.path.realpath(directory or os.curdir)
     if not os.path.isdir(path):
-        raise ArgumentValueError(f"{directory}: there is no such directory")
+        raise ArgumentValueError(f"directory not found: {directory}")
     return path
 
 

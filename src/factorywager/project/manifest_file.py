@@ -18,13 +18,13 @@ from .manifest.tree import LARGEST, ValueTree, parse
 from .manifest.writing import UnwritableError, add_declarations, value, with_key, with_text
 
 _KIND: Final = FileKind(
-    "a project's file",
+    "a manifest",
     LARGEST,
     Failures(
         hints={
-            AccessDeniedError: "the file and its directory must be yours to write to; the file is as it was",
-            ConflictError: "look at it, then try again",
-            StorageFullError: "free some space; the file is as it was",
+            AccessDeniedError: "check that you can write to the file and its directory; the file was not changed",
+            ConflictError: "review the file, then try again",
+            StorageFullError: "free up disk space and try again; the file was not changed",
         }
     ),
 )
@@ -157,7 +157,7 @@ class ManifestFile(NamedTuple):
         try:
             return self.changed(add_declarations(self.text, said, self.below))
         except UnwritableError as error:
-            hint = f"write a table [secrets.{next(iter(said))}] by hand"
+            hint = f"add a [secrets.{next(iter(said))}] table manually"
             raise ConflictError(f"{self.shown}: {error}", hint=hint) from None
 
     def requesting(self, variable: str, request: str, at: str = "") -> ManifestChange:
@@ -180,7 +180,7 @@ class ManifestFile(NamedTuple):
                 return self.changed(with_key(self.text, table, "requests", [request]))
             return self.declaring({variable: {"requests": [request]}})
         except UnwritableError as error:
-            hint = f"write it into `requests` of [secrets.{variable}] by hand: {value(request)}"
+            hint = f"add {value(request)} to `requests` under [secrets.{variable}] manually"
             raise ConflictError(f"{self.shown}: {error}", hint=hint) from None
 
 
@@ -208,7 +208,7 @@ def manifest_at(path: str) -> ManifestFile:
     """
     raw = _read(path)
     if raw is None:
-        raise NotFoundError(f"{path}: there is no such file")
+        raise NotFoundError(f"file not found: {path}")
     return ManifestFile(path, ("tool", "factorywager") if os.path.basename(path) == PYPROJECT else (), raw)
 
 
@@ -224,7 +224,10 @@ def nearest(start: str, root: str) -> ManifestFile:
         if found is not None:
             return found
         if directory in (root, os.path.dirname(directory)):
-            raise NotFoundError(f"there is no {NAME} from {start} up to {root}", hint="make one with `fw init`")
+            raise NotFoundError(
+                f"no {NAME} found in {start} or its parent directories up to {root}",
+                hint="run `fw import` to create one from a .env file, or `fw init`",
+            )
         directory = os.path.dirname(directory)
 
 

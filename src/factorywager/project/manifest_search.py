@@ -112,8 +112,8 @@ class ManifestSearch:
             found.pop()
         if not found and not self.problems:  # a file that cannot be read may be the project's
             raise NotFoundError(
-                f"there is no {NAME} in {start}, nor above it up to the root of its repository",
-                hint="make one with `fw init`",
+                f"no {NAME} found in {start} or its parent directories within the repository",
+                hint="run `fw import` to create one from a .env file, or `fw init`",
             )
         return found[::-1] or [start]
 
@@ -130,8 +130,8 @@ class ManifestSearch:
         assert project is not None
         if own is not None:
             raise ConflictError(
-                f"{directory} has both {NAME} and a table [tool.factorywager] in {PYPROJECT}",
-                hint="move all of it to one of them",
+                f"{directory} has both {NAME} and a [tool.factorywager] table in {PYPROJECT}",
+                hint="merge the two and keep only one",
             )
         return project.below(*_TABLE)
 
@@ -146,7 +146,7 @@ class ManifestSearch:
             if problem is not None:
                 self.problems.append(Problem(place, problem))
             elif inner is not None and inner[1].file in self._extending:
-                self.problems.append(Problem(place, f"{inner[1].file} extends this file"))
+                self.problems.append(Problem(place, f"circular extends: {inner[1].file} already extends this file"))
             elif inner is not None and inner[1].file not in self._extended:
                 self._extended.add(inner[1].file)
                 yield from self._with_extended(*inner)
@@ -159,12 +159,20 @@ class ManifestSearch:
             return None, None  # reported with the grammar
         path = os.path.normpath(os.path.join(directory, text))
         if os.path.commonpath([os.path.realpath(path), self._border]) != self._border:
-            return f"{text} is outside of {self._border}", None
+            return f"cannot extend {text}, which is outside {self._border}", None
         if os.path.isdir(path):
             tree = self._main(path)
-            return (None, (path, tree)) if tree is not None else (f"{text} has no {NAME}", None)
+            return (
+                (None, (path, tree))
+                if tree is not None
+                else (f"cannot extend {text}: the directory has no {NAME}", None)
+            )
         tree = self._read(path)
-        return (None, (os.path.dirname(path), tree)) if tree is not None else (f"there is no {text}", None)
+        return (
+            (None, (os.path.dirname(path), tree))
+            if tree is not None
+            else (f"cannot extend {text}: file not found", None)
+        )
 
     def _read(self, path: str) -> ValueTree | None:
         if path not in self._trees:

@@ -54,7 +54,8 @@ def to_store(session: Session, name: str) -> Ref:
         ref = Ref(ref.service, entry_name(name))
     if (other := _find_shared_twin(session, ref)) is not None:
         session.output.warning(
-            f"this changes {ref} only; {other} keeps its value (to change that one, add `--service {other.service}`)"
+            f"this changes only {ref}; the shared secret {other} keeps its value (add `--service {other.service}` to "
+            f"change it instead)"
         )
     return ref
 
@@ -63,7 +64,9 @@ def existing(session: Session, name: str) -> Ref | None:
     """The entry in the service that the user has named, or in those of the project."""
     found = _find_own(session, name)
     if found is not None and session.store in QUICK and (other := _find_shared_twin(session, found)) is not None:
-        session.output.warning(f"this is {found}; {other} has the same name: --service {other.service} names it")
+        session.output.warning(
+            f"using {found}; to use the shared secret {other} instead, add `--service {other.service}`"
+        )
     return found
 
 
@@ -72,7 +75,7 @@ def _find_own(session: Session, name: str) -> Ref | None:
         found = session.run(standing(session.operations, ref))
         if session.run(session.operations.exists(found)):
             if found != ref:
-                session.output.warning(f"there is no {ref}, so this is {found}, the entry of the same variable")
+                session.output.warning(f"{ref} not found; using {found}, which is the same variable under another name")
             return found
     return None
 
@@ -84,7 +87,7 @@ def shared(session: Session, name: str) -> Ref | None:
     ref = session.run(standing(session.operations, Ref.of(session.shared, name)))
     if not session.run(session.operations.exists(ref)):
         return None
-    session.output.note(f"this is {ref}, which all projects share: {session.service} has no such entry")
+    session.output.note(f"Not found in {session.service}; using {ref}, which all projects share.")
     return ref
 
 

@@ -41,5 +41,7 @@ def _name_remotes(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> 
     deletions = {is_deleted for (store, ref), is_deleted in changes.items() if (store, ref.service) == synced}
     for name, said in manifest.sync.items() if deletions else ():
         if said.get("direction") != "pull" and not (said["store"] == "team" and manifest.reads_team):
-            verb, effect = ("plan", "shows what it still has") if True in deletions else ("apply", "updates it")
-            session.output.note(f"the remote {name} is unchanged: `fw sync {verb} {quote_argument(name)}` {effect}")
+            verb, effect = ("plan", "to see what it still contains") if True in deletions else ("apply", "to update it")
+            session.output.note(
+                f"The remote {name} was not changed. Run `fw sync {verb} {quote_argument(name)}` {effect}."
+            )

@@ -41,10 +41,11 @@ def match_pattern(pattern: str, text: str) -> bool:
     try:
         answer = _match_in_child(pattern, text)
     except (PlatformError, DeadlineError) as error:
-        raise InvalidError(f"cannot be checked against its pattern ({error})") from None
+        raise InvalidError(f"could not be checked against its pattern ({error})") from None
     if answer not in (b"0", b"1"):
         raise InvalidError(
-            f"cannot be checked: its pattern takes more than {TIME_LIMIT} s (avoid nested repetition such as `(a+)*`)"
+            f"could not be checked: matching its pattern took more than {TIME_LIMIT} s (avoid nested repetition such "
+            f"as `(a+)*`)"
         )
     return answer == b"1"
 

@@ -114,8 +114,8 @@ def _compiled(start: str, named: Sequence[str], environment: Mapping[str, str], 
             if name not in known:
                 from .manifest.problem import nearest
 
-                there = f"there are {', '.join(known)}"
-                raise ArgumentValueError(f"the project has no profile {name!r}", hint=nearest(name, known) or there)
+                there = f"choose from: {', '.join(known)}"
+                raise ArgumentValueError(f"unknown profile {name!r}", hint=nearest(name, known) or there)
         before = files.all(profiles.active(known, list(named) or [DEFAULT]))
     problems = list(dict.fromkeys(files.problems))
     manifest = None
@@ -142,11 +142,7 @@ def _wrong(problems: Sequence[str]) -> FactoryWagerError:
     shown = list(problems[:_SHOWN])
     if len(problems) > _SHOWN:
         shown.append(f"… and {len(problems) - _SHOWN} more")
-    head = (
-        "the project's file has a mistake"
-        if len(problems) == 1
-        else f"the project's files have {len(problems)} mistakes"
-    )
+    head = "invalid manifest" if len(problems) == 1 else f"invalid manifest ({len(problems)} errors)"
     return ArgumentValueError("\n  ".join([f"{head}:", *shown]))
 
 

@@ -6,10 +6,12 @@ import os
 from collections.abc import Mapping, Sequence
 
 from ..errors import CorruptError, FactoryWagerError, NotFoundError, again
+from .location import here
 from .manifest.compiled import Manifest
 from .outcome import ValueOutcome, ValueStatus
 
 _MISSING = (ValueStatus.MISSING_REQUIRED, ValueStatus.WOULD_GENERATE)
+_ABSENT = ("has no value", "is not set", "does not exist")  # reasons that add nothing to "not found"
 _NAMED = 10  # names in a hint; `setup` finds them all without
 _FILE = ".env"
 _OF_ONE_MACHINE = ".env.local"  # which programs prefer to the other
@@ -36,13 +38,13 @@ def check(manifest: Manifest, outcomes: Mapping[str, ValueOutcome], *, at_run: b
     invalid = [each for each in outcomes.values() if each.status is ValueStatus.INVALID]
     present = [name for name, each in outcomes.items() if each.value is not None]
     groups = manifest.broken_groups(present, list(outcomes))
-    lines = [*map(_line, [*failed, *missing, *invalid]), *map(str, groups)]
+    lines = [*map(describe_problem, [*failed, *missing, *invalid]), *map(str, groups)]
     if not lines:
         return
     text = lines[0] if len(lines) == 1 else "\n  ".join([_head(failed, missing, invalid, groups), *lines])
     names = [each.name for each in [*missing, *invalid] if manifest.keeper(each.declaration) is not None]
-    said = " ".join(["factorywager setup", *names] if len(names) <= _NAMED else ["factorywager setup"])
-    hint = f"`{said}` asks for what is missing" if names else None
+    said = " ".join(["fw setup", *names] if len(names) <= _NAMED else ["fw setup"])
+    hint = f"run `{said}` to enter {'a value' if len(names) == 1 else 'the values'}" if names else None
     own = manifest.profiles[-1]
     of_profile = f"{_FILE}.{own}"
     for file, taking in (
@@ -50,21 +52,23 @@ def check(manifest: Manifest, outcomes: Mapping[str, ValueOutcome], *, at_run: b
         (_OF_ONE_MACHINE, [_OF_ONE_MACHINE]),
         (_FILE, []),
     ):
-        if written := _written(file, names):
+        # A value that is invalid in the file would be just as invalid in the store.
+        in_file = [each.name for each in invalid if (each.source or "").endswith(f"{file})")]
+        if written := _written(file, [name for name in names if name not in in_file]):
             which = ["--all"] if len(written) > _NAMED else [word for name in written for word in ("--only", name)]
-            command = " ".join(["factorywager migrate", *taking, *which])
-            hint = f"`{command}` stores what {file} has"
+            command = " ".join(["fw migrate", *taking, *which])
+            hint = f"run `{command}` to store the values from {file}"
             break
     else:
         if names and not os.path.lexists(_FILE) and (other := find_in_main_work_tree(_FILE)) and _written(other, names):
             from ..model.shell import format_copy
 
-            hint = f"`{format_copy(other, _FILE)}` gives this work tree the values of the main one"
+            hint = f"run `{format_copy(other, _FILE)}` to copy the values from the main worktree"
     cause = next((each.error for each in failed if each.error is not None), None)
     if cause is not None:
         raise _like(cause, text) from cause
     if missing or groups:
-        raise NotFoundError(text, hint=hint or "`fw explain NAME` shows where each is looked for")
+        raise NotFoundError(text, hint=hint or "run `fw explain NAME` to see where a variable is looked up")
     raise CorruptError(text, hint=hint)
 
 
@@ -85,7 +89,7 @@ def find_in_main_work_tree(path: str) -> str | None:
     """The file in the same place of the repository's main work tree, if this is one that `git worktree` has added."""
     from ..transports.repositories import repository_of, top_of
 
-    here = os.path.realpath(os.curdir)
+    start = os.path.realpath(os.curdir)
     folder = os.path.realpath(os.path.dirname(path) or os.curdir)
     top = top_of(folder)
     try:
@@ -95,7 +99,7 @@ def find_in_main_work_tree(path: str) -> str | None:
     if top is None or repository is None or os.path.basename(repository) != ".git":
         return None
     main = os.path.join(os.path.dirname(repository), os.path.relpath(folder, top), os.path.basename(path))
-    return os.path.relpath(main, here)
+    return os.path.relpath(main, start)
 
 
 def _head(
@@ -107,23 +111,46 @@ def _head(
     counted = (
         (len(failed), "could not be read"),
         (len(missing), "missing"),
-        (len(invalid), "not valid"),
-        (len(groups), "in groups whose rule does not hold"),
+        (len(invalid), "invalid"),
+        (len(groups), "with an unmet group rule"),
     )
-    return "the project's values: " + ", ".join(f"{count} {what}" for count, what in counted if count)
+    return "problems with the project's variables: " + ", ".join(f"{count} {what}" for count, what in counted if count)
 
 
-def _line(outcome: ValueOutcome) -> str:
-    what = {
-        ValueStatus.FAILED: "could not be read",
-        ValueStatus.INVALID: "is not valid",
-        ValueStatus.WOULD_GENERATE: "is missing",
-        ValueStatus.WOULD_ASK: "is missing",
-        ValueStatus.WOULD_LEASE: "is missing",
-        ValueStatus.MISSING_REQUIRED: "is missing",
-    }[outcome.status]
-    said = [outcome.problem] if outcome.problem else []
-    return f"{outcome.name} {what}: {'; '.join([*map(str, outcome.tried), *said])}"
+def describe_problem(outcome: ValueOutcome, *, with_places: bool = True) -> str:
+    """One line about a variable that is missing, invalid or unreadable.
+
+    Args:
+        with_places: whether to list the sources that were searched for a missing value.
+    """
+    if outcome.status is ValueStatus.INVALID and outcome.source is not None and outcome.problem:
+        return outcome.problem  # from `describe_invalid`, so it names the variable
+    what = {ValueStatus.FAILED: "could not be read", ValueStatus.INVALID: "is invalid"}.get(outcome.status)
+    details = describe_search(outcome, with_places=with_places and what is None)
+    return f"{outcome.name} {what or 'is missing'}{f': {details}' if details else ''}"
+
+
+def describe_search(outcome: ValueOutcome, *, with_places: bool = True) -> str:
+    """Why the search found no usable value; see `describe_problem`."""
+    places = [each.source for each in outcome.tried if each.why in _ABSENT] if with_places else []
+    reasons = [str(each) for each in outcome.tried if each.why not in _ABSENT]
+    return "; ".join(filter(None, [f"not found in {' or '.join(places)}" if places else "", *reasons, outcome.problem]))
+
+
+def describe_invalid(name: str, place: str | None, complaint: str) -> str:
+    """A sentence about an invalid value: ``PORT in .env must be an integer``.
+
+    Args:
+        place: as `ValueOutcome.source` has it.
+    """
+    source, _, detail = (place or "").removesuffix(")").partition(" (")
+    if place in ("the default", "compose"):
+        return f"the {'composed' if place == 'compose' else 'default'} value of {name} {complaint}"
+    if detail == f"${name}":
+        place = "the environment"
+    elif source.endswith(("dotenv", "dotenv-of-profile")) and detail:  # the file sources that `fw init` declares
+        place = detail.removeprefix(here() + os.sep)
+    return f"{name} in {place} {complaint}"
 
 
 def _like(cause: FactoryWagerError, text: str) -> FactoryWagerError:

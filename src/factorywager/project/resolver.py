@@ -170,8 +170,8 @@ class Resolver:
         if self.manifest.needs_reason and self.operations.caller.reason is None:
             profiles = ", ".join(self.manifest.profiles)
             raise ArgumentValueError(
-                f"{self.manifest.project}: the profile {profiles} requires a reason for reading its values",
-                hint="give one (FACTORYWAGER_REASON)",
+                f"a reason is required to read the values of {self.manifest.project} (profiles: {profiles})",
+                hint="say why you need them (FACTORYWAGER_REASON)",
             )
         declared = self.manifest.declarations
         if names is not None:
@@ -305,7 +305,9 @@ class Resolver:
         if default is not None and self._may_default(declaration):
             return self._checked(declaration, Secret(default), "the default", tried, ValueStatus.DEFAULTED)
         if self._sources.can_make(declaration):
-            return ValueOutcome(declaration, ValueStatus.WOULD_GENERATE, None, None, tried, "it would be generated")
+            return ValueOutcome(
+                declaration, ValueStatus.WOULD_GENERATE, None, None, tried, "it has not been generated yet"
+            )
         at_each_run = self._sources.at_each_run(declaration)
         if at_each_run is not None:
             return ValueOutcome(declaration, at_each_run, None, None, tried)
@@ -328,7 +330,8 @@ class Resolver:
                     _warn_of_end(declaration, value)
         except InvalidError as error:
             value.wipe()
-            return ValueOutcome(declaration, ValueStatus.INVALID, None, place, tried, f"{place}: it {error}")
+            problem = requirement.describe_invalid(declaration.variable, place, str(error))
+            return ValueOutcome(declaration, ValueStatus.INVALID, None, place, tried, problem)
         return ValueOutcome(declaration, status, value, place, tried)
 
     def _may_default(self, declaration: Declaration) -> bool:
@@ -344,7 +347,7 @@ class Resolver:
         try:
             value, place = yield from self._sources.make(declaration)
         except FactoryWagerError as error:
-            problem = f"it cannot be generated: {error}"
+            problem = f"could not generate a value: {error}"
             return ValueOutcome(declaration, ValueStatus.FAILED, None, None, outcome.tried, problem, error)
         return self._checked(declaration, value, place, outcome.tried)
 
@@ -358,7 +361,7 @@ def _warn_of_end(declaration: Declaration, value: Secret) -> None:
     ends = end_of_jwt(_bytes(value).decode())
     if ends is not None and ends - time.time() < _SOON:
         day = time.strftime("%Y-%m-%d", time.gmtime(ends))
-        warn(f"{declaration.variable} is a JSON web token that ends on {day}", ExpiredWarning)
+        warn(f"{declaration.variable} is a JWT that expires on {day}", ExpiredWarning)
 
 
 def _may_refer(value: Secret) -> bool:
@@ -384,8 +387,9 @@ def _not_allowed(outcome: ValueOutcome) -> ValueOutcome:
     if outcome.value is not None:
         outcome.value.wipe()
     error = AccessDeniedError(
-        f"{outcome.name} decides what programs run or where they send logins, and the project's files would set it",
-        hint="review the project's files, then run `fw allow`",
+        f"this project is not allowed to set {outcome.name}, which can make commands run other code or send "
+        f"credentials elsewhere",
+        hint="review the manifest, then run `fw allow`",
     )
     return ValueOutcome(outcome.declaration, ValueStatus.FAILED, None, None, outcome.tried, error.message, error)
 

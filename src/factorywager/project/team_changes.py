@@ -107,7 +107,9 @@ class OtherCopies:
         except FactoryWagerError as error:
             if not (in_team and isinstance(error, UnavailableError)):  # a CI job has no store of its own
                 names = ", ".join(pair.name for pair in pairs)
-                session.output.warning(f"{self._describe(there)} may keep the old value of {names}: {error.message}")
+                session.output.warning(
+                    f"{self._describe(there)} may still have the old value of {names}: {error.message}"
+                )
             return
         finally:
             wipe_entries(old)
@@ -124,12 +126,12 @@ class OtherCopies:
         commit = "" if in_team else " and commit the file"
         if deleted:
             command = copies.spell_delete(pair, in_team=not in_team)
-            return f"{has} {pair.name}, so `fw run` gets it; to delete it there, run {command}{commit}"
-        use = ", which `fw run` uses here" if in_team else ", which your team uses"
+            return f"{has} {pair.name}, so `fw run` will still use it; to delete it there, run {command}{commit}"
+        use = ", which `fw run` uses on this machine" if in_team else ", which your team uses"
         if in_team and self._session.run(copies.is_outdated(pair)):
             use = ""
         command = copies.spell_copy(pair, to_team=not in_team)
-        which = "its" if self._session.dry_run else "another"
+        which = "the old" if self._session.dry_run else "a different"
         return f"{has} {which} value of {pair.name}{use}; to replace it, run {command}{commit}"
 
     @staticmethod
@@ -162,7 +164,10 @@ class OtherCopies:
             try:
                 after = session.run(read_entries(self._here, before))
             except FactoryWagerError as error:
-                session.output.warning(f"{self.place} was not updated: {error.message}; `fw check` compares the two")
+                session.output.warning(
+                    f"{self.place} was not updated: {error.message}; run `fw check` to compare your store with the "
+                    f"team file"
+                )
             for ref, new in after.items():
                 if new is not None and new != before[ref]:
                     self._update(pairs[ref], before[ref], new)
@@ -177,7 +182,10 @@ class OtherCopies:
             wipe_entries(there)
             if is_copy:
                 session.run(self.operations.set(other, Secret(new.bytes), StoreOptions(expires=new.expires)))
-                session.output.note(f"updated {pair.name} in {self.place} too{'' if self.in_team else ': commit it'}")
+                session.output.note(
+                    f"Also updated {pair.name} in "
+                    f"{self.place}.{'' if self.in_team else ' Commit the file to share the change.'}"
+                )
 
     def _split(self, pair: Pair) -> tuple[Ref, Ref]:
         """The entry in the command's store, and the other one."""
@@ -210,7 +218,7 @@ def choose_session(session: Session, name: str) -> Session:
         session.run(session.operations.exists(ref)) for ref in refs
     ):
         return session
-    session.output.note(f"{declaration.variable} is in {FILE}: commit that file when it changes")
+    session.output.note(f"{declaration.variable} is stored in {FILE}. Commit that file after it changes.")
     return session.once(_open_team_session)
 
 

@@ -169,7 +169,7 @@ class TeamCopies:
             update = f"to update your copy, run {self.spell_copy(pair, to_team=False)}"
             return Difference(pair, f"{subject} is outdated, so `fw run` uses the value in {FILE}; {update}", True)
         ways = [
-            f"to use the team's, run {self.spell_copy(pair, to_team=False)}",
+            f"to use the team's value, run {self.spell_copy(pair, to_team=False)}",
             f"to share yours, run {self.spell_copy(pair, to_team=True)}",
         ]
         newer = ""

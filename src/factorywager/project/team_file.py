@@ -16,8 +16,7 @@ from .manifest.writing import UnwritableError, value
 from .manifest_file import manifest_in
 
 BY_HAND: Final = (
-    f'write [sources.{SOURCE}] with `kind = "{STORE}"` into the project\'s file, '
-    f"and `chain = {value(CHAIN)}` under [defaults]"
+    f'add [sources.{SOURCE}] with `kind = "{STORE}"` to the manifest, and set `chain = {value(CHAIN)}` under [defaults]'
 )
 
 
@@ -30,7 +29,7 @@ def connect(directory: str, *, rehearse: bool = False) -> str:
     """
     file = manifest_in(directory)
     if file is None:
-        raise ConflictError(f"there is no project's file beside {FILE}", hint=BY_HAND)
+        raise ConflictError(f"no manifest found in the directory of {FILE}", hint=BY_HAND)
     try:
         text = with_team(file.text, file.below)
     except (UnwritableError, ValueError) as error:

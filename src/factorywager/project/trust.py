@@ -21,7 +21,7 @@ from ..transports.files.reading import read_owned
 from ..transports.files.writing import write_over
 from .project import Project
 
-FORMAT: Final = StoredFormat("what you allowed of this project", 1)
+FORMAT: Final = StoredFormat("this project's `fw allow` record", 1)
 
 _LONGEST: Final = 1 << 16  # bytes of one project's record
 _MOST: Final = 32  # profiles, or states between which a user goes back and forth
@@ -74,7 +74,7 @@ class Trust:
             return False
         path = self.record(project)
         if path is None:
-            raise UnavailableError("this user has no home directory for the permission")
+            raise UnavailableError("cannot save the permission: no home directory found")
         make_directory(os.path.dirname(path))
         from json import dumps
 
@@ -106,10 +106,14 @@ class Trust:
             UnavailableError: see `is_allowed`.
         """
         if not self.is_allowed(project):
-            before = "no longer what you allowed" if self._digests(project) else "not allowed yet"
+            before = (
+                "the manifest has changed since you allowed it"
+                if self._digests(project)
+                else "this project has not been allowed yet"
+            )
             raise AccessDeniedError(
-                f"{project.root}: this project is {before}, so {what}",
-                hint="read its files, then run: factorywager allow",
+                f"{project.root}: {before}, so {what}",
+                hint="review the manifest, then run `fw allow`",
             )
 
     def _digests(self, project: Project) -> list[str]:

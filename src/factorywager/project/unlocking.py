@@ -44,9 +44,9 @@ def unlocked(raw: bytes, file: str, password: Secret, deadline: Deadline) -> Flo
     try:
         done = yield Run(command, deadline, given=question.encode(), longest=_LONGEST)
     except DeadlineError:
-        raise deadline.error(f"{file}: this KeePass database was not open") from None
+        raise deadline.error(f"could not open the KeePass database {file}") from None
     if done.status:
-        raise TooLongError(f"{file}: opening this KeePass database takes more memory than is reasonable")
+        raise TooLongError(f"cannot open the KeePass database {file}: it needs too much memory")
     return _understood(json.loads(done.output), file)
 
 
@@ -59,7 +59,7 @@ def _understood(said: object, file: str) -> Sequence[Found]:
             ]
         case {"error": str(kind), "message": str(message), "hint": str() | None as hint}:
             raise getattr(errors, kind)(message, hint=hint)
-    raise CorruptError(f"{file}: this KeePass database could not be read")
+    raise CorruptError(f"cannot read the KeePass database {file}")
 
 
 def answer() -> None:

@@ -22,9 +22,9 @@ if TYPE_CHECKING:
 LONGEST: Final = 16 << 20  # bytes; a longer file is not one of credentials
 
 _FAILURES: Final = Failures(
-    hints={NotFoundError: "go to its folder, or name another file; `fw migrate --from-env` reads the environment"}
+    hints={NotFoundError: "check the path, or run `fw migrate --from-env` to read environment variables instead"}
 )
-KIND: Final = FileKind("a file of credentials", LONGEST, _FAILURES, "name a file of variables, such as .env")
+KIND: Final = FileKind("a credentials file", LONGEST, _FAILURES, "specify a file that contains variables, such as .env")
 
 
 class ValueFile(NamedTuple):

@@ -1,7 +1,8 @@
-"""Declares a variable in the nearest `factorywager.toml`, and changes nothing else in the file.
+"""Declare a variable in the nearest `factorywager.toml`.
 
-It refuses a variable that is already declared there or in a file above.  To change such a declaration, edit
-`[secrets.NAME]` by hand.
+The rest of the file is left unchanged, and no value is stored: use `fw setup` or `fw set` for that. The command fails
+if the variable is already declared in this manifest or in a parent directory's. To change an existing declaration,
+edit its `[secrets.NAME]` table.
 """
 
 from __future__ import annotations
@@ -26,7 +27,9 @@ if TYPE_CHECKING:
 
 def _variable(text: str) -> str:
     if not NAME.fullmatch(text):
-        raise ArgumentValueError("expected a variable's name: letters, digits and underscores")
+        raise ArgumentValueError(
+            "invalid variable name: use letters, digits and underscores, and do not start with a digit"
+        )
     return text
 
 
@@ -39,24 +42,26 @@ def _type(text: str) -> Any:
         try:
             said = tomllib.loads(f"type = {text}")["type"]
         except (ValueError, RecursionError):
-            raise ArgumentValueError("expected a type, or a table such as '{ int = { min = 1 } }'") from None
+            raise ArgumentValueError(
+                "invalid type: expected a type name, or a table such as '{ int = { min = 1 } }'"
+            ) from None
     try:
         read(said)
     except SpecificationError as error:
-        hint = f"did you mean {error.near}?" if error.near else None
-        raise ArgumentValueError(str(error), hint=hint) from None
+        # in the message, because the option parser replaces the hint
+        raise ArgumentValueError(f"{error}; did you mean {error.near}?" if error.near else str(error)) from None
     return said
 
 
 class Options(RehearsedOptions, ProjectOptions):
-    name: str = argument("NAME", "the variable", read=_variable)
-    about: str | None = option("--about", "TEXT", "what it is for")
-    docs: str | None = option("--docs", "URL", "a page about it")
-    example: str | None = option("--example", "TEXT", "what a value looks like; never a real value")
-    type: Any = option("--type", "TYPE", "the type of the value (default: string)", read=_type)
-    optional: bool = flag("--optional", help="the value may be missing")
-    public: bool = flag("--public", help="the value is not a secret")
-    default: str | None = option("--default", "TEXT", "the value if no source has one; with --public")
+    name: str = argument("NAME", "name of the variable", read=_variable)
+    about: str | None = option("--about", "TEXT", "description of what the variable is for")
+    docs: str | None = option("--docs", "URL", "link to documentation about the value")
+    example: str | None = option("--example", "TEXT", "example of what the value looks like (never a real value)")
+    type: Any = option("--type", "TYPE", "type of the value, such as int or url (default: string)", read=_type)
+    optional: bool = flag("--optional", help="allow the value to be missing")
+    public: bool = flag("--public", help="declare a setting that is not a secret")
+    default: str | None = option("--default", "TEXT", "value to use if no source has one (requires --public)")
 
     def said(self) -> dict[str, Any]:
         """The keys of the declaration."""
@@ -75,15 +80,15 @@ class Options(RehearsedOptions, ProjectOptions):
 def run(session: Session, options: Options) -> Result[Declared]:
     if options.default is not None and not options.public:
         raise ArgumentValueError(
-            "--default is written into a file that is committed, so it is for values that are not secret",
-            hint="add --public, or store the value with `fw setup`",
+            "--default cannot be used for a secret, because defaults are saved in the manifest, which you commit",
+            hint="add --public if the value is not a secret; otherwise omit --default and run `fw setup` to store it",
         )
     project = current.project(session)
     file = nearest(os.path.realpath(os.curdir), project.root)
     there = project.manifest.declarations.get(options.name)
     if there is not None or options.name in _declared(file):
         where = "".join(f" at {place}" for place in project.manifest.declared_at(options.name)[:1])
-        raise ConflictError(f"{options.name} is declared already{where}", hint="change the declaration there")
+        raise ConflictError(f"{options.name} is already declared{where}", hint="edit the existing declaration instead")
     change = file.declaring({options.name: options.said()})
     change.write(rehearse=options.dry_run)
     tree = parse(change.after, file.shown)
@@ -97,7 +102,7 @@ def run(session: Session, options: Options) -> Result[Declared]:
             "line": line,
             "dry_run": options.dry_run,
         },
-        note=f"{options.done('declared', 'declare')} {options.name} in {file.shown}:{line}",
+        note=f"{'Would declare' if options.dry_run else 'Declared'} {options.name} in {file.shown}:{line}",
     )
 
 

@@ -1,7 +1,10 @@
-"""Allows this directory's project to start the commands that its files name, and to load values into your shell.
+"""Trust this project's manifest.
 
-Read the files first.  The permission is for their present content: any change, such as a pull, revokes it.  So does
-`fw deny`.
+An allowed project can run the commands in its manifest, load variables into your shell, read files and secrets outside
+the project, and use your credentials with the servers that it lists. Review the manifest first.
+
+Permission applies to the current contents of the manifest files. Run `fw allow` again after they change, for example
+after a `git pull`. Use `fw deny` to withdraw it.
 """
 
 from __future__ import annotations
@@ -38,9 +41,9 @@ def _in_shells(project: Project) -> str:
 
     names = visible(project.manifest, "shell")
     if names:
-        return f"a shell with the hook (`fw hook`) loads {', '.join(names)} here"
-    how = 'write `deliver = "shell"` into the variable\'s declaration, then run `fw allow` again'
-    return f"no variable is loaded into a shell; if one should be, {how}"
+        return f"The shell hook (`fw hook`) will load {', '.join(names)} in this directory."
+    how = 'add `deliver = "shell"` to its declaration and run `fw allow` again'
+    return f"To load a variable into your shell, {how}."
 
 
 def outcome(
@@ -52,8 +55,12 @@ def outcome(
         more: a further note for the user.
     """
     project = current.project(session)
-    past, present = ("allowed", "allow it") if allowed else ("not allowed", "deny it")
-    said = options.done(past, present) if changed or options.dry_run else f"already {past}"
+    if options.dry_run:
+        said = f"Would {'allow' if allowed else 'deny'} the project in {project.root}."
+    elif changed:
+        said = f"{'Allowed' if allowed else 'Denied'} the project in {project.root}."
+    else:
+        said = f"The project in {project.root} is already {'allowed' if allowed else 'denied'}."
     return Result(
         lambda: {
             "root": project.root,
@@ -62,5 +69,5 @@ def outcome(
             "changed": changed and not options.dry_run,
             "dry_run": options.dry_run,
         },
-        note=[f"{project.root}: {said}", *([more] if more else [])],
+        note=[said, *([more] if more else [])],
     )

@@ -1,10 +1,11 @@
-"""Checks a project: its files, whether each value is there, and whether it is valid.
+"""Check that the manifest is valid and that every required variable has a valid value.
 
-It prints the problems and a summary; `--verbose` lists every variable and its source.  It asks for no value, creates
-none and prints none.  `--offline` checks the files only.  `--code` also compares the declarations with the variables
-that the source code reads: a variable that is read but not declared is an error, and one that no code seems to read is
-a warning.  In an imported project, settings in its dotenv and example files need no declaration.  In GitHub Actions,
-each finding is also an annotation.
+Prints each problem and a summary. Values are never printed, prompted for or generated, so the command is safe to run
+in CI. In GitHub Actions, each problem is also reported as an annotation.
+
+With `--code`, the manifest is also compared with your source code: a variable that the code reads but the manifest
+does not declare is an error, and a declared variable that appears to be unused is a warning. In a project set up by
+`fw import`, settings in the dotenv files and their examples do not need to be declared.
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ from ...cli.terminal.progress import of_a_scan
 from ...errors import ArgumentValueError, FactoryWagerError, NotFoundError
 from .. import current
 from ..manifest_file import nearest
+from ..requirement import describe_problem, describe_search
 from .annotations import Annotation, of_problems, wanted
 
 if TYPE_CHECKING:
@@ -30,19 +32,21 @@ if TYPE_CHECKING:
     from ..outcome import ValueOutcome
     from .documents import Checked, VariableChecked
 
-# How each status that fails the check is worded.
-_PROBLEMS: Final = {
-    "missing_required": "is missing",
-    "would_generate": "is missing",
-    "invalid": "is invalid",
-    "failed": "could not be read",
+_PROBLEMS: Final = ("missing_required", "would_generate", "invalid", "failed")  # the statuses that fail the check
+_STATUSES: Final = {
+    "resolved": "ok",
+    "defaulted": "default",
+    "would_generate": "not generated",
+    "would_ask": "prompted",
+    "would_lease": "leased",
+    "missing_required": "missing",
+    "missing_optional": "not set (optional)",
 }
-_ABSENT: Final = ("has no such entry", "is not set", "is not there")  # reasons that add nothing to "is missing"
 
 
 class Options(ScopedOptions):
-    code: bool = flag("--code", help="also compare the declarations with the variables that the source code reads")
-    offline: bool = flag("--offline", help="check only the files; read no values")
+    code: bool = flag("--code", help="also find undeclared and unused variables in the source code")
+    offline: bool = flag("--offline", help="check the manifest only, without reading any values")
     verbose: bool = flag("--verbose", help="list every variable with its status and source")
 
 
@@ -67,7 +71,7 @@ def run(session: Session, options: Options) -> Result[Checked]:
         failure = _failure(session, outcomes)
     usage = _usage(session) if options.code else None
     if usage is not None and usage.undeclared and failure is None:
-        failure = ArgumentValueError("variables are not declared", hint=_advise_declaring(manifest))
+        failure = ArgumentValueError("the source code reads undeclared variables", hint=_advise_declaring(manifest))
     differing = [] if outcomes is None else list(dict.fromkeys(current.resolver(session).differing))
     report = _Report(manifest, outcomes, due, groups, usage, "" if usage is None else _base(session), differing)
     summary = report.summarize(len(names), failed=failure is not None)
@@ -75,7 +79,7 @@ def run(session: Session, options: Options) -> Result[Checked]:
         failure.message = summary  # the lines above it have the details
     elif manifest.members and options.scope is None:
         count, failure = _check_members(session, offline=options.offline)
-        summary += f"; {count} {'app' if count == 1 else 'apps'} checked too" if count else ""
+        summary += f"; also checked {count} {'app' if count == 1 else 'apps'}" if count else ""
     return Result(
         report.document,
         table=report.table() if options.verbose else None,
@@ -98,7 +102,10 @@ def _check_members(session: Session, *, offline: bool) -> tuple[int, FactoryWage
             member.require(outcomes, at_run=False)
         except FactoryWagerError as error:
             folder = os.path.relpath(member.project.directory)
-            error.message, error.hint = f"{folder}: {error.message}", f"run `fw setup`, or `fw check` in {folder}"
+            error.message, error.hint = (
+                f"{folder}: {error.message}",
+                f"run `fw setup` to enter the values, or run `fw check` in {folder} for details",
+            )
             return count, error
         finally:
             member.close()
@@ -176,8 +183,8 @@ def _drop_settings(usage: Comparison, manifest: Manifest, root: str) -> list[Und
 
 def _advise_declaring(manifest: Manifest) -> str:
     if manifest.dotenvs:
-        return "declare a secret with `fw add NAME`, and add a setting to .env or .env.example"
-    return "declare each with `fw add NAME`"
+        return "run `fw add NAME` to declare a secret; add other settings to .env or .env.example"
+    return "run `fw add NAME` to declare each variable"
 
 
 def _base(session: Session) -> str:
@@ -232,14 +239,11 @@ class _Report:
     def lines(self, *, verbose: bool) -> list[str]:
         """The findings; with ``verbose``, those that the table does not have."""
         return [
-            *(() if verbose else map(_describe_problem, self._find_problems())),
+            *(() if verbose else (describe_problem(each, with_places=False) for each in self._find_problems())),
             *self._groups,
             *(f"{name} {when}" for name, when in (self._due if verbose else self._find_overdue()).items()),
-            *(f"{name} is read but not declared: {_few(places)}" for name, places in (self._undeclared or {}).items()),
-            *(
-                f"{name} is declared, and no code that reads it was found: {place}"
-                for name, place in (self._unused or {}).items()
-            ),
+            *(f"{name} is used but not declared: {_few(places)}" for name, places in (self._undeclared or {}).items()),
+            *(f"{name} is declared but appears to be unused: {place}" for name, place in (self._unused or {}).items()),
             *(map(str, self._annotations()) if wanted() else ()),
         ]
 
@@ -252,14 +256,14 @@ class _Report:
     def _annotations(self) -> Iterator[Annotation]:
         for each in self._find_problems():
             place = next(reversed(self._manifest.declared_at(each.name)), None)
-            yield Annotation("error", place, f"{each.name}: {_said(each)}: {_why(each)}")
+            yield Annotation("error", place, describe_problem(each))
         for group in self._groups:
             yield Annotation("error", None, group)
         for name, places in (self._undeclared or {}).items():
             for place in places:
-                yield Annotation("error", place, f"{name} is read but not declared")
+                yield Annotation("error", place, f"{name} is used but not declared")
         for name, place in (self._unused or {}).items():
-            yield Annotation("warning", place, f"{name} is declared, and no code that reads it was found")
+            yield Annotation("warning", place, f"{name} is declared but appears to be unused")
 
     def document(self) -> Checked:
         return {
@@ -289,26 +293,20 @@ class _Report:
         }
 
 
-def _describe_problem(outcome: ValueOutcome) -> str:
-    reasons = [str(each) for each in outcome.tried if each.why not in _ABSENT]
-    details = "; ".join([*reasons, *filter(None, [outcome.problem])])
-    return f"{outcome.name} {_PROBLEMS[outcome.status]}{f': {details}' if details else ''}"
-
-
 def _count(number: int, noun: str) -> str:
     return f"{number} {noun}{'' if number == 1 else 's'}"
 
 
 def _said(outcome: ValueOutcome) -> str:
-    return outcome.status.value.replace("_", " ")
+    return _STATUSES.get(outcome.status, outcome.status.value)
 
 
 def _why(outcome: ValueOutcome) -> str:
     if outcome.problem is None and outcome.source is not None:
         return outcome.source
     if outcome.status == "would_ask" and outcome.problem is None:
-        return "a person, at each run"
-    return "; ".join([*map(str, outcome.tried), *([outcome.problem] if outcome.problem else [])])
+        return "prompted for on every run"
+    return describe_search(outcome, with_places=outcome.source is None)
 
 
 def _places(uses: Sequence[Used], base: str) -> list[str]:

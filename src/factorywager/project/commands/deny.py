@@ -1,6 +1,7 @@
-"""Revokes the permission of `fw allow`: this project starts no commands and loads no values into a shell.
+"""Stop trusting this project's manifest.
 
-A shell that has already loaded the values unloads them at its next prompt.
+Undoes `fw allow`: the project can no longer run the commands in its manifest or load variables into your shell. A
+shell that has already loaded them unloads them at its next prompt.
 """
 
 from __future__ import annotations

@@ -13,10 +13,10 @@ class Proposed(TypedDict):
     """One variable that `init` declared."""
 
     name: str
-    type: Annotated[object, Schema(description="as the file has it: a name or a table")]
+    type: Annotated[object, Schema(description="the type as written in the manifest: a name or a table")]
     secret: bool
     required: bool
-    found: Annotated[list[str], Schema(description="files and lines")]
+    found: Annotated[list[str], Schema(description="files and lines where the variable was found")]
 
 
 class Initialized(TypedDict):
@@ -63,11 +63,15 @@ class VariableChecked(TypedDict):
 
     name: str
     status: Annotated[str, Schema(enum=list(get_args(Status)))]
-    source: Annotated[str | None, Schema(description="where the value comes from")]
+    source: Annotated[str | None, Schema(description="the source that provided the value")]
     tried: list[Tried]
     problem: str | None
-    due: Annotated[str | None, Schema(description="when it is to be replaced; null without a policy or a date")]
-    declared: Annotated[list[str], Schema(description="files, lines and columns, weakest first")]
+    due: Annotated[
+        str | None, Schema(description="when the value is due for rotation; null if there is no policy or date")
+    ]
+    declared: Annotated[
+        list[str], Schema(description="file, line and column of each declaration, lowest precedence first")
+    ]
 
 
 class UndeclaredVariable(TypedDict):
@@ -89,8 +93,8 @@ class Checked(TypedDict):
     project: str
     profiles: list[str]
     variables: Annotated[list[VariableChecked] | None, Schema(description="null with --offline")]
-    groups: Annotated[list[str], Schema(description="those whose rule does not hold, each with why")]
-    differs_from_team: Annotated[list[str], Schema(description="variables with another value in the team file")]
+    groups: Annotated[list[str], Schema(description="a message for each group whose rule is not met")]
+    differs_from_team: Annotated[list[str], Schema(description="variables whose value differs from the team file")]
     undeclared: Annotated[list[UndeclaredVariable] | None, Schema(description="null without --code")]
     unused: Annotated[list[UnusedVariable] | None, Schema(description="null without --code")]
 
@@ -114,8 +118,8 @@ class KeyExplained(TypedDict):
 
     key: str
     value: object
-    place: Annotated[str | None, Schema(description="what decided; null for a default")]
-    overrode: Annotated[list[str], Schema(description="the places that it overrode, weakest first")]
+    place: Annotated[str | None, Schema(description="where the key was set; null for a default")]
+    overrode: Annotated[list[str], Schema(description="the locations that were overridden, lowest precedence first")]
 
 
 class LinkExplained(TypedDict):
@@ -123,8 +127,12 @@ class LinkExplained(TypedDict):
 
     source: str
     place: str
-    state: Annotated[str, Schema(description="a clause: has the value, has no such entry, was not asked, …")]
-    goes_on: Annotated[bool, Schema(description="whether a failure is a warning, and the next source is asked")]
+    state: Annotated[
+        str, Schema(description="the result in words, such as: has the value, has no value, was not checked")
+    ]
+    goes_on: Annotated[
+        bool, Schema(description="whether a failure is only a warning, after which the next source is tried")
+    ]
 
 
 class Explained(TypedDict):
@@ -137,10 +145,16 @@ class Explained(TypedDict):
     status: Annotated[str | None, Schema(enum=[*get_args(Status), None], description="null with --offline")]
     source: str | None
     problem: str | None
-    due: Annotated[str | None, Schema(description="when it is to be replaced; null without a policy or a date")]
-    changed: Annotated[str | None, Schema(description="when its entry was last changed; null if no store says so")]
-    read: Annotated[str | None, Schema(description="when it was last read; null if no audit log says so")]
-    read_by: Annotated[str | None, Schema(description="the program that read it then")]
+    due: Annotated[
+        str | None, Schema(description="when the value is due for rotation; null if there is no policy or date")
+    ]
+    changed: Annotated[
+        str | None, Schema(description="when the secret was last changed; null if the store does not record it")
+    ]
+    read: Annotated[
+        str | None, Schema(description="when the secret was last read; null if the audit log has no record")
+    ]
+    read_by: Annotated[str | None, Schema(description="the program that last read the secret")]
     delivery: str
     scopes: list[str]
     commands: list[str]
@@ -163,7 +177,7 @@ class Injected(TypedDict):
     output: str | None
     values: list[str]
     dry_run: DryRun
-    text: NotRequired[Annotated[str, Schema(description="without --output")]]
+    text: NotRequired[Annotated[str, Schema(description="the rendered text; absent with --output")]]
 
 
 class LeftEntry(TypedDict):

@@ -1,7 +1,7 @@
-"""Shows where a variable's value comes from in this project.
+"""Show where a variable's value comes from.
 
-It lists the file and line that set each key of the declaration, the lines that they overrode, the sources that were
-searched and their results, and the commands that get the value.  It asks for no value, creates none and prints none.
+Lists the sources that were searched and what each returned, the file and line that set each key of the declaration,
+and which commands receive the variable. The value is never printed, prompted for or generated.
 """
 
 from __future__ import annotations
@@ -25,26 +25,27 @@ if TYPE_CHECKING:
     from ..manifest.compiled import Declaration, Manifest
     from .documents import Explained, LinkExplained
 
-_HIDDEN = "(not shown: it is a secret's)"
+_HIDDEN = "(hidden because the variable is a secret)"
 _RECORDS = 10_000  # of the audit log, the latest ones
 _UNSAID = ("profile", "absent")  # keys that are not about the value itself
 
 _SENTENCES = {
-    "resolved": "It has a value",
-    "defaulted": "It has a value",
-    "would_generate": "It is missing",
-    "would_ask": "A person is asked for it at each run",
-    "would_lease": "It is made for each run",
-    "missing_required": "It is missing, and required",
-    "missing_optional": "It is missing, and optional",
-    "invalid": "Its value is not valid",
-    "failed": "It could not be read",
+    "resolved": "is set",
+    "defaulted": "uses its default value",
+    "would_generate": "is missing",
+    "would_ask": "is prompted for on every run",
+    "would_lease": "is leased for each run",
+    "missing_required": "is required but missing",
+    "missing_optional": "is optional and not set",
+    "invalid": "is invalid",
+    "failed": "could not be read",
 }
+_RECEIVERS = {"shell": "the shell hook", "run": "`fw run`", "broker": "the broker", "get": "`fw get`"}
 
 
 class Options(ReadingOptions):
-    name: str = argument("NAME", "the variable")
-    offline: bool = flag("--offline", help="read no values")
+    name: str = argument("NAME", "name of the variable")
+    offline: bool = flag("--offline", help="show the declaration only, without reading the value")
 
 
 def run(session: Session, options: Options) -> Result[Explained]:
@@ -133,16 +134,16 @@ def _links(session: Session, declaration: Declaration, outcome: ValueOutcome | N
     ended = False
     for link, place in zip(declaration.chain, places, strict=True):
         if outcome is None:
-            state = "would be asked"
+            state = "would be checked"
         elif place in tried:
             state = tried[place]
         elif not ended and place == outcome.source:
             ended = True
-            state = {ValueStatus.INVALID: "has a value that is not valid", ValueStatus.FAILED: "failed"}.get(
+            state = {ValueStatus.INVALID: "has an invalid value", ValueStatus.FAILED: "failed"}.get(
                 outcome.status, "has the value"
             )
         else:
-            state = "was not asked"
+            state = "was not checked"
         links.append({"source": link.source, "place": place, "state": state, "goes_on": link.goes_on})
     return links
 
@@ -154,31 +155,30 @@ def _gets(manifest: Manifest, declaration: Declaration, command: Any) -> bool:
 
 
 def _lines(document: Explained) -> list[str]:
-    declared = document["declared"]
-    lines = [
-        f"{document['name']} is declared at {', '.join(declared)}; profiles: {', '.join(document['profiles'])}",
-        "",
-    ]
-    for each in document["keys"]:
-        where = each["place"] or "the default"
-        over = f" (over {', '.join(reversed(each['overrode']))})" if each["overrode"] else ""
-        lines.append(f"  {each['key']} = {writing.value(each['value'])}    {where}{over}")
-    if document["links"]:
-        lines += ["", "Sources, in order:"]
-        lines += [f"  {number}. {each['place']}: {each['state']}" for number, each in enumerate(document["links"], 1)]
-    if document["status"] is not None:
+    name = document["name"]
+    lines = []
+    if (status := document["status"]) is not None:
+        source = f" by {document['source']}" if status == "resolved" else ""
         problem = f": {document['problem']}" if document["problem"] else ""
-        source = f": {document['source']}" if document["source"] and not document["problem"] else ""
-        lines += ["", f"{_SENTENCES[document['status']]}{source}{problem}."]
+        is_sentence = status == "invalid" and document["source"] is not None
+        lines.append(f"{document['problem']}." if is_sentence else f"{name} {_SENTENCES[status]}{source}{problem}.")
     if document["due"] is not None:
         lines.append(f"It {document['due']}.")
     if document["changed"] is not None:
-        lines.append(f"Its entry was last changed on {document['changed'][:10]}.")
+        lines.append(f"Last changed on {document['changed'][:10]}.")
     if document["read"] is not None:
-        lines.append(f"It was last read on {document['read'][:10]} by {document['read_by']}.")
-    delivery = document["delivery"]
-    reached = ", ".join(DELIVERIES[delivery])
-    lines += ["", f"Delivery: {delivery}" + (f" (reaches: {reached})" if reached else "")]
-    lines.append(f"Scopes: {', '.join(document['scopes']) or 'none'}")
-    lines.append(f"Commands: {', '.join(document['commands']) or 'none'}")
-    return lines
+        lines.append(f"Last read on {document['read'][:10]} by {document['read_by']}.")
+    if document["links"]:
+        lines += ["", "Sources, in order:"]
+        lines += [f"  {number}. {each['place']} {each['state']}" for number, each in enumerate(document["links"], 1)]
+    lines += ["", f"{name} is declared at {', '.join(document['declared'])}:"]
+    for each in document["keys"]:
+        over = f", overrides {', '.join(reversed(each['overrode']))}" if each["overrode"] else ""
+        lines.append(f"  {each['key']} = {writing.value(each['value'])}  ({each['place'] or 'default'}{over})")
+    receivers = ", ".join(_RECEIVERS[each] for each in DELIVERIES[document["delivery"]]) or "`compose` only"
+    lines += ["", f"Profiles: {', '.join(document['profiles'])}"]
+    lines.append(f'Available to: {receivers} (deliver = "{document["delivery"]}")')
+    for label, names in (("Scopes", document["scopes"]), ("Commands", document["commands"])):
+        if names:
+            lines.append(f"{label}: {', '.join(names)}")
+    return lines if lines[0] else lines[1:]

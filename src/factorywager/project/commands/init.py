@@ -1,9 +1,11 @@
-"""Writes `factorywager.toml`, which declares the variables that this project needs.
+"""Create a `factorywager.toml` that declares every variable this project needs.
 
-It finds them in `.env` files and their examples, in the files of direnv, secretspec, fnox and varlock, in compose
-files, and in the source code below this directory; `--from` names other files.  It proposes types from the form of the
-values, and copies no value.  Values that `migrate --replace` has replaced by references are looked up in the service of
-the reference.
+Variables are collected from `.env` files and their examples, Compose files, the configuration of direnv, secretspec,
+fnox and varlock, and the source code under the current directory. Types are guessed from the values, but no value is
+copied. If `fw migrate --replace` replaced a value with a reference, the secret is looked up in that reference's
+service.
+
+To move the secrets out of an existing `.env` file and keep your dotenv loader, use `fw import` instead.
 """
 
 from __future__ import annotations
@@ -40,7 +42,7 @@ _MOST: Final = 5  # names in one note
 
 
 class Options(RehearsedOptions, ProjectOptions):
-    files: tuple[str, ...] = repeated("--from", "FILE", "take only the variables of this file (repeatable)")
+    files: tuple[str, ...] = repeated("--from", "FILE", "declare only the variables in this file (repeatable)")
 
 
 def run(session: Session, options: Options) -> Result[Initialized]:
@@ -51,8 +53,9 @@ def run(session: Session, options: Options) -> Result[Initialized]:
     ManifestChange(made.path, None, made.text.encode()).write(rehearse=options.dry_run)
     if made.service == DEFAULT_SERVICE and not session.has_named_service:
         session.output.warning(
-            f"`migrate` stored this folder's secrets in {DEFAULT_SERVICE}, which other folders can change too; to give "
-            "the project its own, delete factorywager.toml and run `fw migrate --undo`, then `fw import`"
+            f"`fw migrate` stored this directory's secrets in the shared service {DEFAULT_SERVICE}, where other "
+            f"projects can overwrite them. To give the project its own service, delete factorywager.toml, then run "
+            f"`fw migrate --undo` and `fw import`"
         )
     return _report(made, options, [] if above is None else [*(above.declarations.keys() - made.declarations.keys())])
 
@@ -78,7 +81,7 @@ def drafted(
     above = current.manifest(session)
 
     def passed_over(path: str, error: FactoryWagerError) -> None:
-        session.output.warning(f"{path} is left out: {error}")
+        session.output.warning(f"skipped {path}: {error}")
 
     with of_a_scan(session.output) as progress:
         drafts = session.run(collect(directory, files, Deadline(options.timeout), passed_over, progress))
@@ -134,13 +137,13 @@ def _proposed(session: Session, directory: str) -> str | None:
 
 def said(made: Initial, options: RehearsedOptions) -> str:
     """A note about the manifest that was written."""
-    count = "one variable" if len(made.declarations) == 1 else f"{len(made.declarations) or 'no'} variables"
-    text = f"{options.done('wrote', 'write')} {os.path.relpath(made.path)} with {count}"
+    count = "1 variable" if len(made.declarations) == 1 else f"{len(made.declarations) or 'no'} variables"
+    text = f"{'Would write' if options.dry_run else 'Wrote'} {os.path.relpath(made.path)} with {count}."
     unshared = made.unshared
     if not unshared:
         return text
     names = ", ".join(unshared[:_MOST]) + (f" and {len(unshared) - _MOST} more" if len(unshared) > _MOST else "")
-    return f"{text}; others have to type {names}, unless you write a `default` under [secrets.{unshared[0]}]"
+    return f"{text} Teammates will be asked for {names} unless you add a `default` under [secrets.{unshared[0]}]."
 
 
 def _report(made: Initial, options: Options, inherited: Sequence[str]) -> Result[Initialized]:
@@ -148,16 +151,16 @@ def _report(made: Initial, options: Options, inherited: Sequence[str]) -> Result
         (name, _type(keys.get("type")), _yes(keys, "secret"), _yes(keys, "required"), _first(made.places[name]))
         for name, keys in made.declarations.items()
     ]
-    notes = [said(made, options), f"its entries are in the service {made.service or made.project}"]
+    notes = [said(made, options), f"Secrets will be stored in the service {made.service or made.project}."]
     if inherited:
-        more = "one more is" if len(inherited) == 1 else f"{len(inherited)} more are"
-        notes.append(f"{more} inherited from the files above")
+        more = "1 more variable is" if len(inherited) == 1 else f"{len(inherited)} more variables are"
+        notes.append(f"{more} inherited from a parent manifest.")
     if not options.dry_run:
-        notes.append("look through it, then: factorywager check --code; factorywager setup")
+        notes.append("Review the file, then run `fw setup` to enter missing values and `fw check --code` to verify it.")
         for file in made.files:
             profile = profile_of(file)
             where = f" --service {quote_argument(f'{made.service or made.project}/{profile}')}" if profile else ""
-            notes.append(f"`fw migrate {quote_argument(file)}{where}` stores the secrets of {file}")
+            notes.append(f"To store the secrets in {file}, run `fw migrate {quote_argument(file)}{where}`.")
     return Result(
         lambda: {
             "schema_version": 1,

@@ -1,7 +1,8 @@
-"""Prints the JSON Schema of `factorywager.toml`, which editors use to complete and check the file.
+"""Print the JSON Schema for `factorywager.toml`.
 
-With `--values`, it prints the schema of this project's values, from which other tools generate types for any
-language.  With `--documents`, it prints the schemas of what the commands print with `--json`, one for each command.
+Editors use the schema to complete and validate the manifest. With `--values`, prints a schema for this project's
+variables instead, from which other tools can generate types. With `--documents`, prints the schema of each command's
+`--json` output.
 """
 
 from __future__ import annotations
@@ -20,8 +21,8 @@ if TYPE_CHECKING:
 class Options(ProjectOptions):
     EXCLUSIVE = (("values", "documents"),)
 
-    values: bool = flag("--values", help="print the schema of this project's values instead")
-    documents: bool = flag("--documents", help="print the schemas of the commands' JSON documents instead")
+    values: bool = flag("--values", help="print a schema for this project's variables")
+    documents: bool = flag("--documents", help="print the schemas of the commands' --json output")
 
 
 def run(session: Session, options: Options) -> Result[SchemaDocument]:

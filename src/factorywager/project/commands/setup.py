@@ -1,10 +1,13 @@
-"""Prompts for the values that this project still needs, and stores each one if it is valid.
+"""Prompt for the project's missing values and store them.
 
-Before each prompt it says what the value is for and where it will be stored.  Press Enter to skip a value.  Values
-that the project's file can generate are generated.  With NAMES, it asks for those values, even if they are optional
-or there already.  With one NAME and no terminal, the value is read from standard input.
+Each prompt shows what the value is for and where it will be stored. Invalid values are rejected; press Enter to skip
+one. Variables with a `generate` rule are generated instead of prompted for.
 
-In an imported project, it first copies `.env.example` to a missing `.env`, and asks only for the secrets.
+With NAMES, prompts only for those variables, even if they are optional. Valid stored values are kept; use `fw set` to
+replace one. With a single name and no terminal, the value is read from standard input.
+
+In a project set up by `fw import`, a missing `.env` is first created from `.env.example`, and only secrets are
+prompted for.
 """
 
 from __future__ import annotations
@@ -39,8 +42,10 @@ _TYPED: Final = re.compile(r"(?i)(?:pass(?:word|wd|phrase|code)?|pwd|pin)(?:_|\Z
 
 
 class Options(RehearsedOptions, ReadingOptions):
-    names: tuple[str, ...] = remaining("NAMES", "the variables (default: all that are missing and required)")
-    optional: bool = flag("--optional", help="also ask for optional values")
+    names: tuple[str, ...] = remaining(
+        "NAMES", "variables to set up (default: all required variables that are missing or invalid)"
+    )
+    optional: bool = flag("--optional", help="also prompt for optional variables")
 
 
 def run(session: Session, options: Options) -> Result[SetUp]:
@@ -56,7 +61,7 @@ def run(session: Session, options: Options) -> Result[SetUp]:
     left = [name for setup in setups for name in setup.left]
     failure = next(filter(None, failures), None)
     document = {"schema_version": 1, "stored": stored, "left_out": left, "dry_run": options.dry_run}
-    note = "nothing is missing" if not left and not stored and failure is None else ()
+    note = "Nothing to set up: no required values are missing." if not left and not stored and failure is None else ()
     return Result(lambda: cast("SetUp", document), note=note, failure=failure)
 
 
@@ -148,8 +153,8 @@ class _Setup:
             destination = self._resolver.destination(outcome.declaration)
             if destination is not None:
                 ref = self._session.run(destination.other(outcome.declaration))
-                words = f"factorywager set --service {quote_argument(ref.service)} {quote_argument(ref.name)}"
-                self._session.output.note(f"{outcome.name} has a value already; `{words}` stores a new one")
+                words = f"fw set --service {quote_argument(ref.service)} {quote_argument(ref.name)}"
+                self._session.output.note(f"{outcome.name} is already set. To replace it, run `{words}`.")
 
     def one(self, outcome: ValueOutcome, number: str) -> None:
         """Explain a value and its destination, ask for it, check it, store it."""
@@ -159,10 +164,13 @@ class _Setup:
         for line in _hints(declaration):
             say(f"  {line}")
         if outcome.status is ValueStatus.INVALID:
-            say(f"  now: {outcome.problem}")
+            say(f"  The current value is invalid: {outcome.problem}")
         destination = self._resolver.destination(declaration)
         if destination is None:
-            say(f"  it is not kept in a store: set it in {' or '.join(self._resolver.places(declaration))}")
+            say(
+                f"  This variable is not read from a store. Set it in "
+                f"{' or '.join(self._resolver.places(declaration))}."
+            )
             self.left.append(outcome.name)
             return
         if outcome.status is ValueStatus.WOULD_GENERATE:
@@ -171,7 +179,10 @@ class _Setup:
         is_there = outcome.status is ValueStatus.INVALID
         ref = self._session.run(destination.other(declaration)) if is_there else destination.new(declaration)
         place = f"{destination.name} ({destination.operations.name}: {ref})"
-        say(f"  {self._options.done('it goes', 'go')} to {place}")
+        say(
+            f"  {'Would' if self._options.dry_run else 'Will'} be stored as {ref} (store: "
+            f"{destination.operations.name})"
+        )
         if self._options.dry_run:
             self.left.append(outcome.name)
             return
@@ -186,18 +197,18 @@ class _Setup:
         finally:
             value.wipe()
         self.stored.append((outcome.name, place))
-        say(f"  stored {ref} in the {destination.operations.name} store")
+        say(f"  Stored {outcome.name}.")
 
     def _generate(self, outcome: ValueOutcome) -> None:
         if self._options.dry_run:
-            self._session.output.note("  this would generate it")
+            self._session.output.note("  Would generate a value.")
             return
         made = self._session.run(self._resolver.resolve_all([outcome.name], mint=True))
         wipe(made)
         self._resolver.require(made)
         place = made[outcome.name].source or ""
         self.stored.append((outcome.name, place))
-        self._session.output.note(f"  generated and stored: {place}")
+        self._session.output.note(f"  Generated a value and saved it to {place.removesuffix(', generated')}.")
 
     def _asked(self, declaration: Declaration) -> Secret | None:
         """A valid value; ``None`` if the user skipped it."""
@@ -206,24 +217,24 @@ class _Setup:
             problem = problem_of(declaration, value)
             if problem is not None:
                 value.wipe()
-                raise CorruptError(f"{declaration.variable}: it {problem}: nothing was stored")
+                raise CorruptError(f"{declaration.variable} {problem}; nothing was stored")
             return value
         for _ in range(_TRIES):
             try:
                 value = self._typed(declaration)
             except CanceledError:
-                self._session.output.note("  left out")
+                self._session.output.note("  Skipped.")
                 return None
             problem = problem_of(declaration, value)
             if problem is None:
                 return value
             value.wipe()
-            self._session.output.note(f"  it {problem}; nothing was stored")
+            self._session.output.note(f"  Not stored: {declaration.variable} {problem}.")
         return None
 
     def _typed(self, declaration: Declaration) -> Secret:
         prompts = self._session.prompts
-        question = f"Value of {declaration.variable}"
+        question = f"Value for {declaration.variable}"
         if not declaration.secret:
             from ...model import Secret
 
@@ -239,16 +250,16 @@ class _Setup:
         try:
             self._resolver.require(outcomes, at_run=False)
         except FactoryWagerError as error:
-            error.hint = "`fw setup` asks again; `fw explain NAME` shows where each is looked for"
+            error.hint = "run `fw setup` to try again, or `fw explain NAME` to see where a variable is looked up"
             return error
         return None
 
 
 def _hints(declaration: Declaration) -> Sequence[str]:
-    said = [("see", declaration.docs), ("for example", declaration.example), ("ask", declaration.owner)]
+    said = [("Docs:", declaration.docs), ("Example:", declaration.example), ("Owner:", declaration.owner)]
     lines = [f"{word} {text}" for word, text in said if text]
     if declaration.type != "string":
-        lines.append(f"it must be {described(declaration.type)}")
+        lines.append(f"Expected {described(declaration.type)}")
     if declaration.deprecated:
-        lines.append(f"deprecated: {declaration.deprecated}")
+        lines.append(f"Deprecated: {declaration.deprecated}")
     return lines

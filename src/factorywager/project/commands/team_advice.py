@@ -21,13 +21,13 @@ def team_advice(session: Session, missing: Sequence[str]) -> str | None:
     there = [] if manifest.reads_team else in_team_file(manifest, missing)
     if not there:
         return None
-    has = f"{FILE} has {', '.join(there)}"
+    has = f"the team file {FILE} contains {', '.join(there)}"
     operations = session.another(STORE)
     operations.interactive = False  # a search for values never prompts
     try:
         session.run(Teams(operations).status())
     except FactoryWagerError as error:
-        return f"{has}, and you cannot read it yet: {error}{f'; {error.hint}' if error.hint else ''}"
+        return f"{has}, but you cannot read it yet: {error}{f'; {error.hint}' if error.hint else ''}"
     finally:
         operations.close()
     return f"{has}; to use it, {BY_HAND}"

@@ -30,7 +30,7 @@ def advise(session: Session, error: NotFoundError) -> None:
     if error.name is None or session.store not in QUICK:
         error.hint = error.hint if own is None else said_of(own)
     elif own is not None and (near := _similar(session, own, error.name)) is not None:
-        error.hint = said_of(own) + (f", and the entry {near}" if near != error.name else "")
+        error.hint = said_of(own) + (f" and use the name {near}" if near != error.name else "")
     elif (near := _similar(session, error.service, error.name)) == error.name:
         return  # an earlier version is missing, or a part of the value
     elif near == entry_name(error.name) or (near and _elsewhere(session, error.name) is None):
@@ -39,7 +39,7 @@ def advise(session: Session, error: NotFoundError) -> None:
         error.hint = f"did you mean {typed(same)}?"
     elif (theirs := next((each for each in others(session) if each.name == error.name), None)) is not None:
         entry = typed(Ref(theirs.service, theirs.name))
-        error.hint = f"{theirs.writer} has one: `fw adopt {entry}` copies it"
+        error.hint = f"{theirs.writer} has an entry with this name; run `fw adopt {entry}` to copy it"
 
 
 def own_service(session: Session) -> str | None:
@@ -74,7 +74,7 @@ def elsewhere(session: Session) -> bool:
 
 def said_of(own: str) -> str:
     """The hint, or the note, that names that service."""
-    return f"this project's entries are in the service {own}: name it with --service"
+    return f"this project's secrets are in another service; add `--service {own}`"
 
 
 def _migrated(session: Session) -> str | None:

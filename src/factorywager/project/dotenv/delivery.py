@@ -235,12 +235,14 @@ class Delivery:
         try:
             if source.manifest.needs_reason and source.operations.caller.reason is None:
                 if self.routing.is_loaded(layout, file):
-                    self._request.warn(f"the secrets of {_show(file)} need `--profile {file.mode} --reason TEXT`")
+                    self._request.warn(
+                        f"skipped the secrets in {_show(file)}; add `--profile {file.mode} --reason TEXT` to load them"
+                    )
                 return {}
             declared = source.manifest.declarations
             for line in lines:
                 if line.name not in declared:
-                    self._request.warn(f"{_show(file)} refers to {line.name}, which the manifest does not declare")
+                    self._request.warn(f"{_show(file)} refers to {line.name}, which is not declared in the manifest")
             lines = [
                 each for each in lines if each.name in declared and declared[each.name].reaches(self._request.level)
             ]
@@ -249,7 +251,7 @@ class Delivery:
                 if line.is_shadowed and (value := (yield from _read_shadowed(source, line.name))) is not None:
                     found[line.name] = value
                 elif line.is_shadowed:
-                    self._request.warn(f"the store does not have the value of {line.name} in {_show(file)}")
+                    self._request.warn(f"the value of {line.name} in {_show(file)} is not in the store")
         finally:
             if not is_same:
                 source.close()
@@ -290,14 +292,16 @@ class Delivery:
         stuck = next((each for each in unserved if not each.preloadable), None)
         if stuck is not None and value:
             raise ConflictError(
-                f"another dotenv file sets {name}, and {stuck.title} does not expand its reference in {_show(file)}",
+                f"{name} is also set in another dotenv file, and {stuck.title} cannot expand the reference in "
+                f"{_show(file)}",
                 hint=f"remove {name} from the other dotenv file, or add that file to `hides` under [dotenv]",
             )
         text = encode_value(loaders, value or "", preload=bool(unserved))
         if text is None:
             raise ConflictError(
-                f"the value of {name} has characters that your loader would change in {_show(file)}",
-                hint=f"store a value without $, quotes and backslashes: `fw set {name}`",
+                f"the value of {name} contains characters that your dotenv loader would alter when it reads "
+                f"{_show(file)}",
+                hint=f"run `fw set {name}` to store a value without $, quotes or backslashes",
             )
         self._needs_preload |= any(each.preloadable for each in unserved)
         self.variables[line.text] = text
@@ -332,7 +336,8 @@ class Delivery:
                 own[name] = values.pop()
             else:
                 self._request.warn(
-                    f"{name} differs between apps; to get theirs, run `fw run` in {' or '.join(by_folder)}"
+                    f"{name} has different values in different apps; run `fw run` in {' or '.join(by_folder)} to use "
+                    f"that app's value"
                 )
 
     def _serve_member(self, member: Resolver) -> Flow[dict[str, str]]:

@@ -46,9 +46,13 @@ def choose_form(
     # A file that this one overrides anyway does not mind the plain variable, unless its loader expands that again.
     is_safe = "$" not in value or not any(each.reexpands for each in loaders)
     needs = [
-        *(f"{_show(each)} sets it too" for each in rivals if not (file.mode or (is_safe and file.overrides(each)))),
-        *(f"{each.title} reads only the file" for each in loaders if each.file_only),
-        *(["Turborepo filters the environment"] if is_filtered else []),
+        *(
+            f"it is also set in {_show(each)}"
+            for each in rivals
+            if not (file.mode or (is_safe and file.overrides(each)))
+        ),
+        *(f"{each.title} ignores environment variables" for each in loaders if each.file_only),
+        *(["Turborepo filters environment variables"] if is_filtered else []),
     ]
     if obstacle is not None and needs:
         return Choice("value", f"{needs[0]}, and {obstacle}")
@@ -57,8 +61,11 @@ def choose_form(
     if obstacle is None and (needs or rivals or is_apart or (is_harmless and (is_wanted or overriding))):
         return Choice("reference")
     if overriding is not None and not is_store_first(loaders):
-        return Choice("comment", f"a variable that you set now wins, though {overriding.title} preferred the file")
-    return Choice("comment", f"tests get it too now, though they do not load {_show(file)}" if skips else "")
+        return Choice(
+            "comment",
+            f"a variable set in your shell now takes precedence; previously {overriding.title} preferred the file",
+        )
+    return Choice("comment", f"tests now receive it too, although they do not load {_show(file)}" if skips else "")
 
 
 def find_obstacle(loaders: Sequence[Loader], value: str, *, has_plain: bool) -> str | None:
@@ -71,7 +78,7 @@ def find_obstacle(loaders: Sequence[Loader], value: str, *, has_plain: bool) -> 
     if (stuck := next((each for each in unserved if not each.preloadable), None)) is not None:
         return f"{stuck.title} does not expand references"
     if encode_value(loaders, value, preload=bool(unserved)) is None:
-        return "a reference cannot carry the special characters in its value through your loader"
+        return "your dotenv loader would alter the special characters in its value"
     return None
 
 
@@ -109,7 +116,7 @@ def _describe_rivals(rivals: Sequence[DotenvFile], file: DotenvFile) -> str:
     others = [each for each in rivals if not (file.mode or each.overrides(file) or file.overrides(each))]
     if not others:
         return ""
-    return f"{_show(others[0])} sets it too, and no loader was found, so `fw run` sets the stored value"
+    return f"it is also set in {_show(others[0])}; no dotenv loader was found, so `fw run` uses the stored value"
 
 
 def _show(file: DotenvFile) -> str:

@@ -165,9 +165,7 @@ class DotenvSources:
             self.parts[name] = list_parts(template)
             text = expander.expand(name, template)
             if text is None:
-                problem = (
-                    "it is built from variables, and one of them has no value in the environment or the dotenv file"
-                )
+                problem = "it depends on a variable that is not set in the environment or the dotenv file"
                 return outcome._replace(status=ValueStatus.INVALID, value=None, problem=problem)
             return outcome._replace(value=Secret(os.fsencode(text)))
         home, text = self.by_name[name].find_home(name), expander.read(name)

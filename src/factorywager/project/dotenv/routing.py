@@ -80,17 +80,19 @@ class Routing:
         from ..requirement import find_in_main_work_tree
 
         path = layout.locate(layout.table.files[0])
-        missing = f"{os.path.relpath(path)} is missing, so the command gets the secrets but no settings"
+        missing = f"{os.path.relpath(path)} not found, so the command gets your secrets but not your other settings"
         if (other := find_in_main_work_tree(path)) is not None and os.path.isfile(other):
-            self._advise(f"{missing}; copy it: `{format_copy(other, os.path.relpath(path))}`")
+            self._advise(
+                f"{missing}; run `{format_copy(other, os.path.relpath(path))}` to copy it from the main worktree"
+            )
         elif layout.examples:
-            self._advise(f"{missing}; `fw setup` creates it from {_show(layout.examples[0])}")
+            self._advise(f"{missing}; run `fw setup` to create it from {_show(layout.examples[0])}")
 
     def check_parts(self, layout: Layout, name: str, parts: Collection[str]) -> None:
         """Warn if another file sets a part of a stored template: the value is built before any loader runs."""
         for part in collect_parts(layout, parts):
             if layout.loaders and (rivals := self._list_rivals(layout, part, layout.find_home(part))):
-                self._warn(f"{_show(rivals[0])} sets {part}, but {name} is built without that value")
+                self._warn(f"{_show(rivals[0])} sets {part}, but that value is not used to build {name}")
 
     def _allows_at_home(self, layout: Layout, home: DotenvFile, name: str, value: str, *, is_stored: bool) -> bool:
         line = home.lines[name]
@@ -106,7 +108,8 @@ class Routing:
                 return False
         elif "$" in value and any(each.reexpands for each in layout.loaders):
             raise ConflictError(
-                f"{_show(home)} has a sample value of {name}, so your loader would expand the $ in the stored one",
+                f"{_show(home)} has a placeholder value for {name}, so your dotenv loader would expand the $ in the "
+                f"stored value",
                 hint="run `fw setup` to update the file",
             )
         return self._allows_override(layout, name, home)
@@ -139,13 +142,16 @@ class Routing:
             file for file in rivals if (is_local and home and file.overrides(home)) or self.is_loaded(layout, file)
         )
         if (loaded := next(winners, None)) is not None:
-            self._warn(f"{name} is left to {_show(loaded)}; `fw run --only {name}` sets the stored value")
+            self._warn(
+                f"{name} is set in {_show(loaded)}, which takes precedence; use `fw run --only {name}` to pass the "
+                f"stored value instead"
+            )
             return False
         rivals = [file for file in rivals if not layout.is_hidden(file)]
         if rivals and layout.loaders:
             fix = "fw import" if home is not None and home.lines[name].form == "comment" else "fw setup"
             raise ConflictError(
-                f"{_show(rivals[0])} sets {name} too, and the stored value would override it",
+                f"{name} is also set in {_show(rivals[0])}, and the stored value would override it",
                 hint=f"run `{fix}` to keep your loader's precedence; if your app does not load that file, add it to "
                 "`hides` under [dotenv] in factorywager.toml",
             )
@@ -156,7 +162,7 @@ class Routing:
         loaders, parts = layout.loaders, collect_parts(layout, [line.name])
         is_built = bool(list_parts(line.text))
         if not is_built and not is_sample(layout, line):
-            self._advise(f"{line.name} is in plain text in {_show(home)}; `fw import` moves it to the store")
+            self._advise(f"{line.name} is in plaintext in {_show(home)}; run `fw import` to move it to the store")
         for part in parts:
             own = layout.find_home(part)
             if self._list_rivals(layout, part, own) or (own is not None and self._is_skipped(layout, own)):
@@ -174,12 +180,12 @@ class Routing:
     def _warn_of_value(self, layout: Layout, home: DotenvFile, line: Line, stored: str) -> None:
         file = _show(home)
         if line.text.strip("'\"") == stored:
-            self._advise(f"{line.name} is in plain text in {file}; `fw import` moves it to the store")
+            self._advise(f"{line.name} is in plaintext in {file}; run `fw import` to move it to the store")
         else:
-            winner = "the file's" if layout.loaders else "the stored one"
+            winner = "the value in the file" if layout.loaders else "the stored value"
             self._warn(
-                f"{line.name} in {file} differs from the stored value, and the command gets {winner}; "
-                f"`fw import --force {file}` stores the file's"
+                f"{line.name} in {file} differs from the stored value; using {winner}. Run `fw import --force {file}` "
+                f"to update the store from the file"
             )
 
 

@@ -25,7 +25,7 @@ def _url(text: str, options: Mapping[str, Any]) -> str:
     from urllib.parse import urlsplit
 
     if not re.fullmatch(r"[\x21-\x7e]+", text):
-        raise InvalidError("is not a URL: it holds a space, a control character or a character outside ASCII")
+        raise InvalidError("must be a URL without spaces, control characters or non-ASCII characters")
     try:
         split = urlsplit(text)
         parts = {
@@ -37,17 +37,17 @@ def _url(text: str, options: Mapping[str, Any]) -> str:
             "query": split.query,
         }
     except ValueError:
-        raise InvalidError("is not a URL") from None
+        raise InvalidError("must be a valid URL") from None
     if not split.scheme or "://" not in text:
-        raise InvalidError("is not a URL: it has no scheme")
+        raise InvalidError("must be a URL that starts with a scheme, such as https://")
     schemes = options.get("schemes", ())
     if schemes and split.scheme not in schemes:
-        raise InvalidError(f"is not a URL with the scheme {' or '.join(schemes)}")
+        raise InvalidError(f"must be a URL with the scheme {' or '.join(schemes)}")
     for part in options.get("require", ()):
         if not parts[part]:
-            raise InvalidError(f"is a URL without a {part}")
+            raise InvalidError(f"must be a URL with a {part}")
     if options.get("forbid_password") and parts["password"] is not None:
-        raise InvalidError("is a URL that holds a password")
+        raise InvalidError("must be a URL without a password")
     return text
 
 
@@ -59,19 +59,19 @@ def _host(text: str, options: Mapping[str, Any]) -> str:
     except ValueError:
         labels = text.removesuffix(".").split(".")
         if len(text) > _HOST_MOST or not all(_LABEL.fullmatch(label) for label in labels) or labels[-1].isdecimal():
-            raise InvalidError("is neither the name of a host nor an IP address") from None
+            raise InvalidError("must be a hostname or an IP address") from None
     return text
 
 
 def _port(text: str, options: Mapping[str, Any]) -> int:
     if not re.fullmatch("[0-9]{1,5}", text) or not 1 <= int(text) <= 65_535:
-        raise InvalidError("is not a port, a number from 1 to 65535")
+        raise InvalidError("must be a port number from 1 to 65535")
     return int(text)
 
 
 def _email(text: str, options: Mapping[str, Any]) -> str:
     if not _EMAIL.fullmatch(text):
-        raise InvalidError("is not a mail address")
+        raise InvalidError("must be an email address")
     return text
 
 
@@ -79,25 +79,25 @@ def _path(text: str, options: Mapping[str, Any]) -> str:
     from pathlib import PurePath
 
     if not text or "\0" in text or "\n" in text:
-        raise InvalidError("is not a path")
+        raise InvalidError("must be a file path")
     if options.get("absolute") and not PurePath(text).is_absolute():
-        raise InvalidError("is not an absolute path")
+        raise InvalidError("must be an absolute path")
     return text
 
 
 KINDS: Final = (
     Kind(
         "url",
-        "a URL with a scheme and //",
+        "a URL that starts with SCHEME://",
         _url,
         {
-            "schemes": Option("texts", "the only schemes allowed"),
-            "require": Option("texts", "parts that it must have", _PARTS),
-            "forbid_password": Option("boolean", "whether a password in it is refused"),
+            "schemes": Option("texts", "allowed schemes"),
+            "require": Option("texts", "parts that the URL must include", _PARTS),
+            "forbid_password": Option("boolean", "whether to reject URLs that contain a password"),
         },
     ),
-    Kind("host", "the name of a host, or an IP address", _host),
-    Kind("port", "a number from 1 to 65535", _port),
-    Kind("email", "a mail address", _email),
-    Kind("path", "a path", _path, {"absolute": Option("boolean", "whether a relative path is refused")}),
+    Kind("host", "a hostname or an IP address", _host),
+    Kind("port", "a port number from 1 to 65535", _port),
+    Kind("email", "an email address", _email),
+    Kind("path", "a file path", _path, {"absolute": Option("boolean", "whether to reject relative paths")}),
 )

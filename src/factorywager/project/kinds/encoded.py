@@ -31,10 +31,10 @@ def _json(text: str, options: Mapping[str, Any]) -> Any:
     try:
         value = json.loads(text)
     except (ValueError, RecursionError):
-        raise InvalidError("is not JSON") from None
+        raise InvalidError("must be valid JSON") from None
     for key in options.get("require", ()):
         if not isinstance(value, dict) or key not in value:
-            raise InvalidError(f"is not a JSON object with the key {key!r}")
+            raise InvalidError(f"must be a JSON object with the key {key!r}")
     return value
 
 
@@ -43,15 +43,17 @@ def _pem(text: str, options: Mapping[str, Any]) -> str:
     while at < len(text.rstrip()):
         block = _PEM.match(text, at)
         if block is None:
-            raise InvalidError("is not PEM: a -----BEGIN line, base64, and the same -----END line")
-        _decoded(_PEM_HEADER.sub("", block[2], count=1), "+/", "is PEM whose content is not base64")
+            raise InvalidError("must be in PEM format (base64 between matching -----BEGIN and -----END lines)")
+        _decoded(
+            _PEM_HEADER.sub("", block[2], count=1), "+/", "must be in PEM format, but its body is not valid base64"
+        )
         labels.append(block[1])
         at = block.end()
     if not labels:
-        raise InvalidError("is not PEM: it is empty")
+        raise InvalidError("must be in PEM format, but is empty")
     kind = options.get("kind")
     if kind is not None and not any(_PEM_KINDS[kind].fullmatch(label) for label in labels):
-        raise InvalidError(f"is PEM without a {kind.replace('-', ' ')}")
+        raise InvalidError(f"must contain a PEM {kind.replace('-', ' ')}")
     return text
 
 
@@ -60,20 +62,20 @@ def _jwt(text: str, options: Mapping[str, Any]) -> str:
 
     parts = _JWT.fullmatch(text)
     if parts is None:
-        raise InvalidError("is not a JSON web token: three parts in base64url, with dots between them")
+        raise InvalidError("must be a JWT (three base64url parts separated by dots)")
     try:
         header, claims = (json.loads(_decoded(part, "-_", "")) for part in parts.groups()[:2])
     except (ValueError, RecursionError):
-        raise InvalidError("is not a JSON web token: its header or its claims are not JSON") from None
+        raise InvalidError("must be a JWT, but its header or claims are not valid JSON") from None
     if not isinstance(header, dict) or not isinstance(claims, dict):
-        raise InvalidError("is not a JSON web token: its header or its claims are not an object")
+        raise InvalidError("must be a JWT, but its header or claims are not a JSON object")
     if "alg" in options and header.get("alg") != options["alg"]:
-        raise InvalidError(f"is a JSON web token that is not signed with {options['alg']}")
+        raise InvalidError(f"must be a JWT signed with {options['alg']}")
     if str(header.get("alg")).lower() == "none" and options.get("alg") != "none":
-        raise InvalidError("is a JSON web token without a signature (alg none)")
+        raise InvalidError("must be a signed JWT, but has alg none")
     ends = claims.get("exp")
     if isinstance(ends, int | float) and ends <= time.time():  # RFC 7519, section 4.1.4
-        raise InvalidError("is a JSON web token that has expired")
+        raise InvalidError("is an expired JWT")
     return text
 
 
@@ -89,17 +91,17 @@ def end_of_jwt(text: str) -> float | None:
 def _ssh_key(text: str, options: Mapping[str, Any]) -> str:
     public = _SSH_PUBLIC.fullmatch(text)
     if public is not None:
-        data = _decoded(public[2], "+/", "is an SSH key whose content is not base64")
+        data = _decoded(public[2], "+/", "must be an SSH key, but its body is not valid base64")
         if data[4:].startswith(public[1].encode()):  # RFC 4253, section 6.6: it begins with its algorithm's name
             return text
     elif _PEM_KINDS["private-key"].search(text[:80]):
         return _pem(text, {"kind": "private-key"})
-    raise InvalidError("is not an SSH key")
+    raise InvalidError("must be an SSH key")
 
 
 def _uuid(text: str, options: Mapping[str, Any]) -> str:
     if not re.fullmatch(r"[0-9A-Fa-f]{8}-(?:[0-9A-Fa-f]{4}-){3}[0-9A-Fa-f]{12}", text):  # RFC 9562, section 4
-        raise InvalidError("is not a UUID")
+        raise InvalidError("must be a UUID")
     return text
 
 
@@ -107,14 +109,14 @@ def _bytes(text: str, options: Mapping[str, Any]) -> bytes:
     match options.get("encoding", "base64"):
         case "hex":
             if len(text) % 2 or not re.fullmatch("[0-9A-Fa-f]*", text):
-                raise InvalidError("is not hexadecimal")
+                raise InvalidError("must be hexadecimal")
             data = bytes.fromhex(text)
         case "base64url":
-            data = _decoded(text, "-_", "is not base64url")
+            data = _decoded(text, "-_", "must be valid base64url")
         case _:
-            data = _decoded(text, "+/", "is not base64")
+            data = _decoded(text, "+/", "must be valid base64")
     if "length" in options and len(data) != options["length"]:
-        raise InvalidError(f"has {len(data)} bytes instead of {options['length']}, once decoded")
+        raise InvalidError(f"must decode to {options['length']} bytes, not {len(data)}")
     return data
 
 
@@ -123,7 +125,17 @@ def _token(text: str, options: Mapping[str, Any]) -> str:
     for token in TOKENS:
         if (issuer is None or issuer_of(token.name) == issuer) and re.fullmatch(token.pattern, text):
             return text
-    raise InvalidError("is not a token of a known shape" if issuer is None else f"is not a token of {issuer}")
+    raise InvalidError(f"must be {describe_token(issuer)}")
+
+
+def describe_token(issuer: str | None) -> str:
+    """What an issuer's tokens look like, for messages: ``a valid Stripe key (such as sk_live_… or sk_test_…)``."""
+    token = next((each for each in TOKENS if issuer_of(each.name) == issuer), None)
+    if token is None:
+        return "an API key or token in a known format"
+    prefixes = [f"{mark}…" for mark in token.marks if token.pattern.startswith(mark[:2])][:2]
+    examples = f" (such as {' or '.join(prefixes)})" if prefixes else ""
+    return f"a valid {token.name.split()[0]} {'key' if 'key' in token.name else 'token'}{examples}"
 
 
 def issuer_of(name: str) -> str:
@@ -144,29 +156,35 @@ def _decoded(text: str, alphabet: str, complaint: str) -> bytes:
 
 
 KINDS: Final = (
-    Kind("json", "a JSON document", _json, {"require": Option("texts", "keys that its object must have")}),
+    Kind("json", "a JSON document", _json, {"require": Option("texts", "keys that the top-level object must have")}),
     Kind(
         "pem",
-        "one or several PEM blocks",
+        "one or more PEM blocks",
         _pem,
-        {"kind": Option("text", "what one of them must be", tuple(_PEM_KINDS))},
+        {"kind": Option("text", "kind of block that must be present", tuple(_PEM_KINDS))},
     ),
-    Kind("jwt", "a JSON web token", _jwt, {"alg": Option("text", "the algorithm that its header must name")}),
-    Kind("ssh-key", "a private or public key of OpenSSH", _ssh_key),
+    Kind("jwt", "a JSON Web Token (JWT)", _jwt, {"alg": Option("text", "required signing algorithm")}),
+    Kind("ssh-key", "an OpenSSH private or public key", _ssh_key),
     Kind("uuid", "a UUID", _uuid),
     Kind(
         "bytes",
         "encoded bytes",
         _bytes,
         {
-            "encoding": Option("text", "how they are encoded (default: base64)", ("base64", "base64url", "hex")),
-            "length": Option("integer", "exactly so many bytes, once decoded"),
+            "encoding": Option("text", "encoding (default: base64)", ("base64", "base64url", "hex")),
+            "length": Option("integer", "exact number of bytes after decoding"),
         },
     ),
     Kind(
         "token",
-        "a token whose shape its issuer documents",
+        "an API key or token in a known format",
         _token,
-        {"issuer": Option("text", "the issuer", tuple(sorted({issuer_of(token.name) for token in TOKENS})))},
+        {
+            "issuer": Option(
+                "text",
+                "provider that issues it, such as stripe or github",
+                tuple(sorted({issuer_of(token.name) for token in TOKENS})),
+            )
+        },
     ),
 )

@@ -31,49 +31,49 @@ _CHARACTERS: Final = {
 def _string(text: str, options: Mapping[str, Any]) -> str:
     size = len(text)
     if "length" in options and size != options["length"]:
-        raise InvalidError(f"has {size} characters instead of {options['length']}")
+        raise InvalidError(f"must be exactly {options['length']} characters long, not {size}")
     if size < options.get("min_length", 0):
-        raise InvalidError(f"has {size} characters, fewer than {options['min_length']}")
+        raise InvalidError(f"must be at least {options['min_length']} characters long, not {size}")
     if size > options.get("max_length", size):
-        raise InvalidError(f"has {size} characters, more than {options['max_length']}")
+        raise InvalidError(f"must be at most {options['max_length']} characters long, not {size}")
     name = "digits" if options.get("digits") else options.get("characters")
     if name is not None:
         expression, what = _CHARACTERS[name]
         if not re.fullmatch(expression, text):
-            raise InvalidError(f"holds other characters than {what}")
+            raise InvalidError(f"must contain only {what}")
     return text
 
 
 def _int(text: str, options: Mapping[str, Any]) -> int:
     if not re.fullmatch("[+-]?[0-9]{1,40}", text):
-        raise InvalidError("is not a whole number")
+        raise InvalidError("must be an integer")
     return _within(int(text), options)
 
 
 def _float(text: str, options: Mapping[str, Any]) -> float:
     if not re.fullmatch(r"[+-]?(?:[0-9]{1,40}\.?[0-9]{0,40}|\.[0-9]{1,40})(?:[eE][+-]?[0-9]{1,3})?", text):
-        raise InvalidError("is not a number")
+        raise InvalidError("must be a number")
     return _within(float(text), options)
 
 
 def _within(number: N, options: Mapping[str, Any]) -> N:
     if number < options.get("min", number):
-        raise InvalidError(f"is less than {options['min']}")
+        raise InvalidError(f"must be at least {options['min']}")
     if number > options.get("max", number):
-        raise InvalidError(f"is more than {options['max']}")
+        raise InvalidError(f"must be at most {options['max']}")
     return number
 
 
 def _bool(text: str, options: Mapping[str, Any]) -> bool:
     word = text.lower()
     if word not in _YES and word not in _NO:
-        raise InvalidError("is neither a yes (1, true, yes, on) nor a no (0, false, no, off)")
+        raise InvalidError("must be a boolean (1/0, true/false, yes/no or on/off)")
     return word in _YES
 
 
 def _enum(text: str, options: Mapping[str, Any]) -> str:
     if text not in options.get("values", ()):
-        raise InvalidError(f"is not one of the {len(options.get('values', ()))} values allowed")
+        raise InvalidError(f"must be one of: {', '.join(options.get('values', ()))}")
     return text
 
 
@@ -81,38 +81,38 @@ def _regex(text: str, options: Mapping[str, Any]) -> re.Pattern[str]:
     try:
         return re.compile(text)
     except (re.error, RecursionError, OverflowError):
-        raise InvalidError("is not a regular expression of Python") from None
+        raise InvalidError("must be a valid Python regular expression") from None
 
 
 def _duration(text: str, options: Mapping[str, Any]) -> float:
     parts = _SPAN.findall(text)
     if not parts or "".join(number + unit for number, unit in parts) != text:
-        raise InvalidError("is not a span of time such as 500ms, 30s, 1h30m or 90d")
+        raise InvalidError("must be a duration such as 500ms, 30s, 1h30m or 90d")
     return _within(float(sum(int(number) * _SECONDS[unit] for number, unit in parts)), options)
 
 
 _BOUNDS: Final = {
-    "min": Option("number", "the least"),
-    "max": Option("number", "the most"),
+    "min": Option("number", "minimum value"),
+    "max": Option("number", "maximum value"),
 }
 
 KINDS: Final = (
     Kind(
         "string",
-        "any text",
+        "a string",
         _string,
         {
-            "min_length": Option("integer", "the fewest characters"),
-            "max_length": Option("integer", "the most characters"),
-            "length": Option("integer", "exactly so many characters"),
-            "characters": Option("text", "the only characters allowed", tuple(_CHARACTERS)),
-            "digits": Option("boolean", "whether it may have nothing but digits"),
+            "min_length": Option("integer", "minimum length"),
+            "max_length": Option("integer", "maximum length"),
+            "length": Option("integer", "exact length"),
+            "characters": Option("text", "allowed character set", tuple(_CHARACTERS)),
+            "digits": Option("boolean", "whether only digits are allowed"),
         },
     ),
-    Kind("int", "a whole number", _int, _BOUNDS),
+    Kind("int", "an integer", _int, _BOUNDS),
     Kind("float", "a number", _float, _BOUNDS),
-    Kind("bool", "1/0, true/false, yes/no or on/off", _bool),
-    Kind("enum", "one of several texts", _enum, {"values": Option("texts", "the texts")}),
-    Kind("regex", "a regular expression of Python", _regex),
-    Kind("duration", "a span of time, in Python in seconds: 500ms, 30s, 1h30m, 90d", _duration, _BOUNDS),
+    Kind("bool", "a boolean: 1/0, true/false, yes/no or on/off", _bool),
+    Kind("enum", "one of a fixed set of strings", _enum, {"values": Option("texts", "allowed values")}),
+    Kind("regex", "a Python regular expression", _regex),
+    Kind("duration", "a duration such as 500ms, 30s, 1h30m or 90d", _duration, _BOUNDS),
 )

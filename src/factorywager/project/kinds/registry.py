@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from types import MappingProxyType
 from typing import Any, Final
 
@@ -21,17 +21,17 @@ def _list(text: str, options: Mapping[str, Any]) -> list[Any]:
         try:
             values.append(of.convert(part))
         except InvalidError as error:
-            raise InvalidError(f"is a list whose item {number} {error}") from None
+            raise InvalidError(f"is a list in which item {number} {error}") from None
     return values
 
 
 LIST: Final = Kind(
     "list",
-    "values with a separator between them",
+    "a list of values, separated by commas by default",
     _list,
     {
-        "of": Option("type", "the type of each (default: string)"),
-        "separator": Option("text", "what stands between them (default: a comma)"),
+        "of": Option("type", "type of each item (default: string)"),
+        "separator": Option("text", "separator between items (default: a comma)"),
     },
 )
 
@@ -56,8 +56,8 @@ class Type(NamedTuple):
             InvalidError: it is not of this type.
         """
         if text != text.strip() and self.kind.name not in ("string", "pem", "ssh-key", "json", "regex"):
-            where = "begins" if text != text.lstrip() else "ends"
-            raise InvalidError(f"{where} with white space, as a value that was pasted may")
+            where = "start" if text != text.lstrip() else "end"
+            raise InvalidError(f"must not {where} with whitespace (check for a copy-and-paste error)")
         return self.kind.convert(text, self.options)
 
 
@@ -84,7 +84,9 @@ def read(specification: object) -> Type:
     if isinstance(specification, str):
         return Type(_kind(specification), {})
     if not isinstance(specification, Mapping) or len(specification) != 1:
-        raise SpecificationError('a type is a name, or a table of one name: "int", or { int = { min = 1 } }')
+        raise SpecificationError(
+            'type must be a name such as "int", or a table with one key such as { int = { min = 1 } }'
+        )
     ((name, options),) = specification.items()
     kind = _kind(name)
     if kind.name == "token" and isinstance(options, str):
@@ -92,18 +94,22 @@ def read(specification: object) -> Type:
     if kind.name == "enum" and isinstance(options, list):
         options = {"values": options}
     if not isinstance(options, Mapping):
-        raise SpecificationError(f"the options of {name} are a table", (name,))
+        raise SpecificationError(f"the options for type {name} must be a table", (name,))
     for key, value in options.items():
         _check_option(kind, key, value)
     if kind.name == "enum" and not options.get("values"):
-        raise SpecificationError("an enum needs its values", (name,))
+        raise SpecificationError("type enum requires a list of values", (name,))
     return Type(kind, options)
 
 
 def described(specification: object) -> str:
-    """A type for a message, with its options: ``any text (length 6, characters digits)``."""
+    """A type for a message, with its options: ``a string (length: 6, characters: digits)``."""
     kind, options = read(specification)
-    said = ", ".join(f"{key} {_shown(value)}" for key, value in options.items())
+    if kind.name == "token":
+        return encoded.describe_token(options.get("issuer"))
+    if kind.name == "enum":
+        return f"one of: {', '.join(options['values'])}"
+    said = ", ".join(f"{key}: {_shown(value)}" for key, value in options.items())
     return f"{kind.summary} ({said})" if said else kind.summary
 
 
@@ -121,21 +127,23 @@ def _shown(value: object) -> str:
 def _kind(name: str) -> Kind:
     kind = KINDS.get(name)
     if kind is None:
-        raise SpecificationError(f"there is no type {name!r}", near=_near(name, KINDS))
+        raise SpecificationError(f"unknown type {name!r}", near=_near(name, KINDS))
     return kind
 
 
 def _check_option(kind: Kind, key: str, value: object) -> None:
     option = kind.options.get(key)
     if option is None:
-        raise SpecificationError(f"{kind.name} has no option {key!r}", (kind.name, key), _near(key, kind.options))
+        raise SpecificationError(f"type {kind.name} has no option {key!r}", (kind.name, key), _near(key, kind.options))
     fits = isinstance(value, PYTHON_TYPES[option.shape]) and (option.shape == "boolean" or not isinstance(value, bool))
     if option.shape == "texts":
         fits = isinstance(value, list) and all(isinstance(each, str) for each in value)
     if not fits:
         article = "an" if option.shape == "integer" else "a"
-        what = "a list of texts" if option.shape == "texts" else f"{article} {option.shape}"
-        raise SpecificationError(f"{key} is {what}", (kind.name, key))
+        what = (
+            "an array of strings" if option.shape == "texts" else f"{article} {option.shape.replace('text', 'string')}"
+        )
+        raise SpecificationError(f"{key} must be {what}", (kind.name, key))
     if option.shape == "type":
         try:
             read(value)
@@ -145,11 +153,13 @@ def _check_option(kind: Kind, key: str, value: object) -> None:
         for each in value if isinstance(value, list) else [value]:
             if each not in option.choices:
                 raise SpecificationError(
-                    f"{key} is one of {', '.join(option.choices)}", (kind.name, key), _near(str(each), option.choices)
+                    f"{key} must be one of: {', '.join(option.choices)}",
+                    (kind.name, key),
+                    _near(str(each), option.choices),
                 )
 
 
-def _near(name: str, known: Mapping[str, object] | tuple[str, ...] | Any) -> str | None:
-    from difflib import get_close_matches
+def _near(name: str, known: Iterable[str]) -> str | None:
+    from ...model.suggestions import suggest_name
 
-    return next(iter(get_close_matches(name, list(known), 1)), None)
+    return suggest_name(name, known) or next((each for each in known if name.lower().startswith(each)), None)

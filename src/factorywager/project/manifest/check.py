@@ -51,7 +51,7 @@ def _value(tree: ValueTree, path: Path, value: object, key: ManifestKey) -> Iter
         yield Problem(tree.place(path), f"{path[-1]} {complaint}")
     elif key.choices and value not in key.choices:
         yield Problem(
-            tree.place(path), f"{path[-1]} is one of {', '.join(key.choices)}", nearest(str(value), key.choices)
+            tree.place(path), f"{path[-1]} must be one of: {', '.join(key.choices)}", nearest(str(value), key.choices)
         )
     elif key.shape == "type":
         yield from _type(tree, path, value)
@@ -64,20 +64,20 @@ def _value(tree: ValueTree, path: Path, value: object, key: ManifestKey) -> Iter
 def _tables(tree: ValueTree, path: Path, value: object, key: ManifestKey) -> Iterator[Problem]:
     table = key.table or {}
     if not isinstance(value, Mapping):
-        yield Problem(tree.place(path), f"{path[-1]} is a table")
+        yield Problem(tree.place(path), f"{path[-1]} must be a table")
     elif not key.each:
         yield from _table(tree, path, value, table, is_open=key.is_open)
     else:
         for name, inner in value.items():
             here = (*path, name)
             if not (_VARIABLE if path == ("secrets",) else _NAME).fullmatch(name):
-                what = "an environment variable" if path == ("secrets",) else "a name"
-                yield Problem(tree.place(here), f"this is not {what}: letters, digits and underscores")
+                what = "variable name" if path == ("secrets",) else "name"
+                yield Problem(tree.place(here), f"invalid {what}: use letters, digits and underscores")
             elif path == ("scopes",) and isinstance(inner, list):
                 yield from _value(tree, here, inner, ManifestKey("texts", ""))
             elif not isinstance(inner, Mapping):
                 # the error does not repeat the text: it may be a value
-                yield Problem(tree.place(here), "this is a table", "values do not belong in this file")
+                yield Problem(tree.place(here), "expected a table", "never put secret values in the manifest")
             else:
                 yield from _table(tree, here, inner, table, is_open=key.is_open)
 
@@ -95,7 +95,7 @@ def _chain(tree: ValueTree, path: Path, value: Any) -> Iterator[Problem]:
         if isinstance(link, Mapping):
             yield from _table(tree, (*path, at), link, LINK)
             if "source" not in link:
-                yield Problem(tree.place((*path, at)), "this link names no source")
+                yield Problem(tree.place((*path, at)), "this item in chain is missing the key 'source'")
 
 
 def _requests(tree: ValueTree, path: Path, value: Any, reader: Callable[[str], object]) -> Iterator[Problem]:
@@ -103,7 +103,7 @@ def _requests(tree: ValueTree, path: Path, value: Any, reader: Callable[[str], o
         try:
             reader(text)
         except InvalidError as error:
-            yield Problem(tree.place((*path, at)), f"this {error}")
+            yield Problem(tree.place((*path, at)), f"this item {error}")
 
 
 _READERS: Final[Mapping[str, Callable[[str], object]]] = {"requests": parse, "hosts": parse_host}
@@ -121,16 +121,18 @@ def _fits(expression: re.Pattern[str], expected: str) -> Any:
 
 def _texts(value: object) -> str | None:
     fits = isinstance(value, list) and all(isinstance(each, str) for each in value)
-    return None if fits else "is a list of texts"
+    return None if fits else "must be an array of strings"
 
 
 def _links(value: object) -> str | None:
     fits = isinstance(value, list) and value and all(isinstance(each, str | Mapping) for each in value)
-    return None if fits else 'is a list of sources: ["store", "env"]'
+    return None if fits else 'must be an array of sources, such as ["store", "env"]'
 
 
 def _required(value: object) -> str | None:
-    return None if isinstance(value, bool) or _texts(value) is None else "is true, false, or a list of profiles"
+    return (
+        None if isinstance(value, bool) or _texts(value) is None else "must be true, false or an array of profile names"
+    )
 
 
 def _date(value: object) -> str | None:
@@ -139,31 +141,31 @@ def _date(value: object) -> str | None:
     try:
         date.fromisoformat(value)  # type: ignore[arg-type]
     except (TypeError, ValueError):
-        return "is a day such as 2027-01-31"
+        return "must be a date such as 2027-01-31"
     return None
 
 
 def _pattern(value: object) -> str | None:
     if not isinstance(value, str):
-        return "is a text"
+        return "must be a string"
     try:
         re.compile(value)
     except (re.error, RecursionError, OverflowError):
-        return "is not a regular expression of Python"
+        return "must be a valid Python regular expression"
     return None
 
 
 _COMPLAINTS: Final[Mapping[str, Any]] = {
-    "text": _complaint("is a text", str),
+    "text": _complaint("must be a string", str),
     "texts": _texts,
-    "integer": _complaint("is a whole number", int),
-    "boolean": _complaint("is true or false", bool),
-    "name": _fits(_VARIABLE, "is the name of an environment variable"),
-    "span": _fits(SPAN, "is a span of time such as 12h, 90d or 6w"),
+    "integer": _complaint("must be an integer", int),
+    "boolean": _complaint("must be true or false", bool),
+    "name": _fits(_VARIABLE, "must be a valid environment variable name"),
+    "span": _fits(SPAN, "must be a duration such as 12h, 90d or 6w"),
     "date": _date,
-    "mode": _fits(_MODE, 'is the mode of a file, as text: "0400"'),
+    "mode": _fits(_MODE, 'must be a file mode in quotes, such as "0400"'),
     "pattern": _pattern,
-    "type": _complaint("is a type's name or a table", str, dict),
+    "type": _complaint("must be a type name or a table", str, dict),
     "chain": _links,
     "required": _required,
     "requests": _texts,

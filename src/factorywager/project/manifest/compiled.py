@@ -91,7 +91,9 @@ class BrokenGroup(NamedTuple):
 
     def __str__(self) -> str:
         there = " and ".join(self.present) or "none"
-        return f"group {self.name}: {_SAID[self.rule]} of {', '.join(self.members)} must be there; there is {there}"
+        return (
+            f"group {self.name}: {_SAID[self.rule]} of {', '.join(self.members)} must be set (currently set: {there})"
+        )
 
 
 class Declaration:

@@ -52,13 +52,13 @@ def parse(text: str) -> list[str | Input]:
             filters = tuple(filter(None, match[2].split("|")))
             unknown = unknown_in(filters)
             if unknown is not None:
-                raise ComposeError(f"there is no filter {unknown!r}; there are {KNOWN}", match.start(), unknown)
+                raise ComposeError(f"unknown filter {unknown!r}; the filters are {KNOWN}", match.start(), unknown)
             parts.append(Input(match[1], filters))
         elif match[0] == "$$":
             parts.append("$")
         else:
             raise ComposeError(
-                "a dollar sign begins ${NAME} or ${NAME|FILTER}; write $$ for the sign itself", match.start()
+                "expected ${NAME} or ${NAME|FILTER} after $; write $$ for a literal dollar sign", match.start()
             )
     parts.append(text[at:])
     return [part for part in parts if part]

@@ -33,7 +33,7 @@ def extracted(declaration: Declaration, stored: bytes) -> bytes:
     if declaration.line is not None:
         lines = stored.splitlines()
         if len(lines) < declaration.line:
-            raise InvalidError(f"has no line {declaration.line}")
+            raise InvalidError(f"must have at least {declaration.line} lines (line = {declaration.line})")
         stored = lines[declaration.line - 1]
     if declaration.field is not None:
         stored = field_of(stored, declaration.field)
@@ -62,9 +62,9 @@ def checked(declaration: Declaration, value: bytes) -> None:
     except UnicodeDecodeError:
         if declaration.file is not None and is_plain(declaration):
             return  # a file holds any bytes
-        raise InvalidError("is not UTF-8 text") from None
+        raise InvalidError("must be valid UTF-8") from None
     if "\0" in text and declaration.file is None:
-        raise InvalidError("holds a NUL, which no environment variable can hold")
+        raise InvalidError("contains a NUL byte, which is not allowed in an environment variable")
     python_value(declaration, text)
 
 
@@ -76,9 +76,9 @@ def python_value(declaration: Declaration, text: str) -> Any:
     """
     size = len(text)
     if size < (declaration.min_length or 0):
-        raise InvalidError(f"has {size} characters, fewer than {declaration.min_length}")
+        raise InvalidError(f"must be at least {declaration.min_length} characters long, not {size}")
     if declaration.max_length is not None and size > declaration.max_length:
-        raise InvalidError(f"has {size} characters, more than {declaration.max_length}")
+        raise InvalidError(f"must be at most {declaration.max_length} characters long, not {size}")
     value: Any = text
     if declaration.type != "string":
         from ..kinds.registry import read
@@ -88,7 +88,7 @@ def python_value(declaration: Declaration, text: str) -> Any:
         from ..patterns import match_pattern
 
         if not match_pattern(declaration.pattern, text):
-            raise InvalidError("does not match its pattern")
+            raise InvalidError("does not match the `pattern` in the manifest")
     return value
 
 
@@ -104,4 +104,4 @@ def _decoded(stored: bytes, encoding: str) -> bytes:
         packed += b"=" * (-len(packed) % 4)
         return b64decode(packed, altchars=b"-_" if encoding == "base64url" else b"+/", validate=True)
     except (binascii.Error, ValueError):
-        raise InvalidError(f"is not {encoding}, as its `encoding` demands") from None
+        raise InvalidError(f"must be valid {encoding} (set by `encoding` in the manifest)") from None

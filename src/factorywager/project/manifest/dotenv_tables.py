@@ -60,7 +60,9 @@ def find_problems(layers: Sequence[Layer]) -> Iterator[Problem]:
                     yield Problem(tree.place(("dotenv", key, at)), "expected a path relative to the manifest")
         for at, path in enumerate(tree.values.get("project", {}).get("members", ())):
             if not _is_relative(path) or os.path.normpath(path).split(os.sep)[0] in (os.curdir, os.pardir):
-                yield Problem(tree.place(("project", "members", at)), "expected a folder below the manifest")
+                yield Problem(
+                    tree.place(("project", "members", at)), "expected a subdirectory of the manifest's directory"
+                )
 
 
 def _is_relative(path: str) -> bool:

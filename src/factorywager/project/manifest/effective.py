@@ -42,8 +42,8 @@ _NEEDED: Final = {
     "kubernetes": ("account",),
 }
 
-_KEY_OF_APP: Final = 'auth = { key = "store:github-app" }, for the entry github-app'
-_NO_VALUE: Final = "values do not belong in this file"
+_KEY_OF_APP: Final = 'add auth = { key = "store:github-app" } to use the secret named github-app'
+_NO_VALUE: Final = "never put secret values in the manifest"
 
 _LONGEST_MADE: Final = 4096  # characters or bytes of a generated value; 32 are too many to guess
 
@@ -154,10 +154,12 @@ def _too_new(layers: Sequence[Layer], version: tuple[int, int, int]) -> Iterator
             place = layer.tree.place(("project", "requires"))
             match = _REQUIRES.fullmatch(text)
             if match is None:
-                yield Problem(place, 'requires is the least version: ">=1.4"')
+                yield Problem(place, 'requires must be a minimum version, such as ">=1.4"')
             elif tuple(int(part or 0) for part in match.groups()) > version:
                 has = ".".join(map(str, version))
-                yield Problem(place, f"the project needs factorywager {text}, and this is {has}", "install a newer one")
+                yield Problem(
+                    place, f"this project requires FactoryWager {text}, but {has} is installed", "upgrade FactoryWager"
+                )
 
 
 class _Whole:
@@ -181,7 +183,9 @@ class _Whole:
     def problems(self) -> Iterator[Problem]:
         if not (self._tables["project"].get("name") or self._tables["project"].get("service")):
             where = next((layer.tree for layer in reversed(self._layers) if layer.role == "project"), None)
-            yield Problem(FilePlace(where.file if where else "factorywager.toml"), "[project] has no name")
+            yield Problem(
+                FilePlace(where.file if where else "factorywager.toml"), "[project] is missing the key 'name'"
+            )
         yield from self._chains()
         for name, said in self._secrets.items():
             yield from self._declaration(name, said)
@@ -200,23 +204,25 @@ class _Whole:
             yield from self._command(name, command)
         for name, pairing in self._tables["sync"].items():
             if "store" not in pairing:
-                yield Problem(self._place(("sync", name)), f"sync.{name} names no store")
+                yield Problem(self._place(("sync", name)), f"[sync.{name}] is missing the key 'store'")
         for name, source in self._tables["sources"].items():
             yield from self._source(name, source)
 
     def _source(self, name: str, source: Mapping[str, Any]) -> Iterator[Problem]:
         if name in BUILT_IN and source.get("kind", name) != name:
-            yield Problem(self._place(("sources", name, "kind")), f"the source {name} is of the kind {name}")
+            yield Problem(
+                self._place(("sources", name, "kind")), f"source {name} is built in, so its kind must be {name}"
+            )
         elif "kind" not in source and name not in BUILT_IN:
-            yield Problem(self._place(("sources", name)), f"the source {name} has no kind")
+            yield Problem(self._place(("sources", name)), f"[sources.{name}] is missing the key 'kind'")
         elif source.get("kind") == "lease":
             yield from self._lease(name, source)
         elif "max_age" in source and not (source.get("kind") in ("file", "command") or source.get("readonly")):
-            what = f"values of {name} are kept only if nothing is written to it: readonly = true"
+            what = f"max_age requires readonly = true on source {name}"
             yield Problem(self._place(("sources", name, "max_age")), what)
         for key, kinds in _ONLY_FOR.items():
             if key in source and source.get("kind", name) not in kinds:
-                what = f"{key} has no effect on {name}: it is for sources of the kind {' or '.join(kinds)}"
+                what = f"{key} has no effect on source {name}; it applies only to sources of kind {' or '.join(kinds)}"
                 yield Problem(self._place(("sources", name, key)), what)
         for key, text in source.get("auth", {}).items():
             yield from self._credential(("sources", name, "auth", key), text)
@@ -226,14 +232,17 @@ class _Whole:
         issuers = ("path", "command", *LEASES)
         named = [each for each in issuers if each in source]
         if len(named) != 1:
-            yield Problem(place, f"the lease {name} has one issuer: {', '.join(issuers[:-1])} or {issuers[-1]}")
+            yield Problem(
+                place, f"lease {name} must have exactly one of the keys {', '.join(issuers[:-1])} or {issuers[-1]}"
+            )
         elif missing := [key for key in _NEEDED.get(named[0], ()) if key not in source[named[0]]]:
-            yield Problem(place, f"{named[0]} of the lease {name} has no {missing[0]}")
+            yield Problem(place, f"lease {name} is missing the key '{named[0]}.{missing[0]}'")
         elif named[0] == "github" and "key" not in source.get("auth", {}):
-            yield Problem(place, f"the lease {name} does not say where the app's private key is", _KEY_OF_APP)
+            yield Problem(place, f"lease {name} needs the GitHub App's private key", _KEY_OF_APP)
         if "max_age" in source:
             yield Problem(
-                self._place(("sources", name, "max_age")), f"the lease {name} has no max_age: it is never kept"
+                self._place(("sources", name, "max_age")),
+                f"lease {name} cannot have max_age, because leases are never cached",
             )
 
     def _credential(self, path: Path, text: object) -> Iterator[Problem]:
@@ -242,18 +251,22 @@ class _Whole:
             return
         source, colon, _ = text.partition(":") if isinstance(text, str) else ("", "", "")
         if not colon:
-            yield Problem(self._place(path), f"{path[-1]} is SOURCE:ENTRY, or a reference", _NO_VALUE)
+            yield Problem(self._place(path), f"{path[-1]} must be SOURCE:NAME or an fw:// reference", _NO_VALUE)
         elif source not in self._sources:
-            yield Problem(self._place(path), f"there is no source {source!r}", nearest(source, self._sources))
+            yield Problem(self._place(path), f"unknown source {source!r}", nearest(source, self._sources))
         elif self._tables["sources"].get(source, {}).get("kind", source) in ("file", "command", "prompt", "lease"):
-            yield Problem(self._place(path), f"{path[-1]} cannot be in {source}: it is in a store or the environment")
+            yield Problem(
+                self._place(path), f"{path[-1]} cannot come from source {source}; use a store or the environment"
+            )
         elif "auth" in self._tables["sources"].get(source, {}):
-            yield Problem(self._place(path), f"{path[-1]} cannot be in {source}, which needs a login itself")
+            yield Problem(
+                self._place(path), f"{path[-1]} cannot come from source {source}, which needs credentials itself"
+            )
 
     def _declaration(self, name: str, said: Mapping[str, Any]) -> Iterator[Problem]:
         for one, other in _EXCLUSIVE:
             if one in said and other in said:
-                yield Problem(self._said(name, other), f"{one} and {other} of {name} exclude each other")
+                yield Problem(self._said(name, other), f"{name} cannot have both {one} and {other}")
         if "compose" in said:
             yield from self._compose(name, said["compose"])
         if isinstance(said.get("required"), list):
@@ -262,25 +275,28 @@ class _Whole:
             generate = said["generate"]
             yield from self._profiles_known(self._said(name, "generate"), generate.get("in", ()))
             if "kind" not in generate:
-                yield Problem(self._said(name, "generate"), f"generate of {name} has no kind")
+                yield Problem(self._said(name, "generate"), f"{name}: generate is missing the key 'kind'")
             elif (generate["kind"] == "command") != ("command" in generate):
                 yield Problem(
-                    self._said(name, "generate"), f"generate of {name} is of the kind command, or has no command"
+                    self._said(name, "generate"),
+                    f'{name}: generate.command and generate.kind = "command" must be used together',
                 )
             if not 1 <= generate.get("length", 1) <= _LONGEST_MADE:
-                yield Problem(self._said(name, "generate"), f"length of {name} is from 1 to {_LONGEST_MADE:,}")
+                yield Problem(
+                    self._said(name, "generate"), f"{name}: generate.length must be between 1 and {_LONGEST_MADE:,}"
+                )
             elif generate.get("kind") == "rsa" and generate.get("length", _FEWEST_BITS) < _FEWEST_BITS:
-                yield Problem(self._said(name, "generate"), f"the RSA key {name} has at least {_FEWEST_BITS:,} bits")
+                yield Problem(
+                    self._said(name, "generate"), f"{name}: an RSA key must have at least {_FEWEST_BITS:,} bits"
+                )
         if said.get("line", 1) < 1:
-            yield Problem(self._said(name, "line"), f"line of {name} is counted from 1")
+            yield Problem(self._said(name, "line"), f"{name}: line must be 1 or greater")
         pointer = said.get("field")
         if pointer is not None and not re.fullmatch(r"(?:/(?:[^~/]|~[01])*)*", pointer):
-            yield Problem(
-                self._said(name, "field"), f"field of {name} is not a JSON pointer", "it begins with /: /prod/key"
-            )
+            yield Problem(self._said(name, "field"), f"{name}: field must be a JSON pointer", "for example, /prod/key")
         least, most = said.get("min_length"), said.get("max_length")
         if least is not None and most is not None and least > most:
-            yield Problem(self._said(name, "max_length"), f"max_length of {name} is below its min_length")
+            yield Problem(self._said(name, "max_length"), f"{name}: max_length must not be less than min_length")
 
     def _compose(self, name: str, text: str) -> Iterator[Problem]:
         place = self._said(name, "compose")
@@ -288,12 +304,12 @@ class _Whole:
             needed = list(inputs(text))
         except ComposeError as error:
             hint = nearest(error.near, FILTERS) if error.near else None
-            yield Problem(place, f"compose of {name}, character {error.at + 1}: {error}", hint)
+            yield Problem(place, f"{name}: invalid compose template at character {error.at + 1}: {error}", hint)
             return
         for one in needed:
             if one not in self._secrets:
                 yield Problem(
-                    place, f"compose of {name} needs {one}, which is not declared", nearest(one, self._secrets)
+                    place, f"{name}: compose refers to {one}, which is not declared", nearest(one, self._secrets)
                 )
 
     def _circles(self) -> Iterator[Problem]:
@@ -320,7 +336,7 @@ class _Whole:
         for name in waiting:
             through = sorted(one for one in needs[name] if one in waiting)
             if through:
-                message = f"compose of {name} needs itself, by way of {' and '.join(through)}"
+                message = f"{name}: compose has a circular reference through {' and '.join(through)}"
                 yield Problem(self._said(name, "compose"), message)
 
     def _chains(self) -> Iterator[Problem]:
@@ -338,22 +354,22 @@ class _Whole:
             for link in chain:
                 source = link if isinstance(link, str) else link["source"]
                 if source not in self._sources:
-                    yield Problem(place, f"there is no source {source!r}", nearest(source, self._sources))
+                    yield Problem(place, f"unknown source {source!r}", nearest(source, self._sources))
 
     def _command(self, name: str, command: Mapping[str, Any]) -> Iterator[Problem]:
         if not command.get("run"):
-            yield Problem(self._place(("commands", name)), f"the command {name} has nothing to run")
+            yield Problem(self._place(("commands", name)), f"[commands.{name}] needs a command in the key 'run'")
         scope = command.get("scope")
         if scope is not None and scope not in self._tables["scopes"]:
             place = self._place(("commands", name, "scope"))
-            yield Problem(place, f"there is no scope {scope!r}", nearest(scope, self._tables["scopes"]))
+            yield Problem(place, f"unknown scope {scope!r}", nearest(scope, self._tables["scopes"]))
         if "profile" in command:
             yield from self._profiles_known(self._place(("commands", name, "profile")), [command["profile"]])
 
     def _profiles_known(self, place: FilePlace, names: Sequence[str]) -> Iterator[Problem]:
         for name in names:
             if name not in self._profiles:
-                yield Problem(place, f"there is no profile {name!r}", nearest(name, self._profiles))
+                yield Problem(place, f"unknown profile {name!r}", nearest(name, self._profiles))
 
     def _all_declared(self, path: Path, names: Sequence[str]) -> Iterator[Problem]:
         for name in names:

@@ -51,81 +51,83 @@ class ManifestKey(NamedTuple):
 ENCODINGS: Final = ("base64", "base64url", "hex")
 
 LINK: Final = {
-    "source": ManifestKey("text", "the source"),
-    "name": ManifestKey("text", "the value's name in that source, if it differs: an entry, or an environment variable"),
+    "source": ManifestKey("text", "name of the source"),
+    "name": ManifestKey("text", "name of the secret or environment variable in that source, if it differs"),
     "on_failure": ManifestKey(
-        "text", "what happens if the source fails: an error, or a warning and the next source", ("error", "next")
+        "text", "what to do if the source fails: stop with an error, or warn and try the next source", ("error", "next")
     ),
 }
 
 GENERATE: Final = {
-    "kind": ManifestKey(
-        "text", "the kind of value to generate", ("password", "hex", "base64", "uuid", "rsa", "command")
+    "kind": ManifestKey("text", "kind of value to generate", ("password", "hex", "base64", "uuid", "rsa", "command")),
+    "length": ManifestKey(
+        "integer", "length in characters for a password, in bits for an RSA key, and in bytes otherwise"
     ),
-    "length": ManifestKey("integer", "characters of a password, bits of an RSA key, bytes of the others"),
-    "characters": ManifestKey("text", "the characters of a password"),
-    "command": ManifestKey("texts", "the program that prints the value, with its arguments"),
-    "in": ManifestKey("texts", "the profiles in which it is generated (default: all)"),
+    "characters": ManifestKey("text", "characters that a password may contain"),
+    "command": ManifestKey("texts", "command that prints the value, with its arguments"),
+    "in": ManifestKey("texts", "profiles in which the value may be generated (default: all)"),
 }
 
 ROTATE: Final = {
     "driver": ManifestKey(
-        "text", "the driver: what accepts the value; the guide to `rotate` lists the drivers and their options"
+        "text", "rotation driver for the system that accepts the value; the rotation guide lists drivers and options"
     ),
-    "also": ManifestKey("texts", "the names of other entries that contain the value, alone or within another one"),
+    "also": ManifestKey(
+        "texts", "other secrets that contain this value, in whole or as a part, and must be updated with it"
+    ),
 }
 
 AS: Final = {
-    "file": ManifestKey("text", "the file's name"),
-    "mode": ManifestKey("mode", "its mode (default: 0400)"),
-    "variable": ManifestKey("name", "the variable that holds its path (default: the declaration's)"),
+    "file": ManifestKey("text", "name of the file"),
+    "mode": ManifestKey("mode", "permissions of the file (default: 0400)"),
+    "variable": ManifestKey("name", "variable that is set to the file's path (default: the declared variable)"),
 }
 
 # The keys of a declaration, which each profile may set for itself.
 SECRET: Final = {
-    "about": ManifestKey("text", "what the value is for"),
-    "docs": ManifestKey("text", "the URL of a page about it"),
-    "example": ManifestKey("text", "what a value looks like; never a real value"),
-    "owner": ManifestKey("text", "who is responsible for it"),
-    "tags": ManifestKey("texts", "tags, by which scopes select it"),
-    "deprecated": ManifestKey("text", "why it is deprecated, and what to use instead"),
-    "required": ManifestKey("required", "whether the value is required: always, never, or in these profiles"),
-    "secret": ManifestKey("boolean", "whether the value is a secret, which is masked and not printed"),
-    "type": ManifestKey("type", "the type of the value"),
-    "min_length": ManifestKey("integer", "the fewest characters"),
-    "max_length": ManifestKey("integer", "the most characters"),
-    "pattern": ManifestKey("pattern", "the regular expression that a value must match"),
-    "default": ManifestKey("text", "the value to use if no source has one"),
-    "compose": ManifestKey("text", "a text that contains the values of other declarations as ${NAME}"),
+    "about": ManifestKey("text", "description of what the variable is for, shown by `fw setup`"),
+    "docs": ManifestKey("text", "link to documentation about the value"),
+    "example": ManifestKey("text", "example of what the value looks like (never a real value)"),
+    "owner": ManifestKey("text", "person or team responsible for the value"),
+    "tags": ManifestKey("texts", "tags that scopes can use to select this variable"),
+    "deprecated": ManifestKey("text", "why the variable is deprecated and what to use instead"),
+    "required": ManifestKey("required", "whether the variable is required, or the profiles in which it is required"),
+    "secret": ManifestKey("boolean", "whether the value is a secret; secrets are masked and not printed"),
+    "type": ManifestKey("type", "type that the value is validated against"),
+    "min_length": ManifestKey("integer", "minimum length in characters"),
+    "max_length": ManifestKey("integer", "maximum length in characters"),
+    "pattern": ManifestKey("pattern", "regular expression that the value must match"),
+    "default": ManifestKey("text", "value to use if no source has one"),
+    "compose": ManifestKey("text", "template that builds the value from other variables, written as ${NAME}"),
     "expand": ManifestKey(
-        "boolean", "whether ${NAME} in the stored value is replaced, as it was in the dotenv file that it came from"
+        "boolean", "whether to expand ${NAME} in the stored value, as the dotenv loader did before the import"
     ),
     "generate": ManifestKey("table", "how to generate a missing value", table=GENERATE),
-    "name": ManifestKey("text", "the entry's name (default: from the variable)"),
+    "name": ManifestKey("text", "name of the secret in the store (default: derived from the variable name)"),
     "own": ManifestKey(
-        "boolean", "whether a part of a repository has a value of its own, and never that of the project above"
+        "boolean", "whether this app in a monorepo has its own value instead of inheriting the parent project's"
     ),
-    "from": ManifestKey("text", "the entry of another program or protocol"),
-    "chain": ManifestKey("chain", "the sources to search, in this order"),
-    "deliver": ManifestKey("text", "which programs get the value", tuple(DELIVERIES)),
-    "requests": ManifestKey("requests", "the requests into which `run --broker` puts the value"),
-    "as": ManifestKey("table", "deliver the value as a file instead of a variable", table=AS),
-    "encoding": ManifestKey("text", "how the stored value is encoded", ENCODINGS),
-    "line": ManifestKey("integer", "the line of the stored value, counted from 1"),
-    "field": ManifestKey("text", "the part of the stored JSON or INI document, as a JSON pointer (RFC 6901)"),
-    "rotate": ManifestKey("table", "how the value is rotated", table=ROTATE, is_open=True),
-    "rotate_after": ManifestKey("span", "the maximum age of a value"),
-    "expires": ManifestKey("date", "the day on which the value expires, if its store does not know it"),
-    "before_expiry": ManifestKey("span", "how long before it expires the value is due for rotation"),
+    "from": ManifestKey("text", "read the value from an entry that another tool uses, such as git:https://github.com"),
+    "chain": ManifestKey("chain", "sources to search, in order"),
+    "deliver": ManifestKey("text", "how the value may be passed to commands", tuple(DELIVERIES)),
+    "requests": ManifestKey("requests", "requests to which the broker (`fw run --broker`) may add the value"),
+    "as": ManifestKey("table", "pass the value in a temporary file instead of an environment variable", table=AS),
+    "encoding": ManifestKey("text", "encoding to decode the stored value from", ENCODINGS),
+    "line": ManifestKey("integer", "use only this line of the stored value, starting at 1"),
+    "field": ManifestKey("text", "use only this field of a stored JSON or INI document, as a JSON pointer (RFC 6901)"),
+    "rotate": ManifestKey("table", "how to rotate the value", table=ROTATE, is_open=True),
+    "rotate_after": ManifestKey("span", "age at which the value is due for rotation"),
+    "expires": ManifestKey("date", "expiry date of the value, if the store does not record one"),
+    "before_expiry": ManifestKey("span", "how long before its expiry the value is due for rotation"),
     "on_leak": ManifestKey(
         "text",
-        "whether the value is due for rotation after `scan` has found it where others may have seen it",
+        "what happens when `fw scan` finds that the value has leaked: it becomes due for rotation, or is only reported",
         ("due", "note"),
     ),
-    "overlap": ManifestKey("span", "how long the old value remains valid"),
-    "window": ManifestKey("text", "the time of day at which it may be rotated, such as 22:00-05:30"),
-    "approve": ManifestKey("boolean", "whether a person must approve the rotation"),
-    "absent": ManifestKey("boolean", "whether to remove the declaration"),
+    "overlap": ManifestKey("span", "how long the old value stays valid after a rotation"),
+    "window": ManifestKey("text", "time of day when rotation is allowed, such as 22:00-05:30"),
+    "approve": ManifestKey("boolean", "whether rotation requires manual approval"),
+    "absent": ManifestKey("boolean", "whether to remove this declaration, for example an inherited one"),
 }
 
 DEFAULTS: Final = {
@@ -134,160 +136,197 @@ DEFAULTS: Final = {
 }
 
 PROFILE: Final = {
-    "inherits": ManifestKey("texts", "the profiles that this one is based on"),
-    "prompt": ManifestKey("boolean", "whether prompts are allowed"),
+    "inherits": ManifestKey("texts", "profiles that this profile inherits from"),
+    "prompt": ManifestKey("boolean", "whether `prompt` sources may prompt for values"),
     "chain": SECRET["chain"],
     "deliver": SECRET["deliver"],
-    "reason": ManifestKey("text", "whether reading the values requires a reason", ("required", "optional")),
+    "reason": ManifestKey("text", "whether reading values requires `--reason`", ("required", "optional")),
 }
 
 # The issuers of leases that have a table of their own in a source; each key is about one issuer only.
 LEASES: Final = {
     "aws": {
-        "role": ManifestKey("text", "the ARN of the role (default: none, which makes a session of the key itself)"),
-        "profile": ManifestKey("text", "the profile of ~/.aws/config that may assume it"),
-        "external_id": ManifestKey("text", "the ExternalId that the role asks for"),
-        "policies": ManifestKey("texts", "the ARNs of policies that limit the session further"),
-        "duration": ManifestKey("span", "how long the session lasts (default: 1h)"),
+        "role": ManifestKey(
+            "text", "ARN of the role to assume (default: none, which creates a session for the access key itself)"
+        ),
+        "profile": ManifestKey("text", "profile in ~/.aws/config that assumes the role"),
+        "external_id": ManifestKey("text", "external ID that the role requires"),
+        "policies": ManifestKey("texts", "ARNs of policies that further restrict the session"),
+        "duration": ManifestKey("span", "lifetime of the session (default: 1h)"),
     },
     "azure": {
-        "resource": ManifestKey("text", "what the token is for: https://management.azure.com"),
+        "resource": ManifestKey("text", "resource that the token is for, such as https://management.azure.com"),
     },
     "github": {
-        "app": ManifestKey("text", "the client ID of the GitHub App"),
-        "account": ManifestKey("text", "the user or organization that has installed it"),
-        "repositories": ManifestKey("texts", "the names of the repositories (default: all that it is installed on)"),
+        "app": ManifestKey("text", "client ID of the GitHub App"),
+        "account": ManifestKey("text", "user or organization that installed the app"),
+        "repositories": ManifestKey(
+            "texts", "repositories that the token can access (default: all where the app is installed)"
+        ),
         "permissions": ManifestKey(
             "table",
-            'what the token may do, as GitHub names it: contents = "read" (default: all that the app may)',
+            'permissions of the token, such as contents = "read" (default: all of the app\'s permissions)',
             is_open=True,
         ),
-        "server": ManifestKey("text", "the URL of a GitHub Enterprise Server"),
+        "server": ManifestKey("text", "URL of a GitHub Enterprise Server"),
     },
     "google": {
-        "account": ManifestKey("text", "the address of the service account"),
-        "scopes": ManifestKey("texts", "the scopes of the token (default: cloud-platform)"),
-        "duration": ManifestKey("span", "how long it lasts (default: 1h)"),
+        "account": ManifestKey("text", "email address of the service account"),
+        "scopes": ManifestKey("texts", "OAuth scopes of the token (default: cloud-platform)"),
+        "duration": ManifestKey("span", "lifetime of the token (default: 1h)"),
     },
     "kubernetes": {
-        "account": ManifestKey("text", "the name of the service account"),
-        "namespace": ManifestKey("text", "its namespace (default: that of the context)"),
-        "context": ManifestKey("text", "the context of the kubeconfig (default: the current one)"),
-        "audiences": ManifestKey("texts", "whom the token is for (default: the cluster itself)"),
-        "duration": ManifestKey("span", "how long it lasts (default: 1h)"),
+        "account": ManifestKey("text", "name of the service account"),
+        "namespace": ManifestKey("text", "namespace of the service account (default: the context's namespace)"),
+        "context": ManifestKey("text", "kubeconfig context (default: the current context)"),
+        "audiences": ManifestKey("texts", "audiences of the token (default: the cluster itself)"),
+        "duration": ManifestKey("span", "lifetime of the token (default: 1h)"),
     },
 }
 
 SOURCE: Final = {
-    "kind": ManifestKey("text", "the kind of source: store, env, file, prompt, command, lease, or a provider's name"),
-    "readonly": ManifestKey("boolean", "whether the source is never written to"),
-    "max_age": ManifestKey("span", "how long its values are cached in your store"),
-    "prefix": ManifestKey("text", "for an environment: the prefix of each name"),
-    "address": ManifestKey("text", "for an OpenBao server: its URL, in place of BAO_ADDR"),
+    "kind": ManifestKey(
+        "text", "kind of source: store, env, file, prompt, command, lease, or the name of a store such as openbao"
+    ),
+    "readonly": ManifestKey("boolean", "whether the source is read-only"),
+    "max_age": ManifestKey("span", "how long to cache the source's values in your store"),
+    "prefix": ManifestKey("text", "env sources: prefix added to each variable name"),
+    "address": ManifestKey("text", "OpenBao sources: URL of the server, instead of BAO_ADDR"),
     "path": ManifestKey(
         "text",
-        "for a file: its path; for OpenBao: ENGINE/SERVICE, where {profile} stands for the profile; for a lease: the "
-        "path at which an OpenBao server creates it",
+        "file sources: path of the file. OpenBao sources: ENGINE/SERVICE. In both, {profile} is replaced with the "
+        "profile. Leases: the OpenBao path that issues the credentials",
     ),
-    "service": ManifestKey("text", "for a store: the service, if it is not the project's"),
+    "service": ManifestKey("text", "store sources: service to read from (default: the project's service)"),
     "command": ManifestKey(
-        "texts", "for a command or a lease: the program and its arguments; {name} stands for the entry"
+        "texts",
+        "command sources and leases: command to run, with its arguments; {name} is replaced with the secret's name",
     ),
-    "request": ManifestKey("table", "for a lease: further data for the server", is_open=True),
-    "aws": ManifestKey("table", "for a lease: a session of AWS", table=LEASES["aws"]),
-    "azure": ManifestKey("table", "for a lease: a token of Azure", table=LEASES["azure"]),
-    "github": ManifestKey("table", "for a lease: a token of a GitHub App", table=LEASES["github"]),
-    "google": ManifestKey("table", "for a lease: a token of a service account of Google Cloud", table=LEASES["google"]),
-    "kubernetes": ManifestKey("table", "for a lease: a token of a service account", table=LEASES["kubernetes"]),
+    "request": ManifestKey("table", "leases: extra data to send to the server", is_open=True),
+    "aws": ManifestKey("table", "leases: temporary AWS credentials", table=LEASES["aws"]),
+    "azure": ManifestKey("table", "leases: an Azure access token", table=LEASES["azure"]),
+    "github": ManifestKey("table", "leases: a GitHub App installation token", table=LEASES["github"]),
+    "google": ManifestKey("table", "leases: a Google Cloud service account token", table=LEASES["google"]),
+    "kubernetes": ManifestKey("table", "leases: a Kubernetes service account token", table=LEASES["kubernetes"]),
     "auth": ManifestKey(
-        "table", "where to find the key that opens it: SOURCE:ENTRY, or a reference; never the key itself", is_open=True
+        "table",
+        "where to find the source's credentials, as SOURCE:NAME or a reference (never the credentials themselves)",
+        is_open=True,
     ),
 }
 
 GROUP: Final = {
-    "exactly_one": ManifestKey("texts", "exactly one of these must have a value"),
-    "at_least_one": ManifestKey("texts", "at least one of these must have a value"),
-    "at_most_one": ManifestKey("texts", "at most one of these may have a value"),
-    "all_or_none": ManifestKey("texts", "all of these must have a value, or none"),
+    "exactly_one": ManifestKey("texts", "exactly one of these variables must be set"),
+    "at_least_one": ManifestKey("texts", "at least one of these variables must be set"),
+    "at_most_one": ManifestKey("texts", "at most one of these variables may be set"),
+    "all_or_none": ManifestKey("texts", "either all of these variables must be set, or none"),
 }
 
 SCOPE: Final = {
-    "include": ManifestKey("texts", "the declarations, by name"),
-    "exclude": ManifestKey("texts", "the declarations to leave out"),
-    "tags": ManifestKey("texts", "the declarations that have one of these tags"),
+    "include": ManifestKey("texts", "variables to include"),
+    "exclude": ManifestKey("texts", "variables to exclude"),
+    "tags": ManifestKey("texts", "include the variables that have any of these tags"),
 }
 
 COMMAND: Final = {
-    "run": ManifestKey("texts", "the program and its arguments; no shell reads them"),
-    "about": ManifestKey("text", "what it does"),
-    "scope": ManifestKey("text", "the scope: which declarations it gets"),
-    "profile": ManifestKey("text", "the profile to use if none is chosen"),
+    "run": ManifestKey("texts", "command and its arguments, run without a shell"),
+    "about": ManifestKey("text", "description of the command"),
+    "scope": ManifestKey("text", "scope that limits which variables the command receives"),
+    "profile": ManifestKey("text", "profile to use if none is selected"),
     "watch": ManifestKey(
         "text",
-        "what happens when a value changes: the command restarts, or gets the signal",
+        "what to do when a value changes: restart the command, send it a signal, or nothing",
         ("restart", "signal", "no"),
     ),
-    "signal": ManifestKey("text", "the signal that ends or informs it"),
-    "mask": ManifestKey("boolean", "whether values are masked in its output"),
+    "signal": ManifestKey("text", "signal that stops or notifies the command when a value changes"),
+    "mask": ManifestKey("boolean", "whether to mask secrets in the command's output"),
 }
 
 SYNC: Final = {
-    "store": ManifestKey("text", "the other store, as FACTORYWAGER_STORE names it: openbao://HOST/MOUNT"),
-    "service": ManifestKey("text", "the service there (default: the one here)"),
-    "prefix": ManifestKey("text", "the prefix of each name there; other entries there are ignored"),
-    "direction": ManifestKey("text", "the direction of changes (default: both)", ("both", "pull", "push")),
+    "store": ManifestKey(
+        "text", "store to sync with, in the format of FACTORYWAGER_STORE, such as openbao://HOST/MOUNT"
+    ),
+    "service": ManifestKey("text", "service on the remote (default: the same as the local service)"),
+    "prefix": ManifestKey("text", "prefix of secret names on the remote; secrets without it are ignored"),
+    "direction": ManifestKey("text", "direction in which changes are synced (default: both)", ("both", "pull", "push")),
     "delete": ManifestKey("text", "whether deletions are synced without `--prune`", ("both", "never")),
 }
 
 AGENTS: Final = {
-    "give": ManifestKey("texts", "the declarations whose values these programs get themselves"),
+    "give": ManifestKey("texts", "variables whose real values the agent receives, instead of placeholders"),
     "others": ManifestKey(
-        "text", "whether they reach hosts that no `requests` name (default: pass)", ("pass", "refuse")
+        "text",
+        "whether to allow connections to hosts that no `requests` rule lists (default: pass)",
+        ("pass", "refuse"),
     ),
-    "hosts": ManifestKey("hosts", "hosts that they reach all the same, without a value"),
+    "hosts": ManifestKey("hosts", "additional hosts that the agent may connect to, without any secret"),
     "files": ManifestKey(
-        "texts", "with `--contain`: files and directories that they see, such as ~/.cache; `:ro` at the end: read-only"
+        "texts",
+        "extra files and directories available in the sandbox (`--contain`), such as ~/.cache; append `:ro` for "
+        "read-only",
     ),
 }
 
 PROJECT: Final = {
-    "name": ManifestKey("text", "the project's name; its entries' service begins with it"),
-    "service": ManifestKey("text", "the entries' service, if it is not the name"),
-    "requires": ManifestKey("text", "the least version of factorywager: >=1.4"),
-    "extends": ManifestKey("texts", "files or directories whose declarations this file builds on"),
-    "strict": ManifestKey("boolean", "whether an unknown key is an error (default: true)"),
-    "root": ManifestKey("boolean", "whether to ignore project files above this directory"),
-    "members": ManifestKey("texts", "the folders of a monorepo's apps, whose secrets `run` delivers too"),
-    "member": ManifestKey("boolean", "whether to read the manifest above this one outside of a git repository too"),
+    "name": ManifestKey("text", "name of the project, also used as the service for its secrets"),
+    "service": ManifestKey("text", "service for the project's secrets (default: the project name)"),
+    "requires": ManifestKey("text", "minimum FactoryWager version, such as >=1.4"),
+    "extends": ManifestKey("texts", "other manifests, or directories that contain one, to inherit declarations from"),
+    "strict": ManifestKey("boolean", "whether unknown keys are errors rather than warnings (default: true)"),
+    "root": ManifestKey("boolean", "whether to ignore manifests in parent directories"),
+    "members": ManifestKey(
+        "texts", "directories of the apps in a monorepo; `fw run` at the root also passes their secrets"
+    ),
+    "member": ManifestKey(
+        "boolean", "whether to inherit from the parent directory's manifest even outside a git repository"
+    ),
 }
 
 DOTENV: Final = {
-    "files": ManifestKey("texts", "the dotenv files whose secrets were imported"),
-    "loaders": ManifestKey("texts", "the programs that load them, and task runners that filter the environment"),
-    "others": ManifestKey("texts", "other dotenv files, more than one folder down, that set the same variables"),
-    "hides": ManifestKey("texts", "other dotenv files whose values the stored ones may override"),
-    "variables": ManifestKey("texts", "the declarations that the table applies to (default: all of this manifest)"),
+    "files": ManifestKey("texts", "dotenv files whose secrets were imported"),
+    "loaders": ManifestKey(
+        "texts", "dotenv loaders that read these files, and task runners that filter environment variables"
+    ),
+    "others": ManifestKey("texts", "other dotenv files, more than one directory deep, that set the same variables"),
+    "hides": ManifestKey("texts", "other dotenv files whose values may be overridden by stored secrets"),
+    "variables": ManifestKey("texts", "variables that this table applies to (default: all in this manifest)"),
 }
 
 ROOT: Final = {
-    "project": ManifestKey("table", "the project", table=PROJECT),
-    "dotenv": ManifestKey("table", "keep the precedence of the project's own dotenv loader", table=DOTENV),
-    "profiles": ManifestKey("table", "the profiles, weakest first", table=PROFILE, each=True),
-    "defaults": ManifestKey("table", "defaults for every declaration", table=DEFAULTS),
-    "sources": ManifestKey("table", "the sources of values, by name", table=SOURCE, each=True, is_open=True),
+    "project": ManifestKey("table", "the project's name and general settings", table=PROJECT),
+    "dotenv": ManifestKey(
+        "table",
+        "written by `fw import` so that `fw run` preserves the precedence rules of your dotenv loader",
+        table=DOTENV,
+    ),
+    "profiles": ManifestKey(
+        "table", "profiles: named sets of values, such as staging or production", table=PROFILE, each=True
+    ),
+    "defaults": ManifestKey("table", "defaults for all variables", table=DEFAULTS),
+    "sources": ManifestKey("table", "sources that values are read from", table=SOURCE, each=True, is_open=True),
     "secrets": ManifestKey(
         "table",
-        "the declarations, by the name of their environment variable",
-        table={**SECRET, "profile": ManifestKey("table", "settings for one profile only", table=SECRET, each=True)},
+        "the project's variables, one table for each",
+        table={
+            **SECRET,
+            "profile": ManifestKey(
+                "table", "keys that override the ones above in one profile", table=SECRET, each=True
+            ),
+        },
         each=True,
     ),
-    "groups": ManifestKey("table", "rules over several declarations", table=GROUP, each=True),
+    "groups": ManifestKey("table", "rules that apply to a group of variables", table=GROUP, each=True),
     "scopes": ManifestKey(
-        "table", "which programs get which values: a list of names, or a table", table=SCOPE, each=True
+        "table",
+        "subsets of the variables for `fw run --scope`, each an array of names or a table",
+        table=SCOPE,
+        each=True,
     ),
-    "sync": ManifestKey("table", "other stores to keep in step with yours", table=SYNC, each=True),
-    "commands": ManifestKey("table", "commands that `run @NAME` starts", table=COMMAND, each=True),
-    "agents": ManifestKey("table", "programs that `run --broker` starts", table=AGENTS),
+    "sync": ManifestKey("table", "remotes that `fw sync` keeps in sync with your store", table=SYNC, each=True),
+    "commands": ManifestKey("table", "named commands, started with `fw run @NAME`", table=COMMAND, each=True),
+    "agents": ManifestKey(
+        "table", "settings for coding agents and other commands started with `fw run --broker`", table=AGENTS
+    ),
 }
 
 LOCAL: Final = frozenset(

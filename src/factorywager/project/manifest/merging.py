@@ -22,7 +22,7 @@ EVERY: Final = ""  # stands for a declaration: the defaults of all
 
 _OF_ONE_IMPORT: Final = ("name", "expand", "required")  # keys that an app does not inherit for its own secret
 
-_FILES: Final[Mapping[Role, str]] = {"user": "the user's own file", "local": "a local file"}
+_FILES: Final[Mapping[Role, str]] = {"user": "your user-level manifest", "local": "a local file"}
 
 
 class Layer(NamedTuple):
@@ -127,8 +127,8 @@ def _forbidden(layer: Layer) -> Iterator[Problem]:
             if name not in USER:
                 yield Problem(
                     layer.tree.place((name,)),
-                    f"[{name}] has no place in {_FILES['user']}",
-                    f"it may hold {' and '.join(f'[{each}]' for each in sorted(USER))}",
+                    f"[{name}] is not allowed in {_FILES['user']}",
+                    f"only {' and '.join(f'[{each}]' for each in sorted(USER))} are allowed",
                 )
 
 
@@ -152,7 +152,7 @@ def _declare(
             if layer.role == "local" and name in secrets:
                 complaint = _weakens(secrets[name], key, value)
                 if complaint is not None:
-                    yield Problem(layer.tree.place(path), f"a local file {complaint} {name}", _LOCAL_HINT)
+                    yield Problem(layer.tree.place(path), f"a local manifest {complaint} {name}", _LOCAL_HINT)
                     continue
             secrets.setdefault(name, {})[key] = value
             merged.origins.setdefault((name, key), []).append(layer.tree.place(path))
@@ -164,16 +164,16 @@ def _declare(
             merged.origins.pop((name, key), None)
 
 
-_LOCAL_HINT: Final = f"a local file may change {', '.join(sorted(LOCAL))}, and remove what is optional"
+_LOCAL_HINT: Final = f"it can only change {', '.join(sorted(LOCAL))}, and remove optional variables"
 
 
 def _weakens(secret: Mapping[str, Any], key: str, value: object) -> str | None:
     """The reason why a local file may not set this: it adapts a project to its user, and weakens nothing."""
     if key == "absent":
-        return None if secret.get("required") is False else "does not remove"
+        return None if secret.get("required") is False else "cannot remove the required variable"
     if key not in LOCAL:
-        return f"does not change {key!r} of"
+        return f"cannot change {key!r} for"
     strict = secret.get("deliver")
     if key == "deliver" and strict in ("broker", "never") and value not in (strict, "never"):
-        return "does not deliver"
+        return "cannot loosen 'deliver' for"
     return None

@@ -20,7 +20,7 @@ class Due(NamedTuple):
     Attributes:
         what: the key of the declaration that sets it.
         at: the time from which the value is due; aware, UTC.
-        why: the reason, as a clause: ``it was set on 2026-09-01``.
+        why: the reason, as a clause: ``last changed on 2026-09-01``.
     """
 
     what: str
@@ -28,9 +28,9 @@ class Due(NamedTuple):
     why: str
 
     def said(self, now: datetime) -> str:
-        """A clause for messages: ``has been due since 2026-11-30: it was set on 2026-09-01 (rotate_after)``."""
-        is_due = "has been due since" if self.at <= now else "is due on"
-        return f"{is_due} {self.at:%Y-%m-%d}: {self.why} ({self.what})"
+        """A clause for messages: ``is due for rotation on 2026-11-30 (rotate_after; last changed on 2026-09-01)``."""
+        is_due = "has been due for rotation since" if self.at <= now else "is due for rotation on"
+        return f"{is_due} {self.at:%Y-%m-%d} ({self.what}; {self.why})"
 
 
 def has_policy(declaration: Declaration) -> bool:
@@ -49,14 +49,14 @@ def due(declaration: Declaration, modified: datetime | None, expires: datetime |
     dates = []
     if declaration.rotate_after is not None and modified is not None:
         dates.append(
-            Due("rotate_after", modified + span(declaration.rotate_after), f"it was set on {modified:%Y-%m-%d}")
+            Due("rotate_after", modified + span(declaration.rotate_after), f"last changed on {modified:%Y-%m-%d}")
         )
     if expires is None and declaration.expires is not None:
         expires = datetime.fromisoformat(declaration.expires).replace(tzinfo=UTC)
     if expires is not None:
         before = declaration.before_expiry
         at = expires if before is None else expires - span(before)
-        dates.append(Due("expires" if before is None else "before_expiry", at, f"it ends on {expires:%Y-%m-%d}"))
+        dates.append(Due("expires" if before is None else "before_expiry", at, f"expiry date {expires:%Y-%m-%d}"))
     return min(dates, key=lambda each: each.at, default=None)
 
 
@@ -71,7 +71,7 @@ def is_within(window: str, now: datetime) -> bool:
     try:
         first, last = map(time.fromisoformat, window.split("-"))
     except ValueError:
-        raise ArgumentValueError("expected a window such as 22:00-05:30") from None
+        raise ArgumentValueError("expected a time window such as 22:00-05:30") from None
     at = now.time()
     return first <= at < last if first <= last else not last <= at < first
 
@@ -85,7 +85,7 @@ def seconds(text: str) -> int:
     from .check import SPAN
 
     if not SPAN.fullmatch(text):
-        raise ArgumentValueError("expected a span such as 15m, 12h or 90d")
+        raise ArgumentValueError("expected a duration such as 15m, 12h or 90d")
     return int(span(text).total_seconds())
 
 

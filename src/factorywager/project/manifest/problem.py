@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from ...model.named_tuple import NamedTuple
 
 
@@ -39,9 +41,9 @@ class Problem(NamedTuple):
         return f"{self.place}: {self.message}" + (f" ({self.hint})" if self.hint else "")
 
 
-def nearest(name: str, known: object) -> str | None:
+def nearest(name: str, known: Iterable[str]) -> str | None:
     """The hint for an unknown name: the known one that was probably meant."""
-    from difflib import get_close_matches
+    from ...model.suggestions import suggest_name
 
-    near = get_close_matches(name, list(known), 1)  # type: ignore[call-overload]
-    return f"did you mean {near[0]}?" if near else None
+    near = suggest_name(name, known)
+    return f"did you mean {near}?" if near else None

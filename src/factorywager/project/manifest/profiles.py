@@ -28,9 +28,9 @@ def inherited(profiles: Mapping[str, Mapping[str, Any]], layers: Sequence[Layer]
             for at, parent in enumerate(parents):
                 place = layer.tree.place(("profiles", name, "inherits", at))
                 if parent not in profiles:
-                    yield Problem(place, f"there is no profile {parent!r}", nearest(parent, profiles))
+                    yield Problem(place, f"unknown profile {parent!r}", nearest(parent, profiles))
                 elif name in active(profiles, [parent]):
-                    yield Problem(place, f"the profiles {name} and {parent} inherit from each other")
+                    yield Problem(place, f"profiles {name} and {parent} inherit from each other")
 
 
 def active(profiles: Mapping[str, Mapping[str, Any]], named: Sequence[str]) -> list[str]:

@@ -97,17 +97,17 @@ def parse(text: str) -> AllowedRequest:
         InvalidError: it has another form.  The error does not repeat the text, which may be a value.
     """
     if re.match("https?://", text, re.IGNORECASE):
-        raise InvalidError("is a URL: write it without https://, and without a / at its end")
+        raise InvalidError("must not be a URL: remove https:// and any trailing /")
     if len(text) > _LONGEST:
-        raise InvalidError(f"is longer than the {_LONGEST} characters of a request")
+        raise InvalidError(f"must be at most {_LONGEST} characters long")
     found = FORM.fullmatch(text) if text.isascii() and text.isprintable() else None
     if found is None:
-        raise InvalidError(f"is not a request, such as {_EXAMPLE}")
+        raise InvalidError(f"must be a request pattern such as {_EXAMPLE}")
     methods, host, port, path, parameter = (part or "" for part in found.groups())
     if not 0 < int(port or _HTTPS) <= _LAST_PORT:
-        raise InvalidError(f"is a request to a port that does not exist: they end at {_LAST_PORT}")
+        raise InvalidError(f"must have a port from 1 to {_LAST_PORT}")
     if re.search(r"[^/]\*\*|\*\*[^/]", path):
-        raise InvalidError("has ** beside other signs: it stands for whole segments of a path")
+        raise InvalidError("must use ** only as a whole path segment, as in /repos/**")
     return AllowedRequest(
         tuple(methods.upper().split(",")) if methods else (), host.lower(), int(port or _HTTPS), path, parameter
     )
@@ -121,7 +121,7 @@ def parse_host(text: str) -> AllowedRequest:
     """
     request = parse(text)
     if request.methods or request.path or request.parameter:
-        raise InvalidError("is more than a host, such as 'docs.example.com'")
+        raise InvalidError("must be a host without a method or path, such as 'docs.example.com'")
     return request
 
 

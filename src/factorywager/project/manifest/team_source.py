@@ -12,7 +12,7 @@ from .writing import UnwritableError, end_of, inserted, key, proved, value
 SOURCE: Final = "team"
 CHAIN: Final = ("store", "env", SOURCE)  # a CI job that is no member has the values in its environment
 
-_ABOUT: Final = "# what the team shares, in factorywager.team\n"
+_ABOUT: Final = "# Secrets shared with the team are in factorywager.team.\n"
 
 
 def with_team(text: str, below: Sequence[str] = ()) -> str:
@@ -31,7 +31,7 @@ def with_team(text: str, below: Sequence[str] = ()) -> str:
     for name in below:
         own = own[name]
     if SOURCE in own.setdefault("sources", {}):
-        raise UnwritableError(f"it has another source of the name {SOURCE}")
+        raise UnwritableError(f"a different source named {SOURCE} already exists")
     own["sources"][SOURCE] = {"kind": "team"}
     tables: list[tuple[tuple[str, ...], str]] = [(("sources", SOURCE), 'kind = "team"')]
     if "sync" not in own:

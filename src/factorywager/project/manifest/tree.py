@@ -50,7 +50,7 @@ def parse(raw: bytes, file: str) -> ValueTree | Problem:
     import tomllib
 
     if len(raw) > LARGEST:
-        return Problem(FilePlace(file), f"the file is longer than {LARGEST:,} bytes")
+        return Problem(FilePlace(file), f"the file is too large (limit: {LARGEST:,} bytes)")
     try:
         text = raw.decode("utf-8-sig")
     except UnicodeDecodeError as error:
@@ -61,11 +61,11 @@ def parse(raw: bytes, file: str) -> ValueTree | Problem:
     try:
         values = tomllib.loads(text)
     except RecursionError:
-        return Problem(FilePlace(file), "this is nested too deeply")
+        return Problem(FilePlace(file), "tables or arrays are nested too deeply")
     except ValueError as error:  # TOMLDecodeError, and Python's limit on the digits of an integer
         return _not_toml(str(error), text, file)
     if _depth(values) > _DEEPEST:
-        return Problem(FilePlace(file), f"this is nested deeper than {_DEEPEST} tables")
+        return Problem(FilePlace(file), f"tables are nested too deeply (limit: {_DEEPEST} levels)")
     values = _with_texts(values)
     walk = TomlWalk(text)
     for _ in walk.leaves():
@@ -79,8 +79,8 @@ def _not_toml(message: str, text: str, file: str) -> Problem:
     lines = text.count("\n") + 1
     place = FilePlace(file, int(where[1]), int(where[2])) if where else FilePlace(file, lines)
     if text.split("\n")[place.line - 1].startswith(_CONFLICT):
-        return Problem(place, "a merge by git has left a conflict here: choose one side")
-    return Problem(place, f"this is not TOML: {cause(message)}")
+        return Problem(place, "unresolved git merge conflict")
+    return Problem(place, f"invalid TOML: {cause(message)}")
 
 
 def _place(file: str, begins: list[int], at: int) -> FilePlace:

@@ -20,7 +20,7 @@ _DELETE: Final = "\x7f"  # TOML escapes it, JSON does not
 _REST: Final = re.compile(r"[ \t]*(,?)[ \t]*(?:#[^\n]*)?\n")  # of a line, behind an item of a list
 _EMPTY: Final = re.compile(r"[^=\n]+=[ \t]*(\{[ \t]*\})")  # NAME = {}
 _MOST_TRIES: Final = 20  # places at which a list may end; each try parses the whole file
-_FIXED: Final = "nothing can be added to it as it is written"
+_FIXED: Final = "cannot edit the file automatically because of the way it is formatted"
 
 
 class UnwritableError(ValueError):

@@ -150,7 +150,7 @@ def _of_fnox(said: Mapping[str, Any]) -> dict[str, Any]:
 def _tree(raw: bytes, file: str) -> ValueTree:
     tree = parse(raw, file)
     if not isinstance(tree, ValueTree):
-        raise CorruptError(str(tree), hint="correct it, or name other files (sources=)")
+        raise CorruptError(str(tree), hint="fix the file, or choose which files to read (sources=)")
     return tree
 
 

@@ -22,8 +22,8 @@ if TYPE_CHECKING:
     from ..manifest.compiled import Manifest
 
 _HEAD: Final = """\
-# The variables that this project's programs need.  Values are in the store and never here, so this file is committed.
-# `fw check` reports what is missing, `fw setup` asks for it.
+# Declares the environment variables that this project needs. It contains no secret values, so commit it.
+# Run `fw check` to find missing values and `fw setup` to enter them.
 """
 _ODD: Final = re.compile(r"[^A-Za-z0-9_-]+")
 
@@ -83,7 +83,8 @@ class Initial(NamedTuple):
         for source, file in self.staying.items():
             if source in asked:
                 parts.append(
-                    f'# what is not in the store is in {file}\n[sources.{source}]\nkind = "file"\npath = "{file}"\n'
+                    f"# Values that are not in the store are read from {file}.\n[sources.{source}]\nkind = "
+                    f'"file"\npath = "{file}"\n'
                 )
         parts += [declaration(name, said) for name, said in self.declarations.items()]
         if self.groups:
@@ -103,10 +104,10 @@ def refuse_existing(directory: str) -> None:
     """
     there = manifest_in(directory)
     if there is not None:
-        table = f"a table [{'.'.join(there.below)}] in " if there.below else ""
+        table = f"a [{'.'.join(there.below)}] table in " if there.below else ""
         raise ConflictError(
-            f"{directory} has {table}{PYPROJECT if there.below else NAME} already",
-            hint="`fw add NAME` declares a variable, `fw check --code` shows what is missing",
+            f"{directory} already has {table}{PYPROJECT if there.below else NAME}",
+            hint="run `fw add NAME` to declare a variable, or `fw check --code` to find undeclared ones",
         )
 
 

@@ -84,7 +84,7 @@ def used(directory: str, progress: OnProgress = ignore) -> Iterator[Used]:
                     below.append((entry.path, project))
             elif entry.is_file() and not rules.leave_out(entry.path, False):
                 count += 1
-                progress(Progress("searching programs", count))
+                progress(Progress("scanning source code", count))
                 for path in [entry.path, *(_included(entry.path) if is_compose(entry.name) else ())]:
                     shown = os.path.relpath(path, directory)
                     yield from (Used(shown, use, project) for use in uses_in(path, compose=path != entry.path))

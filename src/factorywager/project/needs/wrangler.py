@@ -19,7 +19,7 @@ from .env_reads.use import NAME
 from .foreign_manifests import ForeignDeclaration, Included
 
 FILES: Final = ("wrangler.toml", "wrangler.json", "wrangler.jsonc")
-_ABOUT: Final = "gives Workers these variables in local development"
+_ABOUT: Final = "makes Wrangler pass environment variables to Workers in local development"
 
 
 def wrangler(raw: bytes, file: str) -> Iterator[ForeignDeclaration]:
@@ -32,7 +32,9 @@ def wrangler(raw: bytes, file: str) -> Iterator[ForeignDeclaration]:
     try:
         said = _parsed(text, file).get("secrets")
     except (ValueError, RecursionError):
-        raise CorruptError(f"{file}: this is not valid", hint="correct it, or name other files (sources=)") from None
+        raise CorruptError(
+            f"cannot parse {file}", hint="fix the file, or choose which files to read (sources=)"
+        ) from None
     keys = {"about": _ABOUT, "secret": False, "default": "true"}
     yield ForeignDeclaration("CLOUDFLARE_INCLUDE_PROCESS_ENV", 1, keys)
     required = said.get("required") if isinstance(said, Mapping) else None

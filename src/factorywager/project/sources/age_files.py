@@ -33,7 +33,7 @@ def opened(
     try:
         program = find("age", environment)
     except PlatformError as error:
-        raise PlatformError(f"{path} is sealed, and {error.message}", hint=error.hint) from None
+        raise PlatformError(f"cannot decrypt {path}: {error.message}", hint=error.hint) from None
     with identity.bytes as view:
         given = bytes(view) + b"\n"
     heeded = {name: text for name, text in environment.items() if name in _HEEDED}
@@ -42,7 +42,7 @@ def opened(
     )
     if finished.status:  # age's own message may quote the identity
         raise AuthenticationError(
-            f"the identity does not open {path}",
-            hint=f"`age --decrypt --identity KEY {path}` shows why; KEY is the file with the identity",
+            f"cannot decrypt {path} with the stored age identity",
+            hint=f"run `age --decrypt --identity KEY_FILE {path}` to see why",
         )
     return finished.output

@@ -46,11 +46,13 @@ def read_all(
     for reference in dict.fromkeys(references):
         service = reference.ref.service
         if is_reserved(service):
-            answer.failures[reference] = AccessDeniedError(f"{service} belongs to factorywager itself")
+            answer.failures[reference] = AccessDeniedError(
+                f"the service {service} is reserved for FactoryWager's own data"
+            )
         elif not may_reach(reference.ref):
             answer.failures[reference] = AccessDeniedError(
-                f"a reference leads to {reference.ref}, which is not the project's",
-                hint="review the project's files and variables, then run `fw allow`",
+                f"the reference to {reference.ref} points outside this project",
+                hint="review the manifest and the variables, then run `fw allow`",
             )
         else:
             stores.setdefault(reference.provider, {}).setdefault(service, []).append(reference)
@@ -138,9 +140,9 @@ def not_there(operations: Operations, missing: Mapping[str, Reference]) -> Flow[
             if service not in listed:
                 listed[service] = yield from _names(operations, service)
             near = get_close_matches(reference.ref.name, listed[service], n=1)
-        version = "" if reference.version is None else f" in version {reference.version}"
+        version = "" if reference.version is None else f" at version {reference.version}"
         said.append(f"{who} refers to {reference.ref}{version}" + (f" (did you mean {near[0]}?)" if near else ""))
-    what = "there is no such entry" if len(said) == 1 else f"{len(said)} entries are not there"
+    what = "secret not found" if len(said) == 1 else f"{len(said)} secrets not found"
     return NotFoundError(
         f"{what}: {'; '.join(said)}",
         hint=listing(operations.name, next(iter(missing.values())).ref),

@@ -13,7 +13,7 @@ from ..manifest.compiled import Declaration
 from .source import SourceAnswer
 
 _LONGEST: Final = 1 << 24  # bytes
-_HINT: Final = "open it with its own tool in a source of the kind command, or `fw migrate` what it holds"
+_HINT: Final = "decrypt it with its own tool in a `command` source, or run `fw migrate` to move the values to the store"
 
 
 class FileSource:
@@ -55,7 +55,7 @@ class FileSource:
         try:
             raw = yield Work(lambda: self._raw(deadline), deadline)
         except NotFoundError:
-            return SourceAnswer({}, {}, dict.fromkeys((each.variable for each in wanted), "is not there"))
+            return SourceAnswer({}, {}, dict.fromkeys((each.variable for each in wanted), "does not exist"))
         path = self._path
         if raw.startswith(BEGINS):
             raw = yield from self._opened(deadline)
@@ -80,10 +80,10 @@ class FileSource:
         real, root = os.path.realpath(self._path), os.path.realpath(self._root)
         if os.path.commonpath([real, root]) != root and not self._allowed():
             raise AccessDeniedError(
-                f"{self._path} is outside of the project",
-                hint="review the project's files, then run `fw allow`",
+                f"{self._path} is outside the project",
+                hint="review the manifest, then run `fw allow`",
             )
-        return read_named(real, FileKind("a file of values", _LONGEST), deadline).raw
+        return read_named(real, FileKind("a source file", _LONGEST), deadline).raw
 
     def _opened(self, deadline: Deadline) -> Flow[bytes]:
         from .age_files import opened
@@ -91,8 +91,8 @@ class FileSource:
         identity, place = yield from self._identity(deadline)
         if identity is None:
             raise LockedError(
-                f"{self._path} is sealed, and there is no identity in {place}",
-                hint="store the file that age-keygen wrote, or a private key of SSH, in that entry",
+                f"{self._path} is encrypted with age, but no identity was found in {place}",
+                hint="store an identity file from age-keygen, or an SSH private key, as that secret",
             )
         try:
             return (yield from opened(os.path.realpath(self._path), identity, self._environment, deadline, _LONGEST))

@@ -36,19 +36,19 @@ class LeaseSource:
         self._auth = auth
 
     def place(self, declaration: Declaration) -> str:
-        return f"{self.name} (a lease of {self._lease.place})"
+        return f"{self.name} (lease from {self._lease.place})"
 
     def read(self, wanted: Sequence[Declaration], deadline: Deadline) -> Flow[SourceAnswer]:
         if self._leases is None:
             yield from ()
-            return SourceAnswer({}, {}, {each.variable: "is obtained by `fw run` only" for each in wanted})
+            return SourceAnswer({}, {}, {each.variable: "is only available to `fw run`" for each in wanted})
         if not self._allowed():
             raise AccessDeniedError(
-                "the project's files may not obtain credentials", hint="review them, then run `fw allow`"
+                "this project is not allowed to request leases", hint="review the manifest, then run `fw allow`"
             )
         values = yield from self._leases.obtain(self._lease, deadline, self._auth)
         names = {each.variable: each.named_in(self.name) or _part(each, values) for each in wanted}
-        missing = f"has only {', '.join(values)}"
+        missing = f"provides only {', '.join(values)}"
         return SourceAnswer(
             {variable: Secret(values[name].bytes) for variable, name in names.items() if name in values},
             {},

@@ -39,11 +39,14 @@ def opened(
     address, auth = said.get("address"), said.get("auth", {})
     if (address or auth) and not allowed():
         raise AccessDeniedError(
-            "the project's files may not choose a server or a login", hint="review them, then run `fw allow`"
+            "this project is not allowed to set a server address or credentials",
+            hint="review the manifest, then run `fw allow`",
         )
     for key in auth:
         if key not in _LOGINS:
-            raise ArgumentValueError(f"auth of the source {name} has the key {key}", hint=f"keys: {', '.join(_LOGINS)}")
+            raise ArgumentValueError(
+                f"unknown key {key} in `auth` of source {name}", hint=f"choose from: {', '.join(_LOGINS)}"
+            )
 
     def login(terms: Terms) -> Flow[Mapping[str, str]]:
         found = {}
@@ -51,7 +54,8 @@ def opened(
             value, place = yield from credential(where, terms.deadline)
             if value is None:
                 raise NotFoundError(
-                    f"{key} for the source {name} is missing: {place}", hint="store it there, or correct `auth`"
+                    f"source {name} needs its {key}, which was not found in {place}",
+                    hint="store the secret there, or fix `auth` in the manifest",
                 )
             found[f"BAO_{key.upper()}"] = value.reveal()
             value.wipe()

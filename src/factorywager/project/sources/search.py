@@ -11,7 +11,7 @@ from ...model.named_tuple import NamedTuple
 from ..manifest.compiled import Declaration, SourceLink
 from .source import Source, SourceAnswer, SourceAttempt
 
-_HAS_NOT = "has no such entry"
+_HAS_NOT = "has no value"
 
 
 class ChainWalk:
@@ -49,7 +49,7 @@ class ChainWalk:
             if not link.goes_on:
                 self.failure, self.place = failure, place
                 return
-            self.warnings.append(f"{name}: {place} failed, and the next source is asked: {failure}")
+            self.warnings.append(f"{name}: skipped {place}, which failed: {failure}")
             self.tried.append(SourceAttempt(place, f"failed: {failure}"))
             return
         self.value = answer.values.pop(name, None)
@@ -124,13 +124,15 @@ class Search:
             from ...flow.together import Together
 
             flows = [self._read(each) for each in waiting]
-            for each, ended in zip(waiting, (yield Together(flows, self._deadline, "it did not answer")), strict=True):
+            for each, ended in zip(
+                waiting, (yield Together(flows, self._deadline, "no response from the source")), strict=True
+            ):
                 self._note(each, _all_failed(each, ended.failure) if ended.result is None else ended.result)
 
     def _read(self, asked: _Asked) -> Flow[SourceAnswer]:
         """A source's answer; if it fails, every value that it was asked for has failed."""
         if self._deadline.passed:
-            return _all_failed(asked, self._deadline.error("the sources before it did not answer"))
+            return _all_failed(asked, self._deadline.error("no response from an earlier source"))
         try:
             return (yield from asked.source.read(asked.wanted, self._deadline))
         except FactoryWagerError as error:

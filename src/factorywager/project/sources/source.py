@@ -36,7 +36,7 @@ class SourceAttempt(NamedTuple):
 
     Attributes:
         source: its name, and the place: ``store (vault: shop-api/db-password)``.
-        why: the reason, as a clause: ``has no such entry``.
+        why: the reason, as a clause: ``has no value``.
     """
 
     source: str
@@ -106,7 +106,7 @@ class EnvironmentSource:
                 values[declaration.variable] = Secret(text)
             except ArgumentValueError:
                 failures[declaration.variable] = CorruptError(
-                    f"the environment variable {self._variable(declaration)} is not UTF-8 text"
+                    f"the environment variable {self._variable(declaration)} is not valid UTF-8"
                 )
         return SourceAnswer(values, failures, reasons)
 
@@ -125,7 +125,7 @@ class AbsentSource:
 
     def read(self, wanted: Sequence[Declaration], deadline: Deadline) -> Flow[SourceAnswer]:
         yield from ()
-        return SourceAnswer({}, {}, dict.fromkeys((each.variable for each in wanted), "is not there"))
+        return SourceAnswer({}, {}, dict.fromkeys((each.variable for each in wanted), "does not exist"))
 
 
 class FailedSource:
@@ -162,7 +162,7 @@ class PromptSource:
         self._why_not = why_not
 
     def place(self, declaration: Declaration) -> str:
-        return f"{self.name} (a person at the terminal)"
+        return f"{self.name} (terminal)"
 
     def read(self, wanted: Sequence[Declaration], deadline: Deadline) -> Flow[SourceAnswer]:
         values: dict[str, Secret] = {}

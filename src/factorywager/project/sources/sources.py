@@ -89,7 +89,7 @@ class Sources:
                 from .command_source import CommandSource
 
                 if not said.get("command"):
-                    raise ArgumentValueError(f"the source {name} has no command")
+                    raise ArgumentValueError(f"[sources.{name}] is missing the key 'command'")
                 return CommandSource(name, said["command"], self._programs("sources", name))
             case "lease":
                 return self._lease(name, said)
@@ -220,7 +220,7 @@ class Sources:
 
         path, root = self._project.file_of(name), self._project.root
         if path is None:
-            raise ArgumentValueError(f"the source {name} has no path")
+            raise ArgumentValueError(f"[sources.{name}] is missing the key 'path'")
         if os.path.realpath(path) == self.served:
             return AbsentSource(name, path)
         opener = self._manifest.sources[name].get("auth", {}).get("identity", _IDENTITY)
@@ -238,7 +238,7 @@ class Sources:
                 return None
             found, place = yield from self._credential(name, at, deadline)
             if found is None:
-                raise NotFoundError(f"the source {name} needs {at.rpartition(':')[2]}, which is missing in {place}")
+                raise NotFoundError(f"source {name} needs {at.rpartition(':')[2]}, which was not found in {place}")
             return found
 
         directory = self._manifest.directory("sources", name) or self._project.root
@@ -267,10 +267,10 @@ class Sources:
 
     def _prompt(self, name: str, ask: bool) -> PromptSource:
         if not self._manifest.may_prompt:
-            return PromptSource(name, None, "is not asked in this profile")
+            return PromptSource(name, None, "is disabled in this profile")
         if self._ask is None:
-            return PromptSource(name, None, "cannot be asked: there is no terminal, or nothing may be asked")
-        return PromptSource(name, self._ask if ask else None, "would be asked")
+            return PromptSource(name, None, "is unavailable without an interactive terminal")
+        return PromptSource(name, self._ask if ask else None, "would ask for the value")
 
     def _of_provider(self, name: str, kind: str) -> Operations:
         from ...stores.registry import PROVIDERS, open_named
@@ -278,8 +278,8 @@ class Sources:
 
         kinds = ["store", *sorted(KEEP_NOTHING), *PROVIDERS.names()]
         if kind not in kinds:
-            hint = nearest(kind, kinds) or f"kinds are: {', '.join(kinds)}"
-            raise ArgumentValueError(f"the source {name} is of a kind that does not exist here: {kind}", hint=hint)
+            hint = nearest(kind, kinds) or f"choose from: {', '.join(kinds)}"
+            raise ArgumentValueError(f"source {name} has the unknown kind {kind!r}", hint=hint)
         return self._operations.on(open_named(kind, f"the source {name}", self._settings))
 
 

@@ -86,7 +86,7 @@ class StoreSource:
                 elif Ref.possible("service", self._entry(declaration)):
                     left[declaration.variable] = declaration
                 else:
-                    failures[declaration.variable] = ArgumentValueError("no entry can have this name")
+                    failures[declaration.variable] = ArgumentValueError("invalid secret name")
             for service in [self._service] if self._service else self._manifest.services:
                 here = [each for each in left.values() if service in self._services(each)]
                 if here:
@@ -134,7 +134,7 @@ class StoreSource:
         check_reachable(operations, service)
         if not self._may_reach(service):
             failures[declaration.variable] = AccessDeniedError(
-                f"{kept_as} is not the project's", hint="review the project's files, then run `fw allow`"
+                f"{kept_as} is outside this project", hint="review the manifest, then run `fw allow`"
             )
             return
         if reference is not None:
