@@ -64,8 +64,8 @@ class Token(NamedTuple):
 _GITHUB: Final = "Delete it in GitHub under Settings, Developer settings, and check the security log."
 _SLACK: Final = "Revoke it on the app's OAuth page in Slack, or call auth.revoke with it."
 _STRIPE: Final = "Roll the key in the Stripe dashboard under Developers, API keys."
-_AWS: Final = "Deactivate the access key in IAM, make a new one, then delete the old one."
-_REVOKE: Final = "Revoke it in the settings of the account at {}, then make a new one."
+_AWS: Final = "Deactivate the access key in IAM, create a new one, then delete the old one."
+_REVOKE: Final = "Revoke it in your {} account settings, then create a new one."
 _GITLAB: Final = "Revoke it in GitLab under the access tokens of the user, group or project."
 
 _MARKED: Final = (
@@ -171,7 +171,12 @@ _MARKED: Final = (
     Token(
         "Notion token", ("ntn_",), r"ntn_[0-9]{11}[A-Za-z0-9]{35}", "Refresh it on the integration's page in Notion."
     ),
-    Token("Age secret key", ("AGE-SECRET-KEY-1",), r"AGE-SECRET-KEY-1[A-Z0-9]{58}", "Encrypt everything to a new key."),
+    Token(
+        "Age secret key",
+        ("AGE-SECRET-KEY-1",),
+        r"AGE-SECRET-KEY-1[A-Z0-9]{58}",
+        "Generate a new key and re-encrypt your files with it.",
+    ),
 )
 
 # An issuer's API, as the requests to it, by the first word of its tokens' names.  They are in the issuers' references:
@@ -200,22 +205,22 @@ GENERAL: Final = (
         "JSON Web Token",
         ("eyJ",),
         r"eyJ[A-Za-z0-9_-]{10,4096}\.eyJ[A-Za-z0-9_-]{10,8192}\.[A-Za-z0-9_-]{10,1024}",
-        "It expires at its `exp`; to end it earlier, rotate the key that signs it.",
+        "It is valid until its `exp` time. To revoke it earlier, rotate the signing key.",
     ),
     Token(
         "JSON Web Token in base64",
         ("ZXlK",),
         r"ZXlK[A-Za-z0-9+/_-]{60,4096}={0,2}",
-        "It expires at its `exp`; to end it earlier, rotate the key that signs it.",
+        "It is valid until its `exp` time. To revoke it earlier, rotate the signing key.",
     ),
     Token(
         "private key",
         ("-----BEGIN ",),
         r"-----BEGIN (?:[A-Z0-9]{2,10} ){0,2}PRIVATE KEY(?: BLOCK)?-----",
-        "Make a new key pair, and remove the old public key wherever it is trusted.",
+        "Generate a new key pair, and remove the old public key wherever it is trusted.",
     ),
     *(
-        Token(name, marks, pattern, "Make a new key pair, and remove the old public key wherever it is trusted.")
+        Token(name, marks, pattern, "Generate a new key pair, and remove the old public key wherever it is trusted.")
         for name, marks, pattern in (
             (
                 HEADLESS,  # the beginnings of PKCS #1 and #8 in base64
@@ -257,7 +262,7 @@ GENERAL: Final = (
         "URL with a password",
         ("://",),
         r"[A-Za-z][A-Za-z0-9+.-]{1,20}://[^\s/?#:@\"'<>]{0,256}:[^\s/?@\"'<>]{1,512}@[^\s/?#@:\"'<>]{1,253}",
-        "Change that account's password on the server the URL names.",
+        "Change the account's password on the server in the URL.",
     ),
 )
 

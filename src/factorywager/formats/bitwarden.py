@@ -88,8 +88,10 @@ def _names(document: Document) -> _Names:
     items = root if isinstance(root, list) else a_list(root, "items")
     if isinstance(root, dict) and root.get("encrypted") is True:
         document.refuse(
-            0, "this export is encrypted", "export it again as unencrypted .json, and delete that file afterwards"
+            0,
+            "encrypted Bitwarden exports are not supported",
+            "export again as unencrypted .json, and delete that file after migrating",
         )
     if not items:
-        document.refuse(0, "this is not a Bitwarden export: it has no items")
+        document.refuse(0, "not a Bitwarden export (no items found)")
     return _Names(items)

@@ -23,11 +23,10 @@ _ENTITY: Final = re.compile(r"&(?:amp|lt|gt|quot|apos|#0?39|#x27);")
 _MARKUP: Final = re.compile(r"[&<>]")
 _OF_LASTPASS: Final = frozenset({"grouping", "extra", "fav"})
 _HINT: Final = (
-    "name the column that has the passwords (column=NAME), or its number (column=3), or write a first line such as "
-    "name,password"
+    "specify the password column by name (column=NAME) or number (column=3), or add a header row such as name,password"
 )
-_SPACED: Final = "it begins or ends with a space, which is taken as a part of it"
-_ENCODED: Final = "the file is saved from a web page, and has &amp; for &: the value has the &"
+_SPACED: Final = "the value starts or ends with a space, which is stored as part of it"
+_ENCODED: Final = "the file was saved from a web page, so &amp; is read as &"
 
 
 def recognizes(file: str) -> bool:
@@ -124,18 +123,18 @@ def _table(document: Document, chosen: Sequence[str]) -> _Table | None:
         at = next((at for at, row in enumerate(rows) if len(row) > 1 and names_columns(row, chosen)), None)
         if at is not None:
             if any(sum(map(bool, map(str.strip, row))) > 1 for row in rows[:at]):
-                document.refuse(layout.begin, "this is above the line that names the columns", "remove it")
+                document.refuse(layout.begin, "unexpected data above the header row", "remove this line")
             head, there = columns(rows[at], chosen), [cell.strip().casefold() for cell in rows[at]]
             if absent := [each for each in chosen if not each.isdecimal() and each not in there]:
-                hint = f"its columns are {', '.join(filter(None, head.names))}"
-                document.refuse(layout.begin, f"there is no column {', '.join(absent)}", hint)
+                hint = f"available columns: {', '.join(filter(None, head.names))}"
+                document.refuse(layout.begin, f"column not found: {', '.join(absent)}", hint)
             return _Table(layout, at + 1, head)
     layout, rows = max(every, key=lambda each: len(each.rows[0]))
     if len(rows[0]) == 1 and names_columns(rows[0], chosen):
         return _Table(layout, 1, columns(rows[0], chosen))
     of_numbers = numbered(chosen)
     if of_numbers is None:
-        what = f"there is no column {', '.join(chosen)}" if chosen else "this does not name columns"
+        what = f"column not found: {', '.join(chosen)}" if chosen else "no header row found"
         document.refuse(layout.begin, what, _HINT)
     return _Table(layout, 0, of_numbers)
 

@@ -59,7 +59,7 @@ def _decoded(found: Found, auth: re.Pattern[str]) -> Found:
         return without_places(found) if found.value else found
     user, password = account
     places = tuple(Slot(place.begin, place.end, _writer(user, place.write)) for place in found.places)
-    remark = "the file has it as base64, together with the user"
+    remark = "decoded from the base64 user:password pair in the file"
     return found._replace(value=password, places=places, remarks=(*found.remarks, remark), secret=True)
 
 

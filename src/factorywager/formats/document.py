@@ -24,8 +24,8 @@ MOST_VALUES: Final = 200_000
 LONGEST_KEY: Final = 512  # characters of a value's whole key
 _RETRIED: Final = 4 << 20  # the most bytes that `verified` reads again to find the values that have no place
 
-OTHERS_STAY: Final = "the other lines have other values, which are not stored and stay in the file"
-NO_PLACE: Final = "it cannot be replaced without changing something else in this file"
+OTHERS_STAY: Final = "duplicate lines with different values are not stored and stay in the file"
+NO_PLACE: Final = "the value cannot be replaced without changing other parts of the file"
 
 Path: TypeAlias = tuple[str | int, ...]  # into nested values: names and numbers
 T = TypeVar("T")
@@ -36,39 +36,49 @@ _SURROGATE: Final = re.compile(r"[\ud800-\udfff]")
 _BOM: Final = b"\xef\xbb\xbf"
 _WIDE_MARKS: Final = {b"\xff\xfe": "utf-16-le", b"\xfe\xff": "utf-16-be"}
 _CONTROL: Final = re.compile(r"[\0-\x08\x0e-\x1f]")
-_SAVE: Final = "save it as UTF-8, for instance"
-_CODE_PAGE: Final = f"{_SAVE} with: iconv -f WINDOWS-1252 -t UTF-8 (Western Europe's; others have other code pages)"
+_SAVE: Final = "save the file as UTF-8, for example"
+_CODE_PAGE: Final = (
+    f"{_SAVE} with: iconv -f WINDOWS-1252 -t UTF-8 (use another code page if the text is not Western European)"
+)
 _NOTEPAD: Final = f"{_SAVE} in Notepad: File, Save as, Encoding"
 _ON_WINDOWS: Final = sys.platform == "win32"  # which has no iconv, perl or tr
-_STRIP_MARK: Final = "remove it, for instance with: perl -pi -e 's/^\\xef\\xbb\\xbf//' FILE"  # BSD sed has no \x
+_STRIP_MARK: Final = (
+    "remove the byte-order mark, for example with: perl -pi -e 's/^\\xef\\xbb\\xbf//' FILE"  # BSD sed has no \x
+)
 WITHOUT_MARK: Final = f"{_NOTEPAD} (not UTF-8 with BOM)" if _ON_WINDOWS else _STRIP_MARK
-_WITHOUT_NUL: Final = "remove it in an editor" if _ON_WINDOWS else "remove it, with: tr -d '\\000'"
-_WITH_NEWLINES: Final = "convert it in an editor" if _ON_WINDOWS else "convert it, for instance with: tr '\\r' '\\n'"
+_WITHOUT_NUL: Final = (
+    "remove the character in an editor" if _ON_WINDOWS else "remove the character, for example with: tr -d '\\000'"
+)
+_WITH_NEWLINES: Final = (
+    "convert the line endings in an editor"
+    if _ON_WINDOWS
+    else "convert the line endings, for example with: tr '\\r' '\\n'"
+)
 # Marks that a web page, a chat or a word processor leaves in copied text, in places where a format has signs.
 _COPIED: Final = (
-    (re.compile(r"\s*```"), "this line is the fence of a code block, and no part of the file: remove it"),
+    (re.compile(r"\s*```"), "remove this line: it is a Markdown code fence"),
     (
         re.compile(r"[ \t-]*[\u00a0\u202f]|.*[:=,][ \t]*[\u00a0\u202f]|[^:=]*[\u00a0\u202f][ \t]*[:=]"),
-        "this line has a no-break space, as web pages have them: write a space there",
+        "replace the non-breaking space in this line (often copied from a web page) with a normal space",
     ),
     (
         re.compile(r"[^:=]*[\u200b-\u200d\u2060\ufeff]"),
-        "this line has an invisible character, as web pages have them: type it anew",
+        "retype this line: it contains an invisible character (often copied from a web page)",
     ),
-    (re.compile(r"(?:.*[\[{,:=])?\s*[\u2018-\u201f]"), "this line has typographic quotes: write \" or ' there"),
+    (re.compile(r"(?:.*[\[{,:=])?\s*[\u2018-\u201f]"), "replace the curly quotes in this line with \" or '"),
 )
-_BINARY: Final = "this is a binary file"
+_BINARY: Final = "cannot read a binary file"
 # The first bytes of files without readable text, each with its kind and a hint.
-_TABLE: Final = "save the table as CSV, and migrate that"
-_DECRYPT: Final = "decrypt it into a pipe: {} FILE | factorywager migrate --format NAME -"
+_TABLE: Final = "export the table as CSV and migrate the CSV file"
+_DECRYPT: Final = "decrypt it through a pipe: {} FILE | fw migrate --format NAME -"
 _OTHER_FILES: Final = {
-    b"PK\3\4": ("a spreadsheet, or an archive", _TABLE),
-    b"\xd0\xcf\x11\xe0": ("a document of Microsoft Office", _TABLE),
-    b"%PDF-": ("a PDF", "store its secrets one by one: factorywager set NAME"),
-    b"-----BEGIN PGP MESSAGE-----": ("encrypted", _DECRYPT.format("gpg --decrypt")),
-    b"-----BEGIN AGE ENCRYPTED FILE-----": ("encrypted", _DECRYPT.format("age --decrypt -i KEY")),
-    b"age-encryption.org/": ("encrypted", _DECRYPT.format("age --decrypt -i KEY")),
-    b"$ANSIBLE_VAULT;": ("encrypted", _DECRYPT.format("ansible-vault view")),
+    b"PK\3\4": ("a spreadsheet or zip archive", _TABLE),
+    b"\xd0\xcf\x11\xe0": ("a Microsoft Office document", _TABLE),
+    b"%PDF-": ("a PDF", "store each secret with `fw set NAME`"),
+    b"-----BEGIN PGP MESSAGE-----": ("an encrypted file", _DECRYPT.format("gpg --decrypt")),
+    b"-----BEGIN AGE ENCRYPTED FILE-----": ("an encrypted file", _DECRYPT.format("age --decrypt -i KEY")),
+    b"age-encryption.org/": ("an encrypted file", _DECRYPT.format("age --decrypt -i KEY")),
+    b"$ANSIBLE_VAULT;": ("an encrypted file", _DECRYPT.format("ansible-vault view")),
 }
 _LOOKED_AT: Final = 512  # bytes, to distinguish UTF-16 from a binary file
 
@@ -95,7 +105,7 @@ class Document:
         self.file = file
         for begin, (what, hint) in _OTHER_FILES.items():
             if raw.startswith(begin):
-                raise CorruptError(f"{file}: this is {what}", hint=hint)
+                raise CorruptError(f"{file}: cannot read {what}", hint=hint)
         encoding = _wide(raw)
         is_wide = wide and encoding == "UTF-16"
         if encoding is not None and not is_wide:
@@ -115,7 +125,7 @@ class Document:
         if "\0" in self.text:
             if len(_CONTROL.findall(self.text)) * 10 > len(self.text):
                 raise CorruptError(f"{file}: {_BINARY}")
-            self.refuse(self.text.index("\0"), "there is a NUL character", _WITHOUT_NUL)
+            self.refuse(self.text.index("\0"), "unexpected NUL character", _WITHOUT_NUL)
 
     @cached_property
     def _line_begins(self) -> list[int]:
@@ -151,7 +161,7 @@ class Document:
             CorruptError: they end so.
         """
         if "\n" not in self.text and "\r" in self.text.strip():
-            self.refuse(0, "its lines end in a carriage return only", _WITH_NEWLINES)
+            self.refuse(0, "unsupported line endings (carriage return only)", _WITH_NEWLINES)
 
     def misread(self, line: int, what: str, hint: str | None = None) -> NoReturn:
         """Refuse a line that is not of the format, or the one above it if that has marks that belong into no format.
@@ -183,8 +193,11 @@ def not_utf8(raw: bytes) -> tuple[str, str]:
     """
     encoding = _wide(raw)
     if encoding is None:
-        return "this is not UTF-8 text", _NOTEPAD if _ON_WINDOWS else _CODE_PAGE
-    return f"this is {encoding} text", _NOTEPAD if _ON_WINDOWS else f"{_SAVE} with: iconv -f {encoding} -t UTF-8"
+        return "invalid UTF-8", _NOTEPAD if _ON_WINDOWS else _CODE_PAGE
+    return (
+        f"expected UTF-8, found {encoding}",
+        _NOTEPAD if _ON_WINDOWS else f"{_SAVE} with: iconv -f {encoding} -t UTF-8",
+    )
 
 
 def _wide(raw: bytes) -> str | None:
@@ -231,12 +244,12 @@ def bounded(path: Path, count: int, document: Document) -> None:
     """
     if count >= MOST_VALUES:
         raise CorruptError(
-            f"{document.file}: it has more than {MOST_VALUES:,} values", hint="divide it into several files"
+            f"{document.file}: too many values (the limit is {MOST_VALUES:,})", hint="split the file into smaller ones"
         )
     if is_long(path):
-        raise CorruptError(f"{document.file}: a value's name has more than {LONGEST_KEY} characters")
+        raise CorruptError(f"{document.file}: a key is longer than {LONGEST_KEY} characters")
     if any(isinstance(part, str) and has_surrogate(part) for part in path):
-        raise CorruptError(f"{document.file}: a value's name is not text: half of a surrogate pair")
+        raise CorruptError(f"{document.file}: a key is not valid Unicode (unpaired surrogate)")
 
 
 def has_surrogate(text: str) -> bool:
@@ -258,7 +271,7 @@ def needed(module: str, package: str, extra: str = "migrate") -> Any:
     except ImportError:
         from ..model.installation import with_extra
 
-        raise UnavailableError(f"reading this format needs {package}", hint=with_extra(extra)) from None
+        raise UnavailableError(f"reading this format requires {package}", hint=with_extra(extra)) from None
 
 
 def quoted(text: str) -> str:
@@ -320,10 +333,10 @@ def repeated(lines: Iterable[int], which: str, *, alike: bool) -> tuple[str, ...
         return ()
     places = list(dict.fromkeys(numbers))
     where = f"on lines {', '.join(places)}" if len(places) > 1 else f"{len(numbers)} times on line {places[0]}"
-    remark = f"it is {where}: {which}"
+    remark = f"set {where}; {which}"
     return (remark,) if alike else (remark, OTHERS_STAY)
 
 
 def cannot_hold(kind: str, what: str) -> ArgumentValueError:
     """The error that a `Slot.write` raises for text that this format cannot hold."""
-    return ArgumentValueError(f"a value {what} cannot be written in {kind}")
+    return ArgumentValueError(f"cannot write a value {what} to {kind}")

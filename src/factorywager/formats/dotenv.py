@@ -54,11 +54,11 @@ _BACKTICKS: Final = re.compile(
 _REPLACED: Final = str.maketrans("'\\$", "\ue001\ue002\ue003")
 _GIVEN_BACK: Final = str.maketrans("\ue001\ue002\ue003", "'\\$")
 
-_HINT: Final = "a quote may be unclosed; correct the line, or put # before it"
+_HINT: Final = "check for an unclosed quote, then fix the line or comment it out with #"
 _COLON: Final = re.compile(r"(?:export[^\S\r\n]+)?[\w.-]+:\s")
 _COMMAND: Final = re.compile(r"(?:set|unset|source|\.|eval|if|for|echo|cd)[ \t]")
-_SCRIPT: Final = "if a shell reads this file, name its format (format=shell)"
-_NO_COLON: Final = "write NAME=VALUE: only the dotenv of Node and Ruby read NAME: VALUE"
+_SCRIPT: Final = "if this is a shell script, specify the format (format=shell)"
+_NO_COLON: Final = "write NAME=VALUE; only the Node and Ruby dotenv libraries accept NAME: VALUE"
 
 
 def recognizes(file: str) -> bool:
@@ -118,17 +118,19 @@ def _lines(document: Document, environment: Mapping[str, str]) -> Iterator[_Line
             at = begin + len(string) - len(string.lstrip())
             if binding.key.startswith("["):
                 document.refuse(
-                    at, "this begins a section, which .env files do not have", "name its format (format=ini)"
+                    at,
+                    "unexpected [section] header in a .env file",
+                    "if this is an INI file, specify the format (format=ini)",
                 )
             _refuse(document, at)
         if (binding.value or "").count("${") > _MOST_VARIABLES:
-            document.refuse(begin, f"this value has more than {_MOST_VARIABLES} ${{…}}")
+            document.refuse(begin, f"too many ${{…}} variables in one value (the limit is {_MOST_VARIABLES})")
         atoms = list(parse_variables(binding.value or ""))
         asked = [atom for atom in atoms if isinstance(atom, Variable)]
         if asked:
             replaced += sum(len(known.get(atom.name) or "") for atom in asked)
             if replaced > _MOST_REPLACED:
-                document.refuse(begin, f"${{…}} makes more than {_MOST_REPLACED:,} characters of this file")
+                document.refuse(begin, f"expanding ${{…}} produces more than {_MOST_REPLACED:,} characters")
         value = "".join(atom.resolve(known) for atom in atoms)
         if _is_in_backticks(document.text, begin, string):
             value = value.translate(_GIVEN_BACK)
@@ -177,7 +179,7 @@ def assignments(document: Document) -> Iterator[str]:
 def _refuse(document: Document, at: int) -> NoReturn:
     hints = {_COLON: _NO_COLON, _COMMAND: _SCRIPT}
     hint = next((hint for sign, hint in hints.items() if sign.match(document.text, at)), _HINT)
-    document.misread(document.line(at), "this is not an assignment", hint)
+    document.misread(document.line(at), "expected NAME=VALUE", hint)
 
 
 def _declares(name: str, line: str) -> bool:
@@ -190,7 +192,7 @@ def _origin(outer: Sequence[str], environment: Mapping[str, str]) -> ValueOrigin
     if not outer:
         return None
     return ValueOrigin(
-        f"made of {variables(outer)}, which this file does not set", any(name in environment for name in outer)
+        f"built from {variables(outer)}, which this file does not set", any(name in environment for name in outer)
     )
 
 
@@ -258,7 +260,7 @@ def _found(document: Document, lines: list[_Line]) -> Found:
     )
     remarks = [*_remarks(document.text, lines)]
     if document.is_marked and not document.text[: last.span[0] if last.span else 0].count("\n"):
-        remarks.append("Node reads the byte-order mark of the file as a part of its name")
+        remarks.append("Node reads the file's byte-order mark as part of this name")
     others = tuple(line.value for line in lines if line.value != last.value)
     found = Found(last.variable, last.value, last.line, places, tuple(remarks), origin=last.origin, others=others)
     return found._replace(other_places=other_places)
@@ -283,7 +285,7 @@ def _written(value: str) -> str:
     escaped = value.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n").replace("\r", "\\r")
     written = f'"{escaped}"'
     if _reads(written) != value:
-        raise cannot_hold("a .env file", "with ${…}")
+        raise cannot_hold("a .env file", "containing ${…}")
     return written
 
 
@@ -301,20 +303,23 @@ def _reads(written: str) -> str | None:
 def _remarks(text: str, lines: list[_Line]) -> Iterator[str]:
     last = lines[-1]
     alike = all(line.value == last.value for line in lines)
-    yield from repeated((line.line for line in lines), "the last one counts", alike=alike)
+    yield from repeated((line.line for line in lines), "the last one is used", alike=alike)
     if last.unresolved:
-        yield f"nothing sets {variables(last.unresolved)}, so that part is empty"
+        yield f"{variables(last.unresolved)} is not set and expands to an empty string"
     if last.inner:
-        yield f"it contains {variables(last.inner)} of this file: its value changes with that one"
+        yield f"the value contains {variables(last.inner)} from this file and changes with it"
     if last.span is not None:
         begin, end = last.span
         if text[begin : begin + 1] == "`" and _LINE_BREAK.search(text, begin, end):
-            yield "python-dotenv and docker compose do not read it: ` is a quote for Node, Bun and npm's dotenv only"
+            yield (
+                "only Node, Bun and npm's dotenv accept backtick quotes; python-dotenv and docker compose cannot "
+                "read this value"
+            )
             return
         yield from _dialects(text[begin:end])
         yield from _white_space(text, begin, end)
         if begin == end and text.startswith("#", end):
-            yield "docker compose reads the comment after it as its value"
+            yield "docker compose reads the trailing comment as the value"
 
 
 def _white_space(text: str, begin: int, end: int) -> Iterator[str]:
@@ -325,32 +330,34 @@ def _white_space(text: str, begin: int, end: int) -> Iterator[str]:
     written = text[begin:end]
     outside = before + after + ("" if written[:1] in ("'", '"') else written)
     if _TAB_COMMENT.match(text, end) and written[:1] not in ("'", '"'):
-        yield "docker compose begins a comment only after a space, and reads the one after it as part of the value"
+        yield "docker compose reads the trailing comment as part of the value, because no space precedes the #"
     if "export\t" in before:
-        yield "Node sees no variable after export and a tab"
+        yield "Node ignores a variable if a tab follows `export`"
     if _ODD_SPACE.search(outside):
-        yield "Node, Bun and docker compose read white space other than spaces and tabs differently, or see no variable"
+        yield "the line has unusual whitespace, which Node, Bun and docker compose may read differently or skip"
     if "\r" in written or "\r" in outside:
-        yield "Node, Bun and docker compose read its carriage return differently"
+        yield "Node, Bun and docker compose handle the carriage return in this value differently"
 
 
 def _dialects(written: str) -> Iterator[str]:
     """Remarks on parts of this written value that other tools read differently."""
     mark = written[:1] if written[:1] in ("'", '"') else ""
     if "${" in written:
-        yield "Node does not replace ${…}" + (", nor does docker compose within single quotes" if mark == "'" else "")
+        yield "Node does not expand ${…}" + (
+            ", and docker compose does not expand it in single quotes" if mark == "'" else ""
+        )
         if mark != "'" and "${" in _COMMON.sub("", written):
-            yield "docker compose reads forms other than ${NAME} and ${NAME:-default} differently, or refuses them"
+            yield "docker compose expands forms other than ${NAME} and ${NAME:-default} differently, or rejects them"
     if "$" in written and mark == "'":
-        yield "Bun replaces $NAME and ${NAME} within single quotes too"
+        yield "Bun expands $NAME and ${NAME} even in single quotes"
     if re.search(r"\$(?!\{)", written) and mark != "'":
-        yield "Bun and docker compose also replace $NAME without braces"
+        yield "Bun and docker compose also expand $NAME without braces"
     if not mark and "#" in written:
-        yield "Node and Bun end the value at its #"
+        yield "Node and Bun treat the # in this value as the start of a comment"
     if not mark and written[:1] == "`":
-        yield "Node and Bun read ` as a quote"
+        yield "Node and Bun treat the backtick as a quote"
     if _has_disputed_backslash(written, mark):
-        yield "Node, Bun and docker compose read its backslashes differently"
+        yield "Node, Bun and docker compose handle the backslashes in this value differently"
 
 
 def _has_disputed_backslash(written: str, mark: str) -> bool:

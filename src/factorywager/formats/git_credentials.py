@@ -16,7 +16,7 @@ from .names import may_be_secret
 name = "git-credentials"
 
 _LINE: Final = re.compile(r"[^\n]+")
-_IGNORED: Final = "git ignores this line: remove it, and revoke what it may hold"
+_IGNORED: Final = "remove this line, which git ignores, and revoke any credentials in it"
 # git's credential_from_url: the user ends at the first :, the password at the first @, and neither goes past / ? #
 _URL: Final = re.compile(r"(?P<scheme>[^:/\s]+)://(?P<user>[^/?#:@]*):(?P<password>[^/?#@]*)@(?P<place>.*)")
 
@@ -62,7 +62,7 @@ def _found(document: Document, lines: list[_Line]) -> Found:
     first = lines[0]
     places = tuple(document.place(line.begin, line.end, _write) for line in lines if line.password == first.password)
     remarks = repeated(
-        (document.line(line.begin) for line in lines), "the first one counts", alike=len(places) == len(lines)
+        (document.line(line.begin) for line in lines), "the first one is used", alike=len(places) == len(lines)
     )
     others = tuple(line.password for line in lines if line.password != first.password)
     return Found(first.key, first.password, document.line(first.begin), places, remarks, secret=True, others=others)
@@ -83,15 +83,15 @@ def _lines(document: Document) -> Iterator[_Line]:
             continue
         url = _URL.fullmatch(line[0])
         if url is None:
-            document.refuse(line.start(), "this is not a URL with a user and a password", _IGNORED)
+            document.refuse(line.start(), "expected a URL with a user name and password", _IGNORED)
         if line[0] != line[0].rstrip():
             how = "with: sed -i 's/[[:space:]]*$//' FILE" if sys.platform == "linux" else "in an editor"
-            hint = f"remove it, for instance {how}"
-            document.refuse(line.start(), "git reads the white space at its end as part of the host", hint)
+            hint = f"remove the trailing whitespace, for example {how}"
+            document.refuse(line.start(), "trailing whitespace, which git reads as part of the host name", hint)
         try:
             user, password, place = (unquote_to_bytes(url[part]).decode() for part in ("user", "password", "place"))
         except UnicodeDecodeError:
-            document.refuse(line.start(), "this is not UTF-8 text")
+            document.refuse(line.start(), "invalid UTF-8")
         begin, end = (line.start() + at for at in url.span("password"))
         if user and (password in _FILLERS or may_be_secret(user)):
             first, last = (line.start() + at for at in url.span("user"))

@@ -34,11 +34,11 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
 
 def _remarks(raw: bytes, found: Found) -> Iterator[str]:
     if _DISPUTED.search(found.value):
-        yield "git, MySQL and PHP read quotes, backslashes, # and ; in a value differently"
+        yield "git, MySQL and PHP handle quotes, backslashes, # and ; in a value differently"
     if "\n" in found.value:
-        yield "git and MySQL read each of its lines as an option of its own"
+        yield "git and MySQL read each line of this value as a separate option"
     for place in found.places:
         lines = raw[raw.rfind(b"\n", 0, place.begin) + 1 : place.end] + raw[place.end :].partition(b"\n")[0]
         if _ODD_SPACE.search(lines.decode().strip("\t\r\n")):
-            yield "git reads its white space other than spaces differently"
+            yield "git handles whitespace other than spaces in this value differently"
             return

@@ -78,9 +78,9 @@ def _text(document: Document, leaf: _Leaf) -> str:
 def _remarks(document: Document, every: list[_Leaf]) -> Iterator[str]:
     last = every[-1]
     texts = {document.text[leaf.begin : leaf.end] for leaf in every}
-    yield from repeated((document.line(leaf.begin) for leaf in every), "the last one counts", alike=len(texts) == 1)
+    yield from repeated((document.line(leaf.begin) for leaf in every), "the last one is used", alike=len(texts) == 1)
     if document.text[last.begin] != '"':
-        yield "it is a number: another value is written as text"
+        yield "the value is a number, but a replacement will be written as a string"
 
 
 def _write(text: str) -> bytes:

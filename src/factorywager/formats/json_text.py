@@ -17,20 +17,20 @@ _COMMENT: Final = re.compile(r'"(?:[^"\\]|\\.)*+"|//[^\r\n]*+|/\*.*?\*/', re.DOT
 _LAST_COMMA: Final = re.compile(r'"(?:[^"\\]|\\.)*+"|,(?=\s*+[}\]])', re.DOTALL)
 _NO_BREAK: Final = re.compile(r"[^\r\n]")
 
-_HINT: Final = "correct that line"
+_HINT: Final = "fix the line and try again"
 # The messages of `json`, each with words and a hint that help a file's author.
 _CAUSES: Final = {
-    "Expecting ',' delimiter": ("a comma is missing before this, or a quote is not closed", _HINT),
-    "Expecting ':' delimiter": ("a colon is missing after a name", _HINT),
-    "Expecting property name enclosed in double quotes": ("a name is not in double quotes", _HINT),
-    "Illegal trailing comma before end of object": ("there is one comma too many", _HINT),
-    "Illegal trailing comma before end of array": ("there is one comma too many", _HINT),
-    "Expecting value": ("a value is missing here, or a text is not in double quotes", _HINT),
-    "Unterminated string starting at": ("a quote is not closed", _HINT),
-    "Invalid control character at": ("a line break or a tab is within quotes", r"write \n or \t in its place"),
-    "Invalid \\escape": ("a backslash is not doubled", _HINT),
-    "Invalid \\uXXXX escape": ("a backslash is not doubled", _HINT),
-    "Extra data": ("several documents are in one file", "make a list of them, with: jq --slurp ."),
+    "Expecting ',' delimiter": ("missing comma or unclosed quote", _HINT),
+    "Expecting ':' delimiter": ("missing colon after a key", _HINT),
+    "Expecting property name enclosed in double quotes": ("expected a key in double quotes", _HINT),
+    "Illegal trailing comma before end of object": ("trailing comma", _HINT),
+    "Illegal trailing comma before end of array": ("trailing comma", _HINT),
+    "Expecting value": ("missing value, or a string without double quotes", _HINT),
+    "Unterminated string starting at": ("unclosed quote", _HINT),
+    "Invalid control character at": ("newline or tab inside a string", r"escape it as \n or \t"),
+    "Invalid \\escape": ("unescaped backslash", _HINT),
+    "Invalid \\uXXXX escape": ("unescaped backslash", _HINT),
+    "Extra data": ("more than one document in the file", "combine them into an array with: jq --slurp ."),
 }
 
 
@@ -54,10 +54,10 @@ def parsed(document: Document) -> tuple[Any, str]:
     except json.JSONDecodeError as error:
         cause, hint = _CAUSES.get(error.msg.removesuffix(": "), ("", _HINT))
         if not text[error.pos :].strip():
-            cause, hint = "the file ends before its last bracket", "add what is missing at its end"
-        document.misread(document.line(error.pos), "this is not JSON" + (f": {cause}" if cause else ""), hint)
+            cause, hint = "unexpected end of file", "add the missing closing brackets"
+        document.misread(document.line(error.pos), "invalid JSON" + (f": {cause}" if cause else ""), hint)
     except RecursionError:
-        raise CorruptError(f"{document.file}: it is nested too deeply") from None
+        raise CorruptError(f"{document.file}: values are nested too deeply") from None
 
 
 def without_comments(text: str) -> str:

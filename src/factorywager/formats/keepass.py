@@ -26,8 +26,8 @@ _LEAST_MEMORY: Final = 8 << 10  # bytes; the least that Argon2 uses (RFC 9106: 8
 _MOST_ROUNDS: Final = 50_000_000  # of AES; a second is some millions
 _SIGNATURE: Final = b"\x03\xd9\xa2\x9a\x67\xfb\x4b\xb5"  # 0x9AA2D903 0xB54BFB67, little-endian (KDBX's specification)
 
-_RECYCLED: Final = ValueOrigin("it is in the recycle bin", outside=True)
-_OLD: Final = ValueOrigin("a former value", outside=True)
+_RECYCLED: Final = ValueOrigin("in the recycle bin", outside=True)
+_OLD: Final = ValueOrigin("a previous version", outside=True)
 _FORMER: Final = "former"
 
 _SECRETS: Final = ("Password", "otp")
@@ -51,8 +51,8 @@ def is_database(raw: bytes) -> bool:
 def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
     """Raise an `AuthenticationError`: a database needs its password; see `unlock`."""
     if not is_database(raw):
-        raise CorruptError(f"{file}: this is not a KeePass database")
-    raise AuthenticationError(f"{file}: a KeePass database needs its password")
+        raise CorruptError(f"{file}: not a KeePass database")
+    raise AuthenticationError(f"{file}: a password is required to open this KeePass database")
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
@@ -84,7 +84,7 @@ def unlock(
         UnavailableError: pykeepass is not installed.
     """
     if not is_database(raw):
-        raise CorruptError(f"{file}: this is not a KeePass database")
+        raise CorruptError(f"{file}: not a KeePass database")
     pykeepass = needed("pykeepass", "pykeepass", "keepass")
     from pykeepass.exceptions import CredentialsError
 
@@ -95,16 +95,18 @@ def unlock(
         with _listening() as errors:
             database = pykeepass.PyKeePass(BytesIO(raw), password=password, keyfile=key)
         if errors:
-            raise CorruptError(f"{file}: a protected value of this KeePass database is damaged")
+            raise CorruptError(f"{file}: a protected value in this KeePass database is corrupt")
         return concealed(list(_founds(database)))
     except CredentialsError:
-        raise AuthenticationError(f"{file}: wrong password", hint="the database may also need a key file") from None
+        raise AuthenticationError(
+            f"{file}: wrong password", hint="check the password; databases that also need a key file are not supported"
+        ) from None
     except (CorruptError, TooLongError):
         raise
     except MemoryError:
-        raise TooLongError(f"{file}: opening this KeePass database takes more memory than is reasonable") from None
+        raise TooLongError(f"{file}: opening this KeePass database requires too much memory") from None
     except Exception:  # noqa: BLE001 - pykeepass, construct and lxml raise classes of their own, and bare Exception
-        raise CorruptError(f"{file}: this KeePass database is damaged") from None
+        raise CorruptError(f"{file}: this KeePass database is corrupt") from None
 
 
 @contextmanager
@@ -150,7 +152,9 @@ def _check_work(database: Any, file: str) -> int:
         passes, memory, rounds = 1, 0, header.transform_rounds.data
     filled = passes * max(memory, _LEAST_MEMORY)
     if memory > _MOST_MEMORY or filled > _MOST_FILLED or rounds > _MOST_ROUNDS:
-        raise TooLongError(f"{file}: opening it would take more work than is reasonable")
+        raise TooLongError(
+            f"{file}: the key derivation settings of this KeePass database require too much time or memory"
+        )
     return memory
 
 

@@ -70,10 +70,10 @@ def _owner(key: str) -> Owner:
 def _password(value: str, file: str) -> str:
     text = of_base64(value)
     if text is None:
-        raise CorruptError(f"{file}: a password in it is not base64", hint=_ASK)
+        raise CorruptError(f"{file}: a password is not valid base64", hint=_ASK)
     if text.startswith(_ENCRYPTED):
-        raise CorruptError(f"{file}: its passwords are encrypted, and python-keyring has the key", hint=_ASK)
+        raise CorruptError(f"{file}: the passwords are encrypted, and only python-keyring can decrypt them", hint=_ASK)
     return text
 
 
-_ASK: Final = "ask it for each: keyring get SERVICE USER | factorywager set --service SERVICE USER"
+_ASK: Final = "copy each password with: keyring get SERVICE USER | fw set --service SERVICE USER"

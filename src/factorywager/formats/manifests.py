@@ -18,9 +18,9 @@ from typing import Final
 from .found import Found, Slot, ValueOrigin
 
 _OBJECT: Final = re.compile(r"(\[[0-9]+\]\.)?(items\[[0-9]+\]\.)?")  # of a file with several documents, of a List
-_WHICH: Final = ValueOrigin("it names the kind of this object", outside=True)
-_NO_TEXT: Final = ValueOrigin("it is base64 of what is no text, and text cannot take its place", outside=False)
-_JSON_ONLY: Final = ValueOrigin("Kubernetes refuses anything but JSON in a Secret of this type", outside=False)
+_WHICH: Final = ValueOrigin("identifies the kind of Kubernetes object", outside=True)
+_NO_TEXT: Final = ValueOrigin("binary data in base64, which cannot be replaced with text", outside=False)
+_JSON_ONLY: Final = ValueOrigin("Kubernetes accepts only JSON in this type of Secret", outside=False)
 _SEALED: Final = ValueOrigin("encrypted by Sealed Secrets", outside=True)
 _JSON_TYPES: Final = ("kubernetes.io/dockerconfigjson", "kubernetes.io/dockercfg")
 # kinds that only refer to a secret, in members that sound like the secret's own
@@ -29,7 +29,7 @@ _OF_REFERENCES: Final = (
     *("SecretProviderClass", "VaultStaticSecret", "VaultDynamicSecret", "VaultAuth"),
     *("OnePasswordItem", "InfisicalSecret", "DopplerSecret"),
 )
-_REMARK: Final = "the file has it as base64"
+_REMARK: Final = "decoded from base64"
 # A member in base64, and one that is beside it then: `aws secretsmanager get-secret-value`, `gcloud secrets versions
 # access --format=json`, whose alphabet is that of URLs, and `oci secrets secret-bundle get`.
 _OF_CLOUDS: Final = (

@@ -59,7 +59,7 @@ def _found(raw: bytes, options: list[_Option]) -> Found:
     same = [option for option in options if option.value == last.value]
     places = tuple(Slot(option.begin, option.end, _write) for option in same)
     lines = [raw.count(b"\n", 0, option.begin) + 1 for option in options]
-    remarks = repeated(lines, "the last one counts", alike=len(same) == len(options))
+    remarks = repeated(lines, "the last one is used", alike=len(same) == len(options))
     others = tuple(option.value for option in options if option.value != last.value)
     return Found(last.key, last.value, lines[-1], places, remarks, secret=_is_password(last.key) or None, others=others)
 
@@ -80,7 +80,7 @@ def _is_password(key: str) -> bool:
 
 def _options(document: Document, raw: bytes) -> Iterator[_Option]:
     if document.is_marked:
-        document.refuse(0, "MySQL refuses the byte-order mark", WITHOUT_MARK)
+        document.refuse(0, "the file starts with a byte-order mark, which MySQL rejects", WITHOUT_MARK)
     document.need_lines()
     group: str | None = None
     begin = 0
@@ -88,11 +88,11 @@ def _options(document: Document, raw: bytes) -> Iterator[_Option]:
         content = line.strip(_SPACE)
         if content and content[0] not in "#;!":
             if len(line) > _LONGEST:
-                document.refuse_line(number, f"MySQL reads a line of more than {_LONGEST:,} bytes as two")
+                document.refuse_line(number, f"line is too long: MySQL splits lines after {_LONGEST:,} bytes")
             if content[0] == "[":
                 group = _text(document, number, content[1:].partition("]")[0].rstrip(_SPACE))
             elif group is None:
-                document.refuse_line(number, "this is before the first [group]")
+                document.refuse_line(number, "expected a [group] header before this line")
             else:
                 yield from _option(document, number, group, line, begin)
         begin += len(line) + 1
@@ -106,7 +106,7 @@ def _option(document: Document, number: int, group: str, line: str, begin: int) 
     option = option.strip(_SPACE)
     if not equals:
         if any(space in option for space in _SPACE):
-            document.refuse_line(number, "there is no = between the option and its value")
+            document.refuse_line(number, "missing = between the option and its value")
         return
     at = begin + commented[0].index("=") + 1 + len(value) - len(value.lstrip(_SPACE))
     value = value.strip(_SPACE)
@@ -121,7 +121,7 @@ def _text(document: Document, number: int, text: str) -> str:
     try:
         return text.encode("latin-1").decode()
     except UnicodeDecodeError:
-        document.refuse_line(number, "MySQL drops a part of the letter at the end", "put the value into quotes")
+        document.refuse_line(number, "MySQL would truncate the last character of this value", "put the value in quotes")
 
 
 def _write(text: str) -> bytes:

@@ -13,7 +13,7 @@ from typing import Final
 from ..detection.tokens import expression_of, marked
 from .found import Found
 
-HIDDEN: Final = "its name contains what looks like a secret: it is not shown here, and it stays in the file"
+HIDDEN: Final = "part of this name looks like a secret; that part is hidden here and stays in the file"
 
 _PART: Final = re.compile(r'"(?:[^"\\]|\\.)*"|[^.\[\]"]+')
 _ACCOUNT: Final = re.compile(r"(?<=//)[^\s/?#:@\"]*:[^\s/?#@\"]+(?=@)")  # of a URL, with or without a scheme

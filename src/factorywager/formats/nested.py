@@ -43,7 +43,7 @@ def flattened(root: Any, document: Document) -> dict[str, str]:
         path, node = open_.pop()
         if isinstance(node, (dict, list)):
             if len(path) >= DEEPEST:
-                raise CorruptError(f"{document.file}: it is nested too deeply")
+                raise CorruptError(f"{document.file}: values are nested too deeply")
             children: list[tuple[Any, Any]] = list(node.items() if isinstance(node, dict) else enumerate(node))
             open_ += [((*path, name), child) for name, child in reversed(children)]
         elif isinstance(node, (str, int, float)) and not isinstance(node, bool):
@@ -51,7 +51,7 @@ def flattened(root: Any, document: Document) -> dict[str, str]:
             bounded(path, len(values), document)
             if has_surrogate(text):
                 raise CorruptError(
-                    f"{document.file}: {shown_alone(joined(path))} is not text: half of a surrogate pair"
+                    f"{document.file}: {shown_alone(joined(path))} is not valid Unicode (unpaired surrogate)"
                 )
             pair = assignment(path, text)
             values[joined(path)] = text if pair is None else pair[1]

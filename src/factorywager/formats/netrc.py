@@ -69,7 +69,7 @@ def _found(document: Document, key: str, tokens: list[_Token]) -> Found:
     last = tokens[-1]
     same = [token for token in tokens if token.text == last.text]
     lines = (document.line(token.begin) for token in tokens)
-    remarks = repeated(lines, "Python uses the last one, curl the first", alike=len(same) == len(tokens))
+    remarks = repeated(lines, "Python uses the last one and curl the first", alike=len(same) == len(tokens))
     places = tuple(document.place(token.begin, token.end, _write) for token in same)
     everything = (*remarks, *_dialects(document, last))
     others, is_password = tuple(token.text for token in tokens if token.text != last.text), key.endswith("password")
@@ -80,20 +80,20 @@ def _dialects(document: Document, token: _Token) -> Iterator[str]:
     """Remarks on a token that is written like this, if curl reads it differently."""
     written, before = document.text[token.begin : token.end], document.text[: token.begin]
     if written.startswith("#"):
-        yield "curl begins a comment at its #"
+        yield "curl treats the leading # as the start of a comment"
     if "\n" in before[len(before.rstrip(" \t\r\n")) :]:
-        yield "curl may not read a value that is on another line than its keyword"
+        yield "curl may ignore a value that is not on the same line as its keyword"
     if document.is_marked:
-        yield "Python refuses the file's byte-order mark, and curl sees no entry behind it"
+        yield "the file starts with a byte-order mark, so Python rejects it and curl skips the first entry"
     quoted = written.startswith('"')
     if ("\\" in written and not quoted) or _OTHER_ESCAPE.search(written):
-        yield "curl reads its backslashes differently"
+        yield "curl handles the backslashes in this value differently"
     if _CURL_SPACE.search(written) and not quoted:
-        yield "curl ends it at the form feed or vertical tab in it"
+        yield "curl truncates this value at its form feed or vertical tab"
     if quoted and ("\n" in written or "\r" in written):
-        yield "curl does not read a value of several lines"
+        yield "curl cannot read multiline values"
     if _LONE_RETURN.search(document.text):
-        yield "curl does not read a carriage return alone as the end of a line"
+        yield "curl does not treat a lone carriage return as a line ending"
 
 
 def _values(document: Document) -> dict[str, str]:
@@ -146,7 +146,7 @@ def _entries(document: Document) -> Iterator[_Entry]:
             entry.fields[_FIELDS[token.text]] = tokens.after(token)
         else:
             document.refuse(
-                token.begin, "this is not a keyword of netrc files", "a quote may be unclosed, or a space not quoted"
+                token.begin, "unknown netrc keyword", "check for an unclosed quote, or a value with an unquoted space"
             )
     if entry is not None:
         yield entry
@@ -165,7 +165,7 @@ class _Tokens:
         if found is None:
             begin = self._at + len(text[self._at :]) - len(text[self._at :].lstrip(" \t\r\n"))
             if begin < len(text):
-                self._document.refuse(begin, "a quote is not closed")
+                self._document.refuse(begin, "unclosed quote")
             return None
         group = "bare" if found["quoted"] is None else "quoted"
         self._at = found.end()
@@ -180,7 +180,7 @@ class _Tokens:
         """
         token = self.next()
         if token is None:
-            self._document.refuse(keyword.begin, f"nothing follows {keyword.text}")
+            self._document.refuse(keyword.begin, f"expected a value after {keyword.text}")
         return token
 
     def skip_line(self, token: _Token) -> None:
@@ -191,7 +191,7 @@ class _Tokens:
         """A macro ends at an empty line."""
         end = re.compile(r"\n\r?\n").search(self._document.text, token.end)
         if end is None:
-            self._document.refuse(token.begin, "no empty line ends this macro")
+            self._document.refuse(token.begin, "expected an empty line after this macro")
         self._at = end.end()
 
 
@@ -200,6 +200,6 @@ def _write(text: str) -> bytes:
     if _SAFE.fullmatch(text):
         return text.encode()
     if "\n" in text or "\r" in text:
-        raise cannot_hold("a netrc file", "with a line break")
+        raise cannot_hold("a netrc file", "containing a newline")
     escaped = text.replace("\\", "\\\\").replace('"', '\\"')
     return f'"{escaped}"'.encode()

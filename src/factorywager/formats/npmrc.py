@@ -76,15 +76,15 @@ def _found(document: Document, key: str, lines: list[_Line], environment: Mappin
     last = lines[-1]
     value = _replaced(last.raw, environment)
     alike = all(line.raw == last.raw for line in lines)
-    remarks = [*repeated((document.line(line.begin) for line in lines), "the last one counts", alike=alike)]
+    remarks = [*repeated((document.line(line.begin) for line in lines), "the last one is used", alike=alike)]
     asked = [variable[2] for variable in _VARIABLE.finditer(last.raw) if len(variable[1]) % 2 == 0]
     for known, names in (
         ("from the environment", [name for name in asked if name in environment]),
-        ("that is not set in the environment", [name for name in asked if name not in environment]),
+        ("but that is not set in the environment", [name for name in asked if name not in environment]),
     ):
         if names:
-            remarks.append(f"it contains {variables(names)} {known}")
-    origin = ValueOrigin(f"made of {variables(asked)} of the environment", outside=True) if asked else None
+            remarks.append(f"the value contains {variables(names)} {known}")
+    origin = ValueOrigin(f"built from {variables(asked)} in the environment", outside=True) if asked else None
     places = tuple(
         document.place(line.begin, line.end, _writer(line.tail, environment)) for line in lines if line.raw == last.raw
     )
@@ -112,7 +112,7 @@ def _lines(document: Document, environment: Mapping[str, str]) -> Iterator[_Line
             continue
         pair = _PAIR.fullmatch(line[0])
         if pair is None:
-            document.refuse(line.start(), "this is not an option")
+            document.refuse(line.start(), "expected name=value")
         option = _unsafe(pair[1])
         if option is None or pair[2] is None:
             continue  # a bare name is `true`, which is not text
@@ -126,7 +126,7 @@ def _lines(document: Document, environment: Mapping[str, str]) -> Iterator[_Line
             continue
         bounded(path, count, document)
         if has_surrogate(value):
-            document.refuse(line.start(), "this value is not text: half of a surrogate pair")
+            document.refuse(line.start(), "the value is not valid Unicode (unpaired surrogate)")
         count += 1
         begin = line.start() + pair.start(3) + len(pair[3]) - len(pair[3].lstrip(_SPACE))
         end = begin + _written_length(pair[3].strip(_SPACE))
@@ -185,7 +185,7 @@ def _writer(tail: str, environment: Mapping[str, str]) -> Callable[[str], bytes]
         for candidate in _candidates(text):
             if "\n" not in candidate and "\r" not in candidate and _reads(candidate + tail, environment) == text:
                 return candidate.encode()
-        raise cannot_hold("an .npmrc file", "with spaces around it, or that npm reads as true, false or null,")
+        raise cannot_hold("an .npmrc file", "with surrounding spaces (or true, false or null)")
 
     return write
 

@@ -22,7 +22,7 @@ _LARGEST: Final = 64 << 20  # bytes of export.data, because an archive may expan
 _ACTIVE: Final = "active"
 _ARCHIVED: Final = "archived"
 _FORMER: Final = "former"
-_OLD: Final = ValueOrigin("a former password", outside=True)
+_OLD: Final = ValueOrigin("a previous password", outside=True)
 
 
 def recognizes(file: str) -> bool:
@@ -45,9 +45,9 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
     try:
         root = json.loads(document.text, parse_int=str)
     except json.JSONDecodeError:
-        raise CorruptError(f"{file}: its export.data is not JSON") from None
+        raise CorruptError(f"{file}: export.data in this archive is not valid JSON") from None
     except RecursionError:
-        raise CorruptError(f"{file}: it is nested too deeply") from None
+        raise CorruptError(f"{file}: values are nested too deeply") from None
     items: dict[str, list[Any]] = {_ACTIVE: []}
     for account in a_list(root, "accounts"):
         for vault in a_list(account, "vaults"):
@@ -57,13 +57,15 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
     keys: set[str] = set()
     for state, every in items.items():
         within = () if state == _ACTIVE else (state,)
-        origin = None if state in (_ACTIVE, _ARCHIVED) else ValueOrigin(f"its item is {state}", outside=True)
+        origin = None if state in (_ACTIVE, _ARCHIVED) else ValueOrigin(f"the item is {state}", outside=True)
         for title, item in zip(named(a_text(a_dict(item, "overview"), "title") for item in every), every, strict=True):
             for path, value, secret in _fields(a_dict(item, "details")):
                 whole: Path = (*within, *title, *path)
                 bounded(whole, len(founds), document)
                 if has_surrogate(value):
-                    raise CorruptError(f"{file}: {shown_alone(joined(whole))} is not text: half of a surrogate pair")
+                    raise CorruptError(
+                        f"{file}: {shown_alone(joined(whole))} is not valid Unicode (unpaired surrogate)"
+                    )
                 key = joined(whole)
                 while key in keys:  # two fields with one name
                     key += "'"
@@ -97,9 +99,9 @@ def _export(raw: bytes, file: str) -> bytes:
         NotImplementedError,
     ):
         # ZipFile documents the first only, but damaged archives raise all of them (tests/formats/test_keepers.py)
-        raise CorruptError(f"{file}: this is not a 1Password export") from None
+        raise CorruptError(f"{file}: not a 1Password export") from None
     if len(export) > _LARGEST:
-        raise TooLongError(f"{file}: its export.data has more than {_LARGEST:,} bytes")
+        raise TooLongError(f"{file}: export.data in this archive is larger than {_LARGEST:,} bytes")
     return export
 
 

@@ -49,7 +49,7 @@ def _found(document: Document, settings: list[_Setting]) -> Found:
     same = [one for one in settings if one.value == first.value]
     places = tuple(document.place(one.begin, one.begin + len(one.value), _write) for one in same)
     numbers = (document.line(one.begin) for one in settings)
-    remarks = repeated(numbers, "the first one counts", alike=len(same) == len(settings))
+    remarks = repeated(numbers, "the first one is used", alike=len(same) == len(settings))
     is_secret = first.key.endswith(tuple(f".{one}" for one in _SECRETS)) or None
     others = tuple(one.value for one in settings if one.value != first.value)
     return Found(first.key, first.value, document.line(first.begin), places, remarks, secret=is_secret, others=others)
@@ -57,7 +57,7 @@ def _found(document: Document, settings: list[_Setting]) -> Found:
 
 def _settings(document: Document) -> Iterator[_Setting]:
     if document.is_marked:
-        document.refuse(0, "libpq refuses the byte-order mark", WITHOUT_MARK)
+        document.refuse(0, "the file starts with a byte-order mark, which libpq rejects", WITHOUT_MARK)
     document.need_lines()
     service: str | None = None
     seen: set[str] = set()
@@ -68,12 +68,16 @@ def _settings(document: Document) -> Iterator[_Setting]:
         if text.startswith("["):
             service = text[1:].partition("]")[0]
             if service in seen:
-                document.refuse(line.start(), "the file has this service twice, and libpq reads the first one only")
+                document.refuse(line.start(), "duplicate service (libpq reads only the first one)")
             seen.add(service)
             continue
         setting, equals, value = text.partition("=")
         if service is None or not equals or setting != setting.strip(_SPACE):
-            document.refuse(line.start(), "this is not name=value within a [service]", "libpq takes no space before =")
+            document.refuse(
+                line.start(),
+                "expected name=value inside a [service] section",
+                "fix the line; libpq does not allow a space before =",
+            )
         begin = line.start() + line[0].index(text) + len(setting) + 1
         yield _Setting(joined((service, setting)), value, begin)
 
@@ -81,5 +85,5 @@ def _settings(document: Document) -> Iterator[_Setting]:
 def _write(text: str) -> bytes:
     """Write a value; raise an `ArgumentValueError` for a line break, or white space at its end."""
     if "\n" in text or text != text.rstrip(_SPACE):
-        raise cannot_hold("pg_service.conf", "with a line break, or white space at its end,")
+        raise cannot_hold("pg_service.conf", "with a newline or trailing whitespace")
     return text.encode()

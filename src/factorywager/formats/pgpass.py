@@ -15,7 +15,7 @@ _LINE: Final = re.compile(r"[^\n]+")
 _FIELD: Final = r"(?:\\.|[^\\:])*"
 _ACCOUNT: Final = re.compile(rf"(?P<account>{_FIELD}:{_FIELD}:{_FIELD}:{_FIELD}):(?P<password>(?:\\.|[^\\:]|\\\Z)*)")
 _ESCAPE: Final = re.compile(r"\\(.)")
-_FIRST: Final = "the first one counts"
+_FIRST: Final = "the first one is used"
 
 
 def recognizes(file: str) -> bool:
@@ -58,7 +58,9 @@ def _found(document: Document, lines: list[_Line]) -> Found:
 
 def _lines(document: Document) -> Iterator[_Line]:
     if document.is_marked:
-        document.refuse(0, "libpq reads the byte-order mark as part of the first host", WITHOUT_MARK)
+        document.refuse(
+            0, "the file starts with a byte-order mark, which libpq reads as part of the first host name", WITHOUT_MARK
+        )
     document.need_lines()
     for line in _LINE.finditer(document.text):
         text = line[0].rstrip("\r")  # as libpq does
@@ -66,8 +68,8 @@ def _lines(document: Document) -> Iterator[_Line]:
             continue
         fields = _ACCOUNT.fullmatch(text)
         if fields is None:
-            hint = "a colon or a backslash within a field needs a backslash before it"
-            document.refuse(line.start(), "this is not host:port:database:user:password", hint)
+            hint = "escape each colon or backslash inside a field with a backslash"
+            document.refuse(line.start(), "expected host:port:database:user:password", hint)
         begin, end = (line.start() + at for at in fields.span("password"))
         yield _Line(fields["account"], _ESCAPE.sub(r"\1", fields["password"]), begin, end)
 
@@ -75,5 +77,5 @@ def _lines(document: Document) -> Iterator[_Line]:
 def _write(text: str) -> bytes:
     """Write a password; raise an `ArgumentValueError` for a line break."""
     if "\n" in text or text.endswith("\r"):
-        raise cannot_hold("a .pgpass file", "with a line break")
+        raise cannot_hold("a .pgpass file", "containing a newline")
     return re.sub(r"([\\:])", r"\\\1", text).encode()

@@ -82,7 +82,7 @@ class _Reader:
                 continue
             yield self._block(0)
             if self._number < len(self._lines) and not _MARK.match(self._text, self._lines[self._number][1]):
-                raise ValueError("a line stands outside of the document")
+                raise ValueError("unexpected line after the end of the document")
 
     def _next(self) -> tuple[int, int, int]:
         """The indentation of the next line, and the span of its text."""
@@ -126,7 +126,7 @@ class _Reader:
             for each in value if isinstance(value, list) else [value]:
                 merged = {**each, **merged} if isinstance(each, Mapping) else merged
         if self._next()[0] > indent:
-            raise ValueError("a line is indented differently")
+            raise ValueError("inconsistent indentation")
         return {**{name: value for name, value in merged.items() if name not in own}, **own}
 
     def _value(self, begin: int, end: int, indent: int) -> Any:
@@ -150,7 +150,7 @@ class _Reader:
             while self._next()[0] > -1 and self._next()[1] < after:
                 self._number += 1
         elif _BEGIN.match(self._text, begin, end) is None:
-            raise ValueError("this begins neither a text nor anything else that is read here")
+            raise ValueError("unsupported YAML syntax")
         else:
             text = self._text[begin:end]
             while self._next()[0] > indent:  # it goes on there
@@ -168,7 +168,7 @@ class _Reader:
         if mark not in ("[", "{"):
             text = _IN_FLOW.match(self._text, at)
             if text is None:
-                raise ValueError("a bracket is not closed")
+                raise ValueError("unclosed bracket")
             if mark == "*":
                 return self._anchored.get(text[0][1:].rstrip()), text.end()
             written = text[0].rstrip()
@@ -181,7 +181,7 @@ class _Reader:
             item, at = self._flow(at)
             at = self._after_space(at)
             if isinstance(item, dict | list) and (mark == "{" or self._text.startswith(":", at)):
-                raise ValueError("a key is not a text")  # a template's {{name}}
+                raise ValueError("keys must be strings")  # a template's {{name}}
             if self._text.startswith(":", at):
                 at = self._after_space(at + 1)
                 value = None
@@ -197,7 +197,7 @@ class _Reader:
             if self._text.startswith(",", at):
                 at = self._after_space(at + 1)
             elif not self._text.startswith(end, at):
-                raise ValueError("a comma is missing")
+                raise ValueError("missing comma")
         return (items if mark == "[" else pairs), at + 1
 
     def _after_space(self, at: int) -> int:

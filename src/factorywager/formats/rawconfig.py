@@ -62,15 +62,15 @@ def _values(document: Document) -> dict[str, str]:
         # text files are opened with universal newlines
         parser.read_string(document.text.replace("\r\n", "\n").replace("\r", "\n"))
     except configparser.DuplicateOptionError as error:
-        document.refuse_line(error.lineno or 1, "this section has this option twice")
+        document.refuse_line(error.lineno or 1, "duplicate option in this section")
     except configparser.DuplicateSectionError as error:
-        document.refuse_line(error.lineno or 1, "the file has this section twice")
+        document.refuse_line(error.lineno or 1, "duplicate section")
     except configparser.MissingSectionHeaderError as error:
-        document.refuse_line(error.lineno, "this is before the first [section]")
+        document.refuse_line(error.lineno, "expected a [section] header before this line")
     except configparser.ParsingError as error:
-        document.misread(error.errors[0][0] if error.errors else 1, "this is not an option")
+        document.misread(error.errors[0][0] if error.errors else 1, "expected name = value")
     except (configparser.Error, AttributeError):  # CPython 3.11 to 3.13 raise the latter
-        raise CorruptError(f"{document.file}: this is not an INI file") from None
+        raise CorruptError(f"{document.file}: not a valid INI file") from None
     return {
         joined((section, option)): value for section in parser.sections() for option, value in parser.items(section)
     }
@@ -141,5 +141,5 @@ def _written(text: str, indent: str) -> str:
     except (configparser.Error, AttributeError):
         same = False
     if not same:
-        raise cannot_hold("an INI file", "with spaces around a line, or with an empty or commented line")
+        raise cannot_hold("an INI file", "with blank lines, comment lines, or spaces around a line")
     return written

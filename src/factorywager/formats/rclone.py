@@ -57,8 +57,8 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
 
 def _check(raw: bytes, file: str) -> None:
     if _ENCRYPTED.encode() in raw:
-        hint = "let rclone decrypt it: rclone config show | factorywager migrate --format rclone -"
-        Document(raw, file).refuse(0, "this configuration is encrypted", hint)
+        hint = "decrypt it with rclone: rclone config show | fw migrate --format rclone -"
+        Document(raw, file).refuse(0, "cannot read an encrypted rclone configuration", hint)
 
 
 def _is_obscured(key: str, values: Mapping[str, str]) -> bool:

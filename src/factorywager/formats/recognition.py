@@ -21,34 +21,34 @@ from .nested import a_dict, a_text
 if TYPE_CHECKING:
     from .found import Format
 
-_ONE_BY_ONE: Final = "store its secrets one by one: factorywager set NAME"
-_HINT: Final = f"name it (format=NAME), one of: {', '.join(registry.NAMES)}; or {_ONE_BY_ONE}"
-_WHOLE_HINT: Final = f"store it whole: {redirect_input('fw set NAME')}"
+_ONE_BY_ONE: Final = "store each secret with `fw set NAME`"
+_HINT: Final = f"specify the format (format=NAME), or {_ONE_BY_ONE}. Formats: {', '.join(registry.NAMES)}"
+_WHOLE_HINT: Final = f"store the whole file as one secret: {redirect_input('fw set NAME')}"
 
 _WHOLE: Final = {
     re.compile(r"\s*-----BEGIN "): "a PEM file",
-    re.compile(r"PuTTY-User-Key-File-"): "a key of PuTTY",
+    re.compile(r"PuTTY-User-Key-File-"): "a PuTTY key",
     re.compile(
         r"(?s).*^<(key|secret|tls-crypt(?:-v2)?|tls-auth|pkcs12)>$.*^</\1>$", re.MULTILINE
-    ): "a profile of OpenVPN",
+    ): "an OpenVPN profile",
 }
 _COMMENTS: Final = re.compile(r"(?m)^[ \t]*#.*$")
 _ONE_VALUE: Final = re.compile(r"[^\s=:\[\]{}<>]{4,}=*")  # as in ~/.vault_pass
 _OTHERS: Final = {
     # java.util.Properties: `#` begins no comment within a line, and quotes are text
-    "properties": "such files are not read, because their escapes are Java's",
-    **dict.fromkeys(("tf", "tfvars", "hcl"), "files of Terraform and others in HCL are not read"),
-    **dict.fromkeys(("xml", "config", "plist"), "XML is not read"),
+    "properties": "Java .properties files are not supported",
+    **dict.fromkeys(("tf", "tfvars", "hcl"), "Terraform and other HCL files are not supported"),
+    **dict.fromkeys(("xml", "config", "plist"), "XML files are not supported"),
     **dict.fromkeys(
         (
             *("py", "js", "mjs", "cjs", "ts", "rb", "php", "pl", "lua", "go", "rs"),
             *("java", "kt", "kts", "gradle", "groovy", "cs"),
         ),
-        "this is a program, whose text is not read",
+        "source code files are not supported",
     ),
-    **dict.fromkeys(("fish", "ps1", "bat", "cmd", "mk"), "scripts of this kind are not read"),
+    **dict.fromkeys(("fish", "ps1", "bat", "cmd", "mk"), "this type of script is not supported"),
 }
-_INSTEAD: Final = f"{_ONE_BY_ONE}; `fw run -- COMMAND` then gives them to the program as variables"
+_INSTEAD: Final = f"{_ONE_BY_ONE}, then pass them to your app as variables with `fw run -- COMMAND`"
 # One of these is in the file of such a tool.
 _SPECIAL: Final = (b'"auths"', b'"credHelpers"', b'"encrypted"', b'"object"', b"Config")
 _ASSIGNMENT: Final = re.compile(r"[ \t]*(?:export[ \t]+)?(?P<name>[A-Za-z_][A-Za-z0-9_]*)(?P<space>[ \t]*)=")
@@ -86,22 +86,22 @@ def recognized(raw: bytes, file: str) -> Format:
         return registry.by_name("dotenv")  # an empty file has no values in any format
     document = Document(raw, file)
     if (whole := next((what for sign, what in _WHOLE.items() if sign.match(document.text)), None)) is not None:
-        raise ArgumentValueError(f"{file}: this is {whole}, which is one value without a name", hint=_WHOLE_HINT)
+        raise ArgumentValueError(f"{file}: expected named values, found {whole}", hint=_WHOLE_HINT)
     if (unread := _OTHERS.get(file.lower().rpartition(".")[2])) is not None:
         raise ArgumentValueError(f"{file}: {unread}", hint=_INSTEAD)
     if _ONE_VALUE.fullmatch(_COMMENTS.sub("", document.text).strip()):
-        raise ArgumentValueError(f"{file}: this is one value without a name", hint=_WHOLE_HINT)
+        raise ArgumentValueError(f"{file}: expected named values, found a single value", hint=_WHOLE_HINT)
     names = _likely(document)
     if len(names) == 1:
         return registry.by_name(names[0])
     if not names:
-        raise ArgumentValueError(f"{file}: neither its name nor its content shows its format", hint=_HINT)
+        raise ArgumentValueError(f"{file}: cannot detect the file format", hint=_HINT)
     read = [dict(_values(name, raw, file)) for name in names]
     which = " and ".join(names)
     raise ArgumentValueError(
-        f"{file}: it can be read as {which}"
+        f"{file}: ambiguous format: the file is valid as {which}"
         + ("" if all(one == read[0] for one in read) else ", with different values"),
-        hint=f"name its format (format={' or '.join(names)})",
+        hint=f"specify the format (format={' or '.join(names)})",
     )
 
 

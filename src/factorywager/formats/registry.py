@@ -99,7 +99,9 @@ class Discreet:
             return []  # an empty file, in any format
         founds = self._form.read(raw, file, environment)
         if any(not found.key for found in founds):
-            raise CorruptError(f"{file}: this is one value without a name", hint="store it by itself: fw set NAME")
+            raise CorruptError(
+                f"{file}: expected named values, found a single value", hint="store the value with `fw set NAME`"
+            )
         if sops.is_encrypted(raw):
             founds = sops.pin_values(founds)
         return [
@@ -142,7 +144,7 @@ class ChosenFormat:
         founds = self._form.read(raw, file, environment)
         marked = [found._replace(secret=True) if self._has(found) else found for found in founds]
         if founds and marked == founds:
-            raise CorruptError(f"{file}: no value has the name that was given for secrets", hint=_NO_FIELD)
+            raise CorruptError(f"{file}: the specified column or field was not found", hint=_NO_FIELD)
         return marked
 
     def read_values(self, raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
@@ -177,8 +179,8 @@ class ChosenTable:
 
 _TABLE: Final = "csv:"
 _ODD: Final = re.compile(r"[\u00a0\u200b-\u200d\u202f\u2060\ufeff]")
-_INVISIBLE: Final = "it has a no-break space or an invisible character, as text from a web page has"
-_NO_FIELD: Final = "write names as in the file; `fw migrate --dry-run --all` shows them"
+_INVISIBLE: Final = "the value has a non-breaking space or an invisible character (often copied from a web page)"
+_NO_FIELD: Final = "run `fw migrate --dry-run --all` to see the names in the file"
 _LAST: Final = re.compile(r'"(?:[^"\\]|\\.)*"\Z|[^.\[\]"]+\Z')
 _AWS_SECRETS: Final = ("aws_secret_access_key", "aws_session_token", "aws_security_token")
 
@@ -231,7 +233,11 @@ def by_name(name: str) -> Format:
         return Discreet(ChosenTable(read_row(name.removeprefix(_TABLE))))
     form = _FORMATS.get(name)
     if form is None:
-        raise ArgumentValueError(f"unknown format {name!r}", hint=f"the formats are {', '.join(NAMES)}")
+        from ..model.suggestions import suggest_name
+
+        near = suggest_name(name, NAMES)
+        hint = f"did you mean {near}?" if near else f"use one of: {', '.join(NAMES)}"
+        raise ArgumentValueError(f"unknown format {name!r}", hint=hint)
     return Discreet(_module(form) if isinstance(form, str) else form)
 
 

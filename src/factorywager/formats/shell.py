@@ -45,8 +45,8 @@ _SAFE: Final = re.compile(r"[A-Za-z0-9_./:@%+,-]*")
 _BEFORE_COMMANDS: Final = {"then", "do", "else", "elif", "if", "while", "until", "{", "!", "time"}
 _SETTERS: Final = {"export", "declare", "typeset", "readonly", "local"}
 
-_MADE: Final = ValueOrigin("made by the shell when the script runs", outside=False)
-_HINT: Final = "run it, then take the variables from the environment: factorywager migrate --from-env --only NAME"
+_MADE: Final = ValueOrigin("computed by the shell when the script runs", outside=False)
+_HINT: Final = "source the script, then read its variables from the environment: fw migrate --from-env --only NAME"
 
 
 def recognizes(file: str) -> bool:
@@ -88,15 +88,15 @@ def _found(document: Document, every: list[_Word], *, is_used: bool) -> Found:
     last = every[-1]
     same = [word for word in every if word.value == last.value]
     lines = (document.line(word.begin) for word in every)
-    remarks = [*repeated(lines, "the last one that the shell reaches counts", alike=len(same) == len(every))]
+    remarks = [*repeated(lines, "the last assignment that runs is used", alike=len(same) == len(every))]
     if is_used and not last.is_made:
-        remarks.append("the script also uses it, and will then find the new text there")
+        remarks.append("the script also reads this variable, and will get the replacement if you change the file")
     if document.text.startswith("\r", last.end):
-        remarks.append("its line ends as on Windows: elsewhere, the shell reads the carriage return as a part of it")
-    if "\r" in last.value and not last.is_made:
         remarks.append(
-            "a carriage return is a part of it, as the shell reads it: save the file with the line ends of Unix"
+            "the line has a Windows line ending; a Unix shell reads the carriage return as part of the value"
         )
+    if "\r" in last.value and not last.is_made:
+        remarks.append("the shell reads a carriage return as part of this value; save the file with Unix line endings")
     return Found(
         last.variable,
         last.value,
@@ -129,7 +129,7 @@ def _assignments(document: Document) -> Iterator[_Word]:
         yield from rest
         count += len(rest)
         if count > MOST_VALUES:
-            document.refuse(0, f"it has more than {MOST_VALUES:,} values")
+            document.refuse(0, f"too many values (the limit is {MOST_VALUES:,})")
 
 
 class _Script:
@@ -230,7 +230,7 @@ class _Script:
         while True:
             plain = _IN_DOUBLE.match(text, at)
             if at >= len(text):
-                self._document.refuse(opened, "this quote is not closed", _HINT)
+                self._document.refuse(opened, "unclosed quote", _HINT)
             elif plain is not None:
                 parts.append(plain[0])
                 at = plain.end()
@@ -266,7 +266,7 @@ class _Script:
     def _quoted(self, at: int, mark: str) -> int:
         found = _QUOTED[mark].match(self._text, at)
         if found is None:
-            self._document.refuse(at, "this quote is not closed", _HINT)
+            self._document.refuse(at, "unclosed quote", _HINT)
         return found.end()
 
     def _nested(self, at: int, close: str, *, in_double: bool = False) -> int:
@@ -278,12 +278,12 @@ class _Script:
         text, opened = self._text, at - 1
         self._depth += 1
         if self._depth > DEEPEST:
-            self._document.refuse(opened, "it is nested too deeply")
+            self._document.refuse(opened, "expressions are nested too deeply")
         is_sum = text[at - 2 : at] == "(("  # in which << and # have other meanings
         while True:
             plain, mark = _IN_NESTED.match(text, at), text[at : at + 1]
             if not mark:
-                self._document.refuse(opened, "this bracket is not closed", _HINT)
+                self._document.refuse(opened, "unclosed bracket", _HINT)
             elif plain is not None:
                 at = plain.end()
             elif mark == close:

@@ -12,13 +12,13 @@ from typing import Final
 
 from .found import Found, ValueOrigin
 
-ENCRYPTED: Final = "it is in a file that sops has encrypted"
+ENCRYPTED: Final = "the file is encrypted with sops"
 
 _MAC: Final = re.compile(rb"""(?:\bsops_|\b)mac["']?\s{0,80}[:=]\s{0,80}["']?ENC\[AES256_GCM,""")
 _METADATA: Final = re.compile(r"(?:\A|\.)sops[._]")
 _GLUED_COMMENT: Final = re.compile(rb"[ \t]+#\S")
 _PIPED: Final = (
-    "if sops wrote this, its # and \\n mean something else: use `sops decrypt --output-type json` and `--format json`"
+    "if this is sops output, # and \\n may be misread; use `sops decrypt --output-type json` with `--format json`"
 )
 
 

@@ -68,7 +68,9 @@ class Layout(NamedTuple):
                 row = next(reader, None)
             except csv.Error:
                 line = document.line(self.begin) + (reader.line_num or 1) - 1
-                document.refuse_line(line, "this is not CSV", "a quote may be unclosed, or not doubled")
+                document.refuse_line(
+                    line, "invalid CSV", "check for an unclosed quote, and double any quote inside a field"
+                )
             if row is None:
                 return rows
             spans = next(places, [])
@@ -90,9 +92,9 @@ class Layout(NamedTuple):
 
         def write(text: str) -> bytes:
             if "\n" in text or "\r" in text or text != text.strip():
-                raise cannot_hold("a line of a field", "with a line break, or with spaces around it")
+                raise cannot_hold("one line of a CSV field", "with a newline or surrounding spaces")
             if not is_quoted and not _PLAIN.fullmatch(text):
-                raise cannot_hold("a field without quotes", "with spaces or separators")
+                raise cannot_hold("an unquoted field", "with spaces or separators")
             return (self._within_quotes(text) if is_quoted else text).encode()
 
         return write

@@ -42,7 +42,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
     for leaf in leaves:
         key = joined(leaf.path)
         if key in values:
-            remarks = () if leaf.is_text else ("it is a number: another value is written as text",)
+            remarks = () if leaf.is_text else ("the value is a number, but a replacement will be written as a string",)
             is_candidate = leaf.is_text and is_element(leaf.path)  # few are, and reading one again takes long
             pair = assignment(leaf.path, _text(document.text[leaf.begin : leaf.end])) if is_candidate else None
             name = None if pair is None else pair[0]
@@ -73,13 +73,13 @@ def _parsed(document: Document) -> dict[str, Any]:
     import tomllib
 
     if _LONG_KEY.search(document.text):
-        raise CorruptError(f"{document.file}: it is nested too deeply")
+        raise CorruptError(f"{document.file}: values are nested too deeply")
     try:
         return tomllib.loads(document.text)
     except RecursionError:
-        raise CorruptError(f"{document.file}: it is nested too deeply") from None
+        raise CorruptError(f"{document.file}: values are nested too deeply") from None
     except ValueError as error:  # TOMLDecodeError, and Python's limit on the digits of an integer
         where = _WHERE.search(str(error))
         line = int(where[1]) if where else document.line(len(document.text))
         document.need_lines()
-        document.misread(line, f"this is not TOML: {cause(str(error))}", "correct that line")
+        document.misread(line, f"invalid TOML: {cause(str(error))}", "fix the line and try again")

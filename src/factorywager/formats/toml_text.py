@@ -39,7 +39,7 @@ def cause(message: str) -> str:
     """
     what = message.partition(" (at ")[0]
     if what == r"Illegal character '\n'":
-        return "a quote is not closed"
+        return "unclosed quote"
     what = re.sub(r"\('.*'\s*,?\)", "this table", what, flags=re.DOTALL)
     return re.sub(r" '(?!\W{1,3}').*?'", "", what[:1].lower() + what[1:], flags=re.DOTALL)
 

@@ -23,17 +23,17 @@ _NO_TEXT: Final = ("tag:yaml.org,2002:null", "tag:yaml.org,2002:bool", "tag:yaml
 _TEXT: Final = "tag:yaml.org,2002:str"
 _TRUE: Final = ("true", "yes", "on")
 
-_HINT: Final = "correct that line, or the one above it"
+_HINT: Final = "fix this line or the one above it"
 # PyYAML's and libyaml's words for a mistake, each with an explanation for its author
 _CAUSES: Final = {
-    "mapping values are not allowed": "a text with a colon and a space needs quotes, or a line is indented wrongly",
-    "cannot start any token": "a text that begins with @, ` or % needs quotes",
-    "expected <block end>": "a line is indented wrongly, or a quote is not closed",
-    "did not find expected": "a line is indented wrongly, or a quote is not closed",
-    "could not find expected ':'": "a colon is missing, or a quote is not closed",
-    "unexpected end of stream": "a quote is not closed",
-    "alias": "an alias has no anchor",
-    "escape character": "a backslash within double quotes is not doubled",
+    "mapping values are not allowed": "wrong indentation, or an unquoted string containing a colon and a space",
+    "cannot start any token": "a string that starts with @, ` or % must be quoted",
+    "expected <block end>": "wrong indentation or unclosed quote",
+    "did not find expected": "wrong indentation or unclosed quote",
+    "could not find expected ':'": "missing colon or unclosed quote",
+    "unexpected end of stream": "unclosed quote",
+    "alias": "undefined alias",
+    "escape character": "unescaped backslash in double quotes",
 }
 
 
@@ -97,10 +97,8 @@ def _found(document: Document, key: str, every: list[YamlLeaf]) -> Found:
     last = every[-1]
     lines = (document.line(leaf.begin) for leaf in every)
     alike = all(leaf.value == last.value for leaf in every)
-    remarks = [*repeated(lines, "the last one counts, and some tools refuse the file", alike=alike)]
-    origin = (
-        None if last.tag is None else ValueOrigin("an instruction: its tag makes something else of it", outside=True)
-    )
+    remarks = [*repeated(lines, "the last one is used, and some tools reject duplicate keys", alike=alike)]
+    origin = None if last.tag is None else ValueOrigin("has a YAML tag, so it is not a literal value", outside=True)
     found = Found(
         key,
         last.value,
@@ -110,10 +108,10 @@ def _found(document: Document, key: str, every: list[YamlLeaf]) -> Found:
         others=tuple(leaf.value for leaf in every if leaf.value != last.value),
     )
     if last.alias_of is not None:
-        remarks.append("it is an alias for another value: its value changes with that one")
+        remarks.append("the value is a YAML alias and changes with its anchor")
         return found._replace(remarks=tuple(remarks))
     if not last.is_text:
-        remarks.append("it is not text: another value is written as text")
+        remarks.append("the value is not a string, but a replacement will be written as one")
     places = tuple(
         document.place(leaf.begin, leaf.end, assigning(leaf.name, _write))
         for leaf in every
@@ -154,7 +152,7 @@ def parsed(document: Document) -> tuple[list[YamlLeaf], list[Path]]:
         document.misread(line + 1, _cause(document, line, error.problem or ""), _HINT)
     except yaml.YAMLError as error:  # ReaderError: a character that YAML does not allow
         at = min(getattr(error, "position", 0), len(document.text))
-        document.refuse(at, "this is not YAML: a control character is here", "remove it")
+        document.refuse(at, "invalid YAML: unexpected control character", "remove the character")
     if walk.documents > 1:
         return walk.leaves, walk.switches
     return [leaf._replace(path=leaf.path[1:]) for leaf in walk.leaves], [path[1:] for path in walk.switches]
@@ -165,9 +163,9 @@ def _cause(document: Document, line: int, problem: str) -> str:
     lines = document.text.splitlines()
     near = "".join(lines[max(line - 1, 0) : line + 1][-1:]) if lines else ""
     if "\t" in near[: len(near) - len(near.lstrip())]:
-        return "this is not YAML: a tab is at the beginning of the line, where only spaces may be"
+        return "invalid YAML: indentation must use spaces, not tabs"
     what = next((what for words, what in _CAUSES.items() if words in problem), None)
-    return "this is not YAML" + (f": {what}" if what else "")
+    return "invalid YAML" + (f": {what}" if what else "")
 
 
 class _Collection:
@@ -211,7 +209,7 @@ class _Walk:
             elif isinstance(event, yaml.AliasEvent):
                 self._alias(event, path)
             elif len(path) > DEEPEST:
-                self._document.refuse(event.start_mark.index, "it is nested too deeply")
+                self._document.refuse(event.start_mark.index, "values are nested too deeply")
             else:
                 outer = self._open[-1].tag if self._open else None
                 own = event.tag if event.tag and not event.tag.startswith("tag:yaml.org,2002:") else None
@@ -227,7 +225,7 @@ class _Walk:
             return (*parent.path, parent.count - 1)
         if parent.key is None:
             if not isinstance(event, self._yaml.ScalarEvent):
-                self._document.refuse(event.start_mark.index, "this name is not text")
+                self._document.refuse(event.start_mark.index, "keys must be strings")
             parent.key = event.value
             return None
         path = (*parent.path, parent.key)

@@ -13,6 +13,7 @@ from ..errors import ConflictError, CorruptError, NotFoundError
 from ..flow import Flow
 from ..flow.progress import OnProgress, Progress, ignore
 from ..model import Foreign, Ref, Secret
+from ..model.suggestions import suggest_name
 from ..model.utf8 import is_utf8
 from ..operations import Operations, checked
 from ..operations.limits import PlannedEntry, require_fit
@@ -47,11 +48,14 @@ def choose(
     found = {entry.name for entry in chosen} | {entry.writer for entry in chosen}
     absent = [name for name in (*names, *writers) if name not in found]
     if absent or not chosen:
+        known = sorted({entry.name for entry in there} | {entry.writer for entry in there})
+        near = suggest_name(absent[0], known) if absent and absent[0] not in known else None
+        listing = "run `fw list --all --all-writers` to see which program wrote each entry"
         raise operations.error(
             NotFoundError,
-            f"no other program keeps {', '.join(absent) or 'anything'} here: nothing was adopted",
+            f"no entries from other programs {'match ' if absent else 'found'}{', '.join(absent)}; nothing was adopted",
             service,
-            hint="`fw list --all --all-writers` shows which program wrote each entry",
+            hint=f"did you mean {near}?" if near else listing,
         )
     return chosen
 
@@ -116,13 +120,13 @@ def apply(
     if conflicts:
         raise operations.error(
             ConflictError,
-            f"other values are there for: {', '.join(sorted(conflicts))}; nothing was adopted",
-            hint="compare with `fw list --all --all-writers --show`; delete the wrong one, or name a writer "
-            "(writers=NAME)",
+            f"conflicting values for {', '.join(sorted(conflicts))}; nothing was adopted",
+            hint="compare them with `fw list --all --all-writers --show`, then delete the wrong one or choose a "
+            "program (writers=NAME)",
         )
     full = [adoption for adoption in adoptions if adoption.state not in ("empty", "nameless")]
     new = [PlannedEntry(str(each.entry.ref), each.entry.ref, each.value) for each in full if each.state == "new"]
-    yield from require_fit(operations, new, lambda *_: "adopt the other entries by name: `fw adopt NAME`")
+    yield from require_fit(operations, new, lambda *_: "adopt the remaining entries by name with `fw adopt NAME`")
     for number, adoption in enumerate(full, 1):
         # when the plan was made the entry was absent, or had this value
         yield from checked.create(operations, adoption.entry.ref, adoption.value)
@@ -140,9 +144,9 @@ def _remove(operations: Operations, adoption: Adoption) -> Flow[bool]:
     if not same:
         raise operations.error(
             ConflictError,
-            f"{adoption.entry.writer} has just stored a new value: its entry was not removed",
+            f"{adoption.entry.writer} changed its entry while it was being adopted, so the entry was not removed",
             adoption.entry.ref,
-            hint="adopt it again",
+            hint="run `fw adopt` again",
         )
     return (yield from operations.delete_foreign(adoption.entry))
 
@@ -157,8 +161,8 @@ def _check_text(entry: Foreign, value: Secret) -> None:
         good = is_utf8(view) and 0 not in view
     if not good:
         raise CorruptError(
-            f"the value that {entry.writer} wrote is not text: nothing was adopted",
-            hint="leave it out: name the entries to adopt",
+            f"the value stored by {entry.writer} is not valid text; nothing was adopted",
+            hint="skip this entry by listing the others: `fw adopt NAME…`",
             store=entry.store,
             service=entry.service,
             name=entry.name,

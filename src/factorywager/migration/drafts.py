@@ -15,11 +15,10 @@ from ..transports.files.reading import status_of
 _FAILURES: Final = Failures(
     hints={
         **KIND.failures.hints,
-        AccessDeniedError: "the file and its directory must be yours to write to, and its group one of yours; the file "
-        "is as it was",
-        ConflictError: "`fw migrate --undo` undoes the migration and leaves this file as it is now; then "
-        "look at it and try again",
-        StorageFullError: "free some space; the file is as it was",
+        AccessDeniedError: "check that you can write to the file and its directory, and that you belong to the file's "
+        "group; the file was not changed",
+        ConflictError: "run `fw migrate --undo`, which leaves this file unchanged, then check the file and try again",
+        StorageFullError: "free some disk space and try again; the file was not changed",
     }
 )
 _KIND: Final = KIND._replace(failures=_FAILURES)
@@ -47,8 +46,8 @@ def examine(path: str) -> os.stat_result:
     found = status_of(path, KIND.failures)
     if found.st_nlink > 1:
         raise ConflictError(
-            f"{path} has {found.st_nlink} names (hard links), and under the others it would stay as it is",
-            hint="remove the other names first, or keep the values in the file (treatment=keep)",
+            f"{path} has {found.st_nlink} hard links, and the other links would keep the secrets",
+            hint="remove the other links first, or keep the values in the file (treatment=keep)",
         )
     return found
 

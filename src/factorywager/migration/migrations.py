@@ -29,7 +29,7 @@ from .undo_entries import Prospect, UndoneItem
 
 OnPlan: TypeAlias = Callable[[MigrationPlan], None]
 
-_NOTHING_TO_UNDO: Final = "there is no migration to undo"
+_NOTHING_TO_UNDO: Final = "no migration to undo"
 
 
 class Job(NamedTuple):
@@ -271,9 +271,9 @@ class Migrations:
     def _make(self, job: Job, prints: Fingerprints) -> Flow[MigrationPlan]:
         if self._records is None and job.treatment is not Treatment.KEEP:
             raise ArgumentValueError(
-                f"what is in the {self._operations.name} store is lost when this process ends: "
-                "the files must keep their values",
-                hint="keep them there (treatment=keep), or choose another store (FACTORYWAGER_STORE)",
+                f"cannot remove values from the files: the {self._operations.name} store is lost when this process "
+                f"exits",
+                hint="keep the values in the files (treatment=keep), or choose another store (FACTORYWAGER_STORE)",
             )
         plan = yield from plans.make(
             self._operations,
@@ -365,24 +365,24 @@ def refuse_interrupted(journal: Journal[FileNote]) -> None:
     if journal.stage is Stage.ACTING and all(file.begun is False for file in journal.items) and not overwrites:
         return
     left = remaining_drafts(journal)
-    beside = f"; {', '.join(left)} may hold their values in the clear" if left else ""
+    beside = f" ({', '.join(left)} may contain plaintext secrets)" if left else ""
     raise ConflictError(
-        f"a migration of these files was interrupted{beside}: nothing was migrated",
-        hint="`fw migrate --resume` continues it, `fw migrate --undo` undoes it",
+        f"an earlier migration of these files was interrupted{beside}; nothing was migrated",
+        hint="finish it with `fw migrate --resume`, or undo it with `fw migrate --undo`",
     )
 
 
 def _interrupted(journals: Sequence[Journal[FileNote]], which: Which) -> Journal[FileNote]:
     """The latest of these migrations that was interrupted."""
-    return which.require([one for one in journals if one.unfinished], "no migration was interrupted")[-1]
+    return which.require([one for one in journals if one.unfinished], "no interrupted migration to resume")[-1]
 
 
 def _forgettable(journals: Sequence[Journal[FileNote]], which: Which, *, force: bool) -> list[Journal[FileNote]]:
-    found = which.require(journals, "there is no migration to forget") if journals else []
+    found = which.require(journals, "no migration to forget") if journals else []
     if not force and any(journal.unfinished for journal in found):
         raise ConflictError(
-            "a migration was interrupted: nothing was forgotten",
-            hint="`fw migrate --resume` continues it, `fw migrate --undo` undoes it, and "
-            "`fw migrate --forget --force` leaves its files and entries as they are",
+            "cannot forget an interrupted migration; nothing was deleted",
+            hint="finish it with `fw migrate --resume`, undo it with `fw migrate --undo`, or run `fw migrate --forget "
+            "--force` to leave its files and secrets as they are",
         )
     return found

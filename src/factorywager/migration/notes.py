@@ -114,7 +114,7 @@ def _earlier(vault: VaultStore) -> EarlierRecords:
     return MigrationRecords(vault)
 
 
-FORMAT: Final = StoredFormat("the record of a migration", 1)
+FORMAT: Final = StoredFormat("the migration record", 1)
 EARLIER: Final = "migrations"
 """The service of all records of version 1.3.8 in the records' vault."""
 

@@ -219,7 +219,7 @@ def _encode_value(found: Found) -> Secret:
     try:
         return Secret(found.value.encode())
     except UnicodeEncodeError:
-        raise CorruptError(f"the value of {found.key} is not UTF-8 text: nothing was migrated") from None
+        raise CorruptError(f"the value of {found.key} is not valid UTF-8; nothing was migrated") from None
 
 
 def _step(one: ChosenValue, value: Secret | None, held: Secret | None, fingerprints: Fingerprints) -> MigrationStep:
@@ -259,7 +259,8 @@ def _rewrites(plan: MigrationPlan) -> list[Rewrite]:
         source = own[0].source
         if path is None:
             raise ArgumentValueError(
-                f"{source.given or 'the environment'} cannot be changed", hint="keep the values there (treatment=keep)"
+                f"cannot remove values from {source.given or 'the environment'}",
+                hint="copy the values without removing them (treatment=keep)",
             )
         texts = {step.found.key: _text(plan, step) for step in own}
         commented = frozenset(step.found.key for step in own if plan._is_comment(step))
@@ -270,9 +271,8 @@ def _rewrites(plan: MigrationPlan) -> list[Rewrite]:
 def _text(plan: MigrationPlan, step: MigrationStep) -> str:
     if not step.found.places:
         raise ArgumentValueError(
-            f"{step.source.given}: {step.found.key} cannot be taken out of such a file",
-            hint=f"leave it out (without={quote_argument(step.found.key)}), "
-            "or keep all values in the file (treatment=keep)",
+            f"{step.source.given}: cannot remove {step.found.key} from this file",
+            hint=f"skip it (without={quote_argument(step.found.key)}), or keep all values in the file (treatment=keep)",
         )
     return written(Ref(plan.service, step.name), plan.provider) if plan.treatment is Treatment.REPLACE else ""
 
@@ -294,7 +294,7 @@ def _after(source: ValueFile, texts: Mapping[str, str], *, commented: frozenset[
     for found in source.found:
         if values.get(found.key, "") != texts.get(found.key, found.value):
             raise ConflictError(
-                f"{source.given}: {found.key} would become something else without the values that it is made of",
+                f"{source.given}: {found.key} is built from migrated variables, so its value would change",
                 hint=f"migrate {found.key} as well, or keep the values in the file (treatment=keep)",
             )
     return after

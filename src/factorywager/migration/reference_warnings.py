@@ -40,8 +40,8 @@ def warn_of_sharing(session: Session, refs: Iterable[Ref], besides: Container[st
             others = [file for file, _ in session.run(file_references(session.operations, ref)) if file not in besides]
             if others:
                 session.output.warning(
-                    f"{others[0]} refers to {ref}, too: for another value here, give the variable another `name` in "
-                    "factorywager.local.toml"
+                    f"{others[0]} also refers to {ref}; to use a different value here, give the variable another "
+                    f"`name` in factorywager.local.toml"
                 )
 
 
@@ -51,7 +51,7 @@ def _warn(session: Session, ref: Ref, *, purging: bool, instead: str | None) -> 
     try:
         found = session.run(file_references(session.operations, ref))
     except FactoryWagerError as error:  # records that cannot be opened do not stop a deletion
-        session.output.warning(f"files may refer to {ref}, which cannot be looked up: {error}")
+        session.output.warning(f"could not check whether any files refer to {ref}: {error}")
         return
     from ..model.shell import quote_argument
 
@@ -59,10 +59,10 @@ def _warn(session: Session, ref: Ref, *, purging: bool, instead: str | None) -> 
     for file, run in found:
         if instead is not None:
             if not _is_imported(session, file):  # those lines follow the manifest
-                session.output.warning(f"{file} refers to {ref}: write {instead} there")
+                session.output.warning(f"{file} refers to {ref}; change the reference to {instead}")
             continue
-        back = f"`fw migrate --undo --run {run[-8:]}{store}` puts the value back into the file"
-        session.output.warning(f"{file} refers to {ref}: {back}{', but not after a purge' if purging else ''}")
+        back = f"run `fw migrate --undo --run {run[-8:]}{store}` to put the value back in the file"
+        session.output.warning(f"{file} refers to {ref}; {back}{' (not possible after a purge)' if purging else ''}")
 
 
 def _is_imported(session: Session, file: str) -> bool:

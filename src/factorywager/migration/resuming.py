@@ -94,7 +94,7 @@ def rehearse(context: MigrationContext, prints: Fingerprints, journal: Journal[F
         before, after = matches(prints, file)
         now: bytes | None = yield Work(partial(new.prospect, before, after), context.operations.terms().deadline)
         if now is None:
-            raise NotFoundError(f"{file.given} is gone", hint="`fw migrate --undo` undoes the migration")
+            raise NotFoundError(f"file not found: {file.given}", hint="run `fw migrate --undo` to undo the migration")
         if before(now):
             if file.after is not None:
                 yield context.work(partial(drafts.rehearse, new, now))
@@ -104,15 +104,15 @@ def rehearse(context: MigrationContext, prints: Fingerprints, journal: Journal[F
 
 def _changed_since(file: FileNote) -> ConflictError:
     return ConflictError(
-        f"{file.given} was changed since the migration began",
-        hint="`fw migrate --undo` undoes the migration and leaves this file as it is now",
+        f"{file.given} was modified after the migration started",
+        hint="run `fw migrate --undo` to undo the migration; your changes to this file are kept",
     )
 
 
 def _again(file: FileNote, operations: Operations) -> Flow[ValueFile]:
     """The file as it is now."""
     if file.path is None or file.format is None:
-        raise NotFoundError(f"{file.given} cannot be read again")
+        raise NotFoundError(f"cannot read {file.given} again")
     deadline = operations.terms().deadline
     if file.batch is not None:  # the values are in the journal
         return ValueFile(file.given, file.path, None, (yield from value_files.raw(file.path, deadline)), ())
@@ -144,9 +144,8 @@ def _steps(
                 found, value = Found(note.key, given[note.name]), Secret(given[note.name])
             if found is None or value is None or not prints.fit_value(note.hash, value):
                 raise ConflictError(
-                    f"{note.key} has another value now, although its file has not changed: "
-                    "it is made of variables of the environment",
-                    hint="set them as they were, or run `fw migrate --undo` and migrate again",
+                    f"the value of {note.key} has changed, because it is built from environment variables that changed",
+                    hint="restore those variables, or run `fw migrate --undo` and migrate again",
                 )
             state: Literal["new", "unchanged", "conflict"] = "unchanged"
             if note.name in lost:
@@ -171,8 +170,8 @@ def _all_stored(file: FileNote, held: Several[Secret], prints: Fingerprints) -> 
     for note in file.entries:
         if note.name in held.unreadable or note.name not in held or not prints.fit_value(note.hash, held[note.name]):
             raise NotFoundError(
-                f"{note.key} was not stored, and cannot be read again from where it came",
-                hint="migrate again from where it came; what is stored already stays",
+                f"{note.key} was not stored, and its source cannot be read again",
+                hint="run the original migration again; secrets that are already stored are kept",
             )
 
 
@@ -188,7 +187,7 @@ def _permitted(
     if former is None or former != now:
         raise operations.error(
             ConflictError,
-            "another program has stored a different value since the migration began",
+            "another process stored a different value after the migration started",
             ref,
-            hint="`fw migrate --undo` undoes the migration and leaves this entry as it is",
+            hint="run `fw migrate --undo` to undo the migration; this secret keeps its new value",
         )

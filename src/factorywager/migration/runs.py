@@ -61,8 +61,8 @@ class Which(NamedTuple):
         absent = [file for path, file in paths.items() if not any(path in places(one) for one in found)]
         if absent:
             raise NotFoundError(
-                f"there is no migration of {', '.join(absent)}",
-                hint="`fw migrate --list` shows what there is",
+                f"no migration found for {', '.join(absent)}",
+                hint="run `fw migrate --list` to see all migrations",
             )
         return [one for one in found if not places(one).isdisjoint(paths)]
 
@@ -77,13 +77,15 @@ class Which(NamedTuple):
             return found
         if not journals:
             raise NotFoundError(
-                absent, hint="a migration is kept for 30 days, with the store it went to (FACTORYWAGER_STORE)"
+                absent,
+                hint="migrations are kept for 30 days; if you migrated to another store, select it "
+                "(FACTORYWAGER_STORE)",
             )
-        here = "" if self.folder is None else " of files in this folder"
-        into = "" if self.service is None else f" into {self.service}"
+        here = "" if self.folder is None else " in this folder"
+        into = "" if self.service is None else f" for the service {self.service}"
         raise NotFoundError(
             f"{absent}{here}{into}",
-            hint="`fw migrate --list` shows those of other folders; choose one of them (run=ID)",
+            hint="run `fw migrate --list` to see migrations in other folders, then select one (run=ID)",
         )
 
     def _by_id(self, run: str, journals: Sequence[Journal[FileNote]]) -> Journal[FileNote]:
@@ -91,11 +93,11 @@ class Which(NamedTuple):
         if not found and len(run) >= _SHORTEST:
             found = [one for one in journals if one.identity.endswith(run) or one.identity.startswith(run)]
         if not found:
-            raise NotFoundError(
-                f"there is no migration {run}", hint="`fw migrate --list` shows what there is, with ids"
-            )
+            raise NotFoundError(f"migration not found: {run}", hint="run `fw migrate --list` to see the IDs")
         if len(found) > 1:
-            raise ArgumentValueError(f"{run} fits {len(found)} migrations", hint="give more of the id")
+            raise ArgumentValueError(
+                f"ambiguous ID: {run} matches {len(found)} migrations", hint="use more characters of the ID"
+            )
         return found[0]
 
 

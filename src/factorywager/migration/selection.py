@@ -18,6 +18,7 @@ from ..formats.found import Found, ValueOrigin
 from ..model import standard_names
 from ..model.reference import is_reference, parse
 from ..model.shell import quote_argument
+from ..model.suggestions import suggest_name
 from ..operations import Operations
 from ..project import other_names
 from ..project.dotenv.file_names import is_example
@@ -26,7 +27,7 @@ from .unparsed import unparsed_secrets
 
 _SHORTEST: Final = 8  # characters of a value that is in another one not by chance
 _MOST: Final = 200  # values that are searched for in the others; a longer list is no program's configuration
-STRAY: Final = "a secret in a comment, a command, a name or a part of a value, which no migration moves"
+STRAY: Final = "contains a secret in a comment, command, name or part of a value, which cannot be migrated"
 
 
 class Selection(NamedTuple):
@@ -186,16 +187,17 @@ def _check_names(sources: Sequence[ValueFile], selection: Selection) -> None:
     only = selection.only or ()
     for variable in dict.fromkeys(selection.without):
         if variable not in there:
-            warn(f"there is no variable {variable}, which was to be left out", BestPracticeWarning)
+            warn(f"excluded variable not found: {variable}", BestPracticeWarning)
     absent = [variable for variable in dict.fromkeys((*only, *selection.names)) if variable not in there]
     if absent:
+        near = suggest_name(absent[0], sorted(there))
         raise NotFoundError(
-            f"there is no variable {', '.join(absent)}: nothing was migrated",
-            hint="names are written as in the file; `fw migrate --dry-run` shows them",
+            f"variable not found: {', '.join(absent)}; nothing was migrated",
+            hint=f"did you mean {near}?" if near else "run `fw migrate --dry-run --all` to see the names in the file",
         )
     for variable in dict.fromkeys(selection.without):
         if variable in only or variable in selection.names:
-            warn(f"{variable} was to be taken and to be left out: it is left out", BestPracticeWarning)
+            warn(f"{variable} is both selected and excluded; skipping it", BestPracticeWarning)
 
 
 def _going(source: ValueFile, selection: Selection, service: str) -> Iterator[tuple[Found, str]]:
@@ -281,15 +283,18 @@ def _clash(clashes: Sequence[tuple[ChosenValue, ChosenValue]], *, declared: bool
         if first.found.key == second.found.key:
             said.append(f"{first.found.key} has different values in {first.source.given} and {second.source.given}")
         else:
-            said.append(f"{first.found.key} and {second.found.key} would both become {second.name}")
+            said.append(f"{first.found.key} and {second.found.key} would both be stored as {second.name}")
     first, second = clashes[0]
     key = second.found.key
     if first.found.key == key:
-        apart = "" if declared else ", each into a service of its own (service=)"
-        hint = f"migrate the files one after the other{apart}"
+        apart = "" if declared else ", each to its own service (service=)"
+        hint = f"migrate the files one at a time{apart}"
     else:
-        hint = f"name one of them (names={quote_argument(key)}=NAME), or leave it out (without={quote_argument(key)})"
-    return ConflictError(f"{'; '.join(said)}: nothing was migrated", hint=hint)
+        hint = (
+            f"store one under another name (names={quote_argument(key)}=NAME), or skip it "
+            f"(without={quote_argument(key)})"
+        )
+    return ConflictError(f"{'; '.join(said)}; nothing was migrated", hint=hint)
 
 
 def service_of(sources: Sequence[ValueFile]) -> str | None:
@@ -302,8 +307,8 @@ def service_of(sources: Sequence[ValueFile]) -> str | None:
     services = list(dict.fromkeys(owner.service for owner in owners if owner is not None))
     if len(services) > 1:
         raise ArgumentValueError(
-            f"the file has passwords of several services: {', '.join(services)}",
-            hint=f"take those of one after the other, beginning with (service={services[0]})",
+            f"the file contains passwords for several services: {', '.join(services)}",
+            hint=f"migrate one service at a time (service={services[0]})",
         )
     return services[0] if services else None
 

@@ -48,14 +48,14 @@ _AT_ONCE: Final = 250  # entries; other writers of the vault wait for less than 
 class Phase(StrEnum):
     """The phases that `Progress.what` names; each is reported when it, or one thing of it, is done."""
 
-    RECORDING = "writing down what to do"
-    DRAFTING = "drafting files"
+    RECORDING = "recording the migration"
+    DRAFTING = "preparing files"
     STORING = "storing values"
-    VERIFYING = "reading values back"
-    CHANGING = "changing files"
-    UNDOING = "writing down what to undo"
+    VERIFYING = "verifying values"
+    CHANGING = "updating files"
+    UNDOING = "recording the undo"
     RESTORING = "restoring files"
-    TAKING_BACK = "taking back entries"
+    TAKING_BACK = "reverting secrets"
     FINISHING = "finishing"
 
 
@@ -112,12 +112,12 @@ def check(
     """
     if plan.conflicts and not force:
         own = None if proposed == plan.service else proposed or "NAME"
-        apart = "" if own is None else f"keep this project's values apart (service={own}), "
+        apart = "" if own is None else f"use a separate service for this project (service={own}), "
         raise ConflictError(
-            f"other values are there already: {', '.join(plan.conflicts)}; nothing was written",
+            f"a different value is already stored for {', '.join(plan.conflicts)}; nothing was written",
             hint=advice
-            or f"{apart}take another entry (names=VARIABLE=NAME), leave a variable out (without=VARIABLE), or "
-            "overwrite what may be another project's (force=True)",
+            or f"{apart}store it under another name (names=VARIABLE=NAME), skip the variable (without=VARIABLE), or "
+            f"overwrite the stored value, which another project may use (force=True)",
             store=store,
             service=plan.service,
         )
@@ -194,7 +194,7 @@ def store_values(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
     if wrong:
         raise context.operations.error(
             PlatformError,
-            f"the store did not return what was written: {', '.join(wrong)}; no file was changed",
+            f"verification failed: the store returned a different value for {', '.join(wrong)}; no file was changed",
             plan.service,
         )
     context.progress(Progress(Phase.VERIFYING, len(moves), len(moves)))
@@ -217,8 +217,8 @@ def unchanged(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
         for source_ in {id(step.source): step.source for step in plan.steps}.values():
             if source_.path is not None and drafts.read(source_.path) != source_.raw:
                 raise ConflictError(
-                    f"{source_.given} was changed by another program in the meantime, and was left as it is",
-                    hint="run the same command again: it takes the file as it is then",
+                    f"{source_.given} was modified by another process during the migration, so it was not updated",
+                    hint="run the same command again to migrate the file's current contents",
                 )
 
     yield context.work(look)

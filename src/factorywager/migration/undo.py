@@ -156,8 +156,8 @@ def _examine(
         if file.path is None:
             if not force:
                 raise ConflictError(
-                    f"{file.title} may not hold these values any more, and cannot be looked at",
-                    hint="if the values are elsewhere too, take the entries back all the same (force=True)",
+                    f"cannot check whether {file.title} still has these values, so undoing could lose them",
+                    hint="if you have another copy of the values, undo anyway (force=True)",
                 )
             continue
         one: _Return | None = yield Work(
@@ -204,7 +204,7 @@ def _to_return(
         return None
     if now is None and not force:
         raise ConflictError(
-            f"{file.given} is gone: nothing was undone",
+            f"{file.given} no longer exists; nothing was undone",
             hint=_gone_hint(journal, file.path),
         )
     if now is not None and not begun:
@@ -215,8 +215,8 @@ def _to_return(
         if not force:
             raise _changed_since(file)
         raise ConflictError(
-            f"{file.path} is a symbolic link now, to a file that the migration did not change",
-            hint="remove the link; then `fw migrate --undo --force` makes the file anew",
+            f"{file.path} is now a symbolic link to a file that the migration did not change",
+            hint="remove the link, then run `fw migrate --undo --force` to recreate the file",
         )
     return _Return(number, file, old.path, now, is_changed and not force)
 
@@ -237,7 +237,7 @@ def _original(records: Records[FileNote], prints: Fingerprints, journal: Journal
             if prints.fit(journal.items[number].before, "file", raw):
                 return raw
     if raw is None:
-        raise NotFoundError(f"no copy of {journal.items[number].given} was kept")
+        raise NotFoundError(f"no backup of {journal.items[number].given} was kept")
     return raw
 
 
@@ -279,18 +279,17 @@ def _merged(
 
 def _changed_since(file: FileNote) -> ConflictError:
     return ConflictError(
-        f"{file.given} was changed since: nothing was undone",
-        hint="save a copy of the file, then put it back as it was before the migration (force=True): your changes to "
-        "it are lost there",
+        f"{file.given} was modified after the migration; nothing was undone",
+        hint="save a copy of your changes, then overwrite the file with the original (force=True)",
     )
 
 
 def _gone_hint(journal: Journal[FileNote], path: str) -> str:
     if os.path.isdir(os.path.dirname(path)):
-        return "put it back as it was before the migration (force=True)"
+        return "recreate the original file (force=True)"
     return (
-        "its folder is gone too: move it back, or drop the record and keep the entries with "
-        f"`fw migrate --forget --run {journal.identity}`"
+        f"restore the file's folder, or keep the secrets and delete the migration record with `fw migrate --forget "
+        f"--run {journal.identity}`"
     )
 
 
@@ -322,7 +321,9 @@ def _permitted(journal: Journal[FileNote], one: _Return, raw: bytes) -> None:
     if one.now is not None:
         drafts.rehearse(old, raw)
     elif not os.path.isdir(os.path.dirname(one.path)):
-        raise ConflictError(f"the folder of {one.path} is gone: nothing was undone", hint=_gone_hint(journal, one.path))
+        raise ConflictError(
+            f"the folder of {one.path} no longer exists; nothing was undone", hint=_gone_hint(journal, one.path)
+        )
 
 
 def _restore(

@@ -139,7 +139,9 @@ def plan_write_back(
     statements, written, problems = list(file.statements), [], {}
     for mark in file.marks:
         if mark.is_foreign:
-            problems[mark.variable] = f"not this project's secret (to allow it: --service {mark.places[0].ref.service})"
+            problems[mark.variable] = (
+                f"the secret belongs to another project (to use it anyway, add --service {mark.places[0].ref.service})"
+            )
             continue
         value = next((values[place] for place in mark.places if place in values), None)
         text = None if value is None else _spell_value(value, loaders, is_template=mark.is_template)
@@ -147,9 +149,14 @@ def plan_write_back(
             statements[mark.number] = _assign_value(statements[mark.number], text)
             written.append(mark.variable)
         elif value is not None:
-            problems[mark.variable] = f"no quoting gives {' and '.join(each.title for each in loaders)} the exact value"
+            problems[mark.variable] = (
+                f"the value cannot be quoted so that {' and '.join(each.title for each in loaders)} will read it "
+                f"exactly"
+            )
         else:
-            problems[mark.variable] = "not found in the store" if mark.places else "no entry is known for the line"
+            problems[mark.variable] = (
+                "not found in the store" if mark.places else "the line does not match any known secret"
+            )
     return WriteBack(file, join_statements(statements, file.raw), [*dict.fromkeys(written)], problems)
 
 

@@ -1,8 +1,9 @@
-"""Imports the entries of other programs into this one: python-keyring, keytar, go-keyring, keyring-rs.
+"""Copy keyring entries from python-keyring, keytar, go-keyring or keyring-rs.
 
-It imports the entries that you name, or all entries of the service; with `--all`, those of every service.  It reads
-each imported entry back.  The other program's entry stays, so that program continues to work, unless you give
-`--remove`.
+These libraries store their entries in a layout that `fw` does not read. `adopt` copies the entries that you specify,
+or all entries of the service, and verifies each copy. With `--all`, it copies the entries of every service.
+
+The original entries are kept, so the other program continues to work. Use `--remove` to delete them.
 """
 
 from __future__ import annotations
@@ -20,20 +21,20 @@ from ..adopt import Adoption
 if TYPE_CHECKING:
     from ...entries.commands.documents import Adopted, Adoptions
 
-_NAMELESS: Final = "it has no user name, which an entry needs"
-_SET: Final = "factorywager set --service SERVICE NAME"
+_NAMELESS: Final = "the entry has no user name"
+_SET: Final = "fw set --service SERVICE NAME"
 _HEADS: Final = ("SERVICE", "NAME", "WRITER", "OUTCOME", "REMOVED")
 
 
 class Options(RehearsedOptions):
     EXCLUSIVE = (("all", "names"), ("all", "service"))
 
-    names: tuple[str, ...] = remaining("NAME", "the entries (default: all of the service's)")
-    all: bool = flag("--all", help="import the entries of every service")
+    names: tuple[str, ...] = remaining("NAME", "entries to adopt (default: all entries of the service)")
+    all: bool = flag("--all", help="adopt the entries of every service")
     writers: tuple[str, ...] = repeated(
-        "--from", "WRITER", "only this program's: python-keyring, keytar, go-keyring or keyring-rs (repeatable)"
+        "--from", "WRITER", "only entries written by python-keyring, keytar, go-keyring or keyring-rs (repeatable)"
     )
-    remove: bool = flag("--remove", help="delete the other program's entry after the import")
+    remove: bool = flag("--remove", help="delete each original entry after copying it")
 
 
 def run(session: Session, options: Options) -> Result[Adoptions]:
@@ -52,13 +53,13 @@ def run(session: Session, options: Options) -> Result[Adoptions]:
     if options.dry_run:  # it refuses what the real run would refuse, and has done nothing
         done.clear()
     entries = [_document(adoption, done, dry_run=options.dry_run) for adoption in adoptions if adoption.entry.name]
-    notes = ["the other programs' entries are still there; --remove deletes them"]
+    notes = ["The original entries were kept. To delete them, run again with --remove."]
     if not done or options.remove or failure is not None:
         notes.clear()
     nameless = [adoption.entry for adoption in adoptions if not adoption.entry.name]
     if nameless:
         services = ", ".join(dict.fromkeys(entry.service for entry in nameless))
-        notes.append(f'{services}: a password stays, because {_NAMELESS}: keyring get SERVICE "" | {_SET}')
+        notes.append(f'Skipped a password in {services}: {_NAMELESS}. To copy it, run: keyring get SERVICE "" | {_SET}')
     left = [{"service": entry.service, "writer": entry.writer, "why": _NAMELESS} for entry in nameless]
     return Result(
         lambda: cast(

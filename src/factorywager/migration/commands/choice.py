@@ -11,6 +11,7 @@ from ...model.reference import is_reference
 from ...project import current
 from ...project.value_files import ValueFile
 from ..selection import ChosenValue, Proposal, Selection, propose, select, settled
+from .labels import describe_kind
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -95,7 +96,8 @@ def apply_selection(
     chosen = session.run(settled(session.operations, service, chosen, {*selection.names, *selection.entries}))
     if chosen and destination.former is not None:
         session.output.warning(
-            f"earlier values of this folder are in the service {destination.former}: --service names it"
+            f"secrets migrated from this folder earlier are in the service {destination.former}; use --service to "
+            f"read them"
         )
     left = propose(read, chosen)
     named = frozenset((*options.only, *selection.names))
@@ -128,13 +130,13 @@ def _ask(session: Session, offered: Sequence[Proposal], marked: set[str]) -> set
     first = {one.found.key: one for one in reversed(offered)}
     keys = list(dict.fromkeys(one.found.key for one in offered))
     width = len(str(len(keys)))
-    note("The files hold:")
+    note("Found these variables (* = selected):")
     for number, key in enumerate(keys, 1):
         mark = "*" if key in marked else " "
-        note(f"  {number:>{width}} {mark} {key}  ({first[key].reason or 'configuration'})")
+        note(f"  {number:>{width}} {mark} {key}  ({describe_kind(first[key].reason)})")
     numbers = {str(number): key for number, key in enumerate(keys, 1)}
     while True:
-        answer = session.prompts.line("Which ones? Press Enter for *, or type names, numbers, all or none", "*")
+        answer = session.prompts.line("Migrate which? Enter names or numbers, * for the selected, all or none", "*")
         words = answer.replace(",", " ").split()
         match words:
             case ["*"]:
@@ -146,4 +148,4 @@ def _ask(session: Session, offered: Sequence[Proposal], marked: set[str]) -> set
         names = {word if word in first else numbers.get(word, word) for word in words}
         if names and names <= set(keys):
             return names
-        note("there is no such variable among them")
+        note("Unknown variable. Enter names or numbers from the list above.")

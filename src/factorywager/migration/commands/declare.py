@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from .destination import Destination
     from .migrate import Options
 
-_UNNAMEABLE: Final = ValueOrigin("the project's file cannot declare this name", outside=False)
+_UNNAMEABLE: Final = ValueOrigin("not a valid variable name for factorywager.toml", outside=False)
 
 
 class InProject(NamedTuple):
@@ -75,8 +75,8 @@ def in_project(
         if not options.declare:
             return InProject()
         raise ConflictError(
-            f"this project looks for its entries in {project.manifest.service}, and not in {service}",
-            hint="leave out --service, or --declare",
+            f"this project uses the service {project.manifest.service}, not {service}",
+            hint="remove either --service or --declare",
         )
     there = project.manifest.declarations
     declared = frozenset(name for name, ref in entries.items() if name in there and there[name].entry == ref.name)
@@ -86,7 +86,7 @@ def in_project(
     if not missing:
         return InProject(declared)
     file = nearest(destination.folder, project.root)
-    note = f"{options.done('declared', 'declare')} {', '.join(missing)} in {file.shown}"
+    note = f"{'Would declare' if options.dry_run else 'Declared'} {', '.join(missing)} in {file.shown}."
     return InProject(declared | missing.keys(), [file.declaring(missing)], note)
 
 

@@ -109,11 +109,13 @@ def destination_of(
 
 
 def _advice(folder: str, here: str, *, is_new: bool) -> str:
-    taking = "take the file's values in their place (force=True), or leave a variable out (without=VARIABLE)"
+    taking = "overwrite the stored values (force=True), or skip a variable (without=VARIABLE)"
     if is_new:  # what is there may be of another project with this name
-        taking = f"keep this project's values apart (service=NAME), {taking}"
+        taking = f"use a separate service for this project (service=NAME), {taking}"
     return (
-        taking if folder == here else f"give {os.path.relpath(folder)} values of its own (cd there first), or {taking}"
+        taking
+        if folder == here
+        else f"run the command in {os.path.relpath(folder)} to store its secrets separately, or {taking}"
     )
 
 
@@ -134,8 +136,8 @@ def _project(session: Session, folder: str, profile: str | None) -> Project | No
         try:
             return current.project_of(session, session.settings.profiles, folder)
         except ArgumentValueError as error:
-            if profile is not None and "has no profile" in str(error):
-                error.hint = f'write `[profiles.{profile}]`, and below it `inherits = ["default"]`, into its file'
+            if profile is not None and "profile" in error.message and profile in error.message:
+                error.hint = f'add `[profiles.{profile}]` with `inherits = ["default"]` to factorywager.toml'
             raise
     return None
 

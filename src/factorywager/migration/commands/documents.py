@@ -24,15 +24,18 @@ class MigratedEntry(TypedDict):
     line: int | None
     fingerprint: Annotated[
         str,
-        Schema(pattern="^[0-9a-f]{16}$", description="equal for equal values, in every migration into the same store"),
+        Schema(
+            pattern="^[0-9a-f]{16}$",
+            description="identifies the value; equal values in the same store have equal fingerprints",
+        ),
     ]
-    looks_like: Annotated[str | None, Schema(description="why it looks like a secret")]
+    looks_like: Annotated[str | None, Schema(description="why the value was detected as a secret")]
     outcome: Annotated[
         Literal["new", "conflict", "migrated", "replaced", "unchanged", "empty", "reference", "not-written"],
         Schema(
-            description="migrated: stored, read back and compared; replaced: likewise, over another value (--force); "
-            "unchanged: the entry had this value; empty, reference: skipped; conflict: the entry has another value, "
-            "and nothing was written; not-written: it failed before; new: with --dry-run"
+            description="migrated: stored and verified; replaced: overwrote a different value (--force); unchanged: "
+            "already stored; empty, reference: skipped; conflict: a different value is stored, so nothing was "
+            "written; not-written: the migration failed before this value; new: would be stored (--dry-run)"
         ),
     ]
 
@@ -44,21 +47,21 @@ class NotTaken(TypedDict):
     variable: str
     line: int | None
     looks_like: str | None
-    why: Annotated[str, Schema(description="why it stays: configuration, a placeholder, a reference of …")]
+    why: Annotated[str, Schema(description="why the value was skipped, such as: configuration, a placeholder")]
 
 
 class StartToChange(TypedDict):
     """A line that starts a program, as it has to be from now on."""
 
     file: str
-    within: Annotated[str | None, Schema(description="the services or the configuration that it belongs to")]
-    line: Annotated[str, Schema(description="with … in the place of each secret")]
+    within: Annotated[str | None, Schema(description="the Compose services or launch configuration to edit")]
+    line: Annotated[str, Schema(description="the line to write, with … instead of each secret")]
 
 
 class Migrated(TypedDict):
     """A migration, or with --dry-run its plan."""
 
-    source: Annotated[str | None, Schema(description="the file; null for the environment, or several files")]
+    source: Annotated[str | None, Schema(description="the source file; null for the environment or for several files")]
     service: str
     store: str
     dry_run: bool
@@ -67,7 +70,7 @@ class Migrated(TypedDict):
     files: list[MigratedFile]
     entries: list[MigratedEntry]
     left: list[NotTaken]
-    starts: Annotated[list[StartToChange], Schema(description="what to change so that programs get the values")]
+    starts: Annotated[list[StartToChange], Schema(description="edits that other tools need to receive the values")]
 
 
 class RevertedPart(TypedDict):
@@ -78,9 +81,9 @@ class RevertedPart(TypedDict):
     outcome: Literal["restored", "removed", "kept", "untouched"]
     reason: Annotated[
         Literal["changed", "needed"] | None,
-        Schema(description="why it stays: it was changed since, or other files need it"),
+        Schema(description="why it was kept: changed after the migration, or needed by other files"),
     ]
-    needed_by: Annotated[str | None, Schema(description="such a file or checkout, if it is known")]
+    needed_by: Annotated[str | None, Schema(description="the file or checkout that needs it, if known")]
 
 
 class Reverted(TypedDict):
@@ -88,7 +91,7 @@ class Reverted(TypedDict):
 
     service: str
     store: str
-    run: Annotated[str, Schema(description="the migration's id")]
+    run: Annotated[str, Schema(description="ID of the migration")]
     dry_run: bool
     outcome: Literal["resumed", "undone", "would-be-resumed", "would-be-undone"]
     files: list[str | None]
@@ -98,10 +101,10 @@ class Reverted(TypedDict):
 class RemainingSecret(TypedDict):
     """A secret that is not back in a file."""
 
-    file: Annotated[str | None, Schema(description="the file whose line refers to it; null if there is no line")]
-    name: Annotated[str, Schema(description="the variable; without a line, the entry")]
+    file: Annotated[str | None, Schema(description="the file that refers to the secret; null if none does")]
+    name: Annotated[str, Schema(description="the variable's name, or the secret's name if no file refers to it")]
     service: str | None
-    problem: Annotated[str | None, Schema(description="why --all could not write it")]
+    problem: Annotated[str | None, Schema(description="why --all could not write the value back")]
 
 
 class UndoneImport(TypedDict):
@@ -109,14 +112,14 @@ class UndoneImport(TypedDict):
 
     service: str
     store: str
-    run: Annotated[str, Schema(description="the id of the latest migration; empty if no record was left")]
-    runs: Annotated[list[str], Schema(description="the ids of all migrations that were undone, the latest first")]
+    run: Annotated[str, Schema(description="ID of the latest migration; empty if no record was found")]
+    runs: Annotated[list[str], Schema(description="IDs of the migrations that were undone, newest first")]
     dry_run: bool
     outcome: Literal["undone", "would-be-undone"]
     files: list[str | None]
     undone: list[RevertedPart]
-    written: Annotated[list[str], Schema(description="the variables that --all wrote back from the store")]
-    earlier: Annotated[int, Schema(description="the number of imports that can still be undone")]
+    written: Annotated[list[str], Schema(description="variables that --all wrote back from the store")]
+    earlier: Annotated[int, Schema(description="number of imports that can still be undone")]
     remaining: list[RemainingSecret]
 
 
@@ -126,13 +129,13 @@ class Forgotten(TypedDict):
     store: str
     dry_run: bool
     forgotten: int
-    runs: Annotated[list[str], Schema(description="the migrations' ids")]
+    runs: Annotated[list[str], Schema(description="IDs of the migrations")]
 
 
 class MigrationRun(TypedDict):
     """One migration that can be undone or was interrupted."""
 
-    run: Annotated[str, Schema(description="its id; --run takes its last 8 characters too")]
+    run: Annotated[str, Schema(description="ID of the migration; --run also accepts its last 8 characters")]
     begun: Moment
     undo_until: Moment
     state: Literal["done", "interrupted", "undoing interrupted"]
@@ -140,7 +143,7 @@ class MigrationRun(TypedDict):
     treatment: Literal["keep", "blank", "replace"]
     files: Annotated[list[str | None], Schema(description="absolute paths; null for the environment or a pipe")]
     entries: list[str]
-    left_over: Annotated[list[str], Schema(description="drafts that it left, which may hold values in the clear")]
+    left_over: Annotated[list[str], Schema(description="leftover temporary files, which may contain plaintext secrets")]
 
 
 class MigrationRuns(TypedDict):

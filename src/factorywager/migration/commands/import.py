@@ -1,11 +1,14 @@
-"""Moves the secrets in your project's `.env` and `.env.local`, or in FILES, to the store.
+"""Move a project's secrets from .env files to the store.
 
-Settings stay in the files.  Afterwards, `fw run -- COMMAND` gives a program the same values as before, in every mode;
-`import` checks that before it reports success.  A secret for which that is impossible stays in its file: the command
-says why, and exits with 20.  At the root of a monorepo, it imports every app.
+Reads `.env` and `.env.local`, or FILES, and declares the secrets in `factorywager.toml`. Settings stay in the files.
+At the root of a monorepo, it imports every app.
 
-`--undo` undoes the latest import, and `--undo --all` puts every secret back.  For other kinds of files, such as JSON,
-this is `migrate --replace --declare`.
+Afterwards, start your app with `fw run -- COMMAND`. `import` checks that the app gets the same values as before, in
+every mode (such as development, test and production). If a secret cannot be moved safely, it stays in its file, and
+the command explains why and exits with status 20.
+
+`--undo` undoes the latest import, and `--undo --all` puts every secret back. For other file formats, such as JSON,
+`import` is the same as `fw migrate --replace --declare`.
 """
 
 # ruff: noqa: N999 - the registry imports it by the command's name
@@ -23,6 +26,7 @@ from ...cli.terminal import progress as line
 from ...errors import NotFoundError
 from ...flow import Deadline
 from ...formats.recognition import recognized
+from ...model.suggestions import suggest_name
 from ...project import value_files
 from ...project.manifest.compiled import DEFAULT
 from ...stores.provider import AUTO
@@ -46,11 +50,11 @@ if TYPE_CHECKING:
 class Options(RehearsedOptions):
     EXCLUSIVE = (("undo", "only"), ("undo", "without"), ("all", "only"))
 
-    files: tuple[str, ...] = remaining("FILES", "the files (default: .env and .env.local)")
+    files: tuple[str, ...] = remaining("FILES", "files to import (default: .env and .env.local)")
     all: bool = flag("--all", help="move settings too; with --undo, undo every import")
     only: tuple[str, ...] = repeated("--only", "VARIABLE", "move only this variable (repeatable)")
     without: tuple[str, ...] = repeated("--except", "VARIABLE", "keep this variable in the file (repeatable)")
-    force: bool = flag("--force", help="overwrite entries that hold other values")
+    force: bool = flag("--force", help="overwrite stored secrets that have a different value")
     undo: bool = flag("--undo", help="undo the latest import of this project")
 
 
@@ -126,10 +130,11 @@ def _check_names(session: Session, options: Options, gathered: Gathered) -> None
     there = {found.key for file in gathered.files for found in file.source.found}
     files = ", ".join(file.shown for file in gathered.files)
     if absent := [name for name in options.only if name not in there]:
+        near = suggest_name(absent[0], sorted(there))
         raise NotFoundError(
-            f"no variable {', '.join(absent)} in {files}; nothing was imported",
-            hint="run `fw import --dry-run` to see the secrets",
+            f"variable not found in {files}: {', '.join(absent)}; nothing was imported",
+            hint=f"did you mean {near}?" if near else "run `fw import --dry-run` to see the secrets",
         )
     for name in dict.fromkeys(options.without):
         if name not in there:
-            session.output.warning(f"no variable {name} in {files}")
+            session.output.warning(f"excluded variable not found in {files}: {name}")

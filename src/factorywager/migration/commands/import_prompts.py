@@ -8,6 +8,7 @@ from ...model import Ref
 from ..importing.cautions import join_names
 from ..reference_warnings import warn_of_sharing
 from .import_report import name_store
+from .labels import describe_kind
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -35,18 +36,17 @@ def _choose(session: Session, proposed: dict[str, str | None], others: dict[str,
     reasons = proposed | {name: reason for name, reason in others.items() if name not in proposed}
     numbers = {str(number): name for number, name in enumerate(reasons, 1)}
     for number, name in numbers.items():
-        reason = {"name": "name suggests a secret", "random": "looks random", None: "setting"}.get(reasons[name])
         mark = "*" if name in proposed else " "
-        session.output.note(f"  {number:>{len(str(len(numbers)))}} {mark} {name}  ({reason or reasons[name]})")
+        session.output.note(f"  {number:>{len(str(len(numbers)))}} {mark} {name}  ({describe_kind(reasons[name])})")
     while True:
-        words = session.prompts.line("Which ones? Type names or numbers, * for the marked ones, all or none", "*")
+        words = session.prompts.line("Move which? Enter names or numbers, * for the marked ones, all or none", "*")
         groups = {"*": list(proposed), "all": list(reasons), "none": []}
         names = {
             name for word in words.replace(",", " ").split() for name in groups.get(word, [numbers.get(word, word)])
         }
         if names <= reasons.keys():
             return frozenset(names)
-        session.output.note("That is not one of the variables above.")
+        session.output.note("Unknown variable. Enter names or numbers from the list above.")
 
 
 def ask_to_replace(session: Session, migrations: Migrations, batch: Batch, *, may_ask: bool) -> bool:
@@ -62,4 +62,4 @@ def ask_to_replace(session: Session, migrations: Migrations, batch: Batch, *, ma
             names += [step.found.key for step in others]
     if not names or not may_ask:
         return False
-    return session.prompts.confirm(f"The store has another value of {join_names(names)}. Replace it with the file's?")
+    return session.prompts.confirm(f"A different value is already stored for {join_names(names)}. Overwrite it?")

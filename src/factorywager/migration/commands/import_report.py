@@ -24,6 +24,7 @@ from ..selection import STRAY, looks_like
 from ..starts import find_start_command
 from ..transaction import Tally
 from ..unparsed import unparsed_secrets
+from .labels import describe_skip
 
 if TYPE_CHECKING:
     from ...cli.options import RehearsedOptions
@@ -37,8 +38,8 @@ if TYPE_CHECKING:
 _MOST: Final = 8  # files in a hint
 _DONE: Final = {"new": "migrated", "conflict": "replaced"}
 _PLAIN: Final = {
-    OTHERS_STAY: "it has another value, which is not stored; delete that line",
-    STRAY: "it seems to have a secret in a comment or a command; remove that by hand",
+    OTHERS_STAY: "its value is overridden and was not stored; delete that line",
+    STRAY: "a comment or command there seems to contain a secret; remove it by hand",
 }
 _KEYRINGS: Final = ("secret-service", "keychain", "credential-manager")
 
@@ -89,8 +90,8 @@ class ImportReport:
         """Say which secrets stay, and what will not work as before."""
         reasons: dict[tuple[str, str], list[str]] = {}
         for each in self._stuck:
-            name = f"an earlier line of {each.name}" if each.why == OTHERS_STAY else each.name
-            reasons.setdefault((each.file.shown, _PLAIN.get(each.why, each.why)), []).append(name)
+            name = f"an earlier line for {each.name}" if each.why == OTHERS_STAY else each.name
+            reasons.setdefault((each.file.shown, _PLAIN.get(each.why) or describe_skip(each.why)), []).append(name)
         for (file, why), names in reasons.items():
             self._session.output.warning(
                 f"{join_names(names)} {'stays' if len(set(names)) == 1 else 'stay'} in {file}: {why}"
@@ -107,7 +108,9 @@ class ImportReport:
             lines = list(self._summarize())
         else:
             lines = (
-                [f"{done} of {len(self.tallies)} parts were imported; `fw import --undo` undoes them."] if done else []
+                [f"Only {done} of {len(self.tallies)} parts of the import finished. To undo them: fw import --undo"]
+                if done
+                else []
             )
         status = FOUND if self._stuck else 0
         text = name_program("\n".join(map(shown, lines)))
@@ -128,24 +131,32 @@ class ImportReport:
             yield (
                 f"Would move {secrets} to {store}."
                 if dry_run
-                else f"Moved {secrets} to {store}; `fw run` delivers the same values."
+                else f"Moved {secrets} to {store}. Checked that your app gets the same values."
             )
         if updated:
-            yield f"{'Would update' if dry_run else 'Updated'} the lines of {join_names(updated)} for your loader."
+            yield (
+                f"{'Would update' if dry_run else 'Updated'} the lines for {join_names(updated)} to suit your "
+                f"dotenv loader."
+            )
         if not batch.jobs:
             files = join_names(file.shown for file in self._gathered.files)
             is_left = self._is_answered or any(each.reason for each in self._left)
-            yield "Nothing was moved." if is_left else f"No secrets to move in {files}. Nothing was changed."
+            secrets = "secrets" if batch.root.file is None else "new secrets"
+            yield "Nothing was moved." if is_left else f"No {secrets} to move in {files}. Nothing was changed."
         elif batch.manifests:
             paths = [os.path.relpath(change.path) for change in batch.manifests.values()]
             what = paths[0] if len(paths) == 1 else f"{len(paths)} factorywager.toml files"
             rest = (
-                "It has no secrets in it, so commit it." if len(paths) == 1 else "They hold no secrets, so commit them."
+                "It contains no secrets, so commit it."
+                if len(paths) == 1
+                else "They contain no secrets, so commit them."
             )
             yield f"Would write {what}." if dry_run else f"Wrote {what}. {rest}"
         others = self._session.run(find_other_files(self._gathered, Deadline(self._session.options.timeout)))
+        if batch.jobs and not dry_run:
+            yield ""
         if others and not self._only:
-            yield f"More secrets:        fw import {join_arguments(others[:_MOST])}"
+            yield f"Import more files:   fw import {join_arguments(others[:_MOST])}"
         if batch.jobs and not dry_run:
             folder = os.path.relpath(batch.root.folder)
             apps = [plan.target.folder for plan in batch.plans if plan.moves]

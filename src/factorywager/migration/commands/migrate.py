@@ -1,14 +1,17 @@
-"""Moves secrets from FILES (default: `.env`) into the store, and reads each one back to compare it.
+"""Copy secrets from config files, password exports or the environment to the store.
 
-By default it takes the values that look like secrets, and the variables of `store-token`, `store-db` and
-`generate-jwt`, such as DATABASE_HOST. At a terminal it asks which ones; `--all`, `--only`, `--map` and `--except`
-choose others.  It never overwrites an entry that holds another value, unless you give `--force`.  The files stay as
-they are unless you give `--blank` or `--replace`, and they change only after every value is in the store.
+Reads FILES (default: `.env`) and verifies each value after storing it. To set up a project so that it runs without
+secrets in `.env`, use `fw import` instead.
 
-Outside a project the values go to the shared service, `com.factorywager.cli`.  If that would overwrite a value from
-elsewhere, they go to a service of the folder's own, also with `--force`.
+By default, `migrate` selects the values that look like secrets, plus the variables used by `store-token`, `store-db`
+and `generate-jwt`, such as DATABASE_HOST. In a terminal, it asks you to confirm the selection. Change the selection
+with `--all`, `--only`, `--map` and `--except`. A stored secret with a different value is overwritten only with
+`--force`. The files are changed only with `--blank` or `--replace`, and only after every value is stored.
 
-`--resume`, `--undo` and `--forget` apply to the latest migration of FILES, or of files in this folder.  `--list`
+Outside a project, secrets go to the shared service, `com.factorywager.cli`. If that would overwrite a value stored from
+somewhere else, they go to a separate service for this folder instead, even with `--force`.
+
+`--resume`, `--undo` and `--forget` apply to the latest migration of FILES, or of files in this folder. `--list`
 shows the migrations of every folder, and `--run` selects one.
 """
 
@@ -101,29 +104,29 @@ class Options(RehearsedOptions):
         ("only", "all", "secrets"),
     )
 
-    files: tuple[str, ...] = remaining("FILES", "the files (default: .env)")
-    format: str | None = option("--format", "NAME", "the files' format (default: recognized by name and content)")
+    files: tuple[str, ...] = remaining("FILES", "files to read, or - for stdin (default: .env)")
+    format: str | None = option("--format", "NAME", "file format (default: detected from the name and content)")
     column: tuple[str, ...] = repeated(
-        "--column", "NAME", "this column or field has secrets; a column may be a number (repeatable)"
+        "--column", "NAME", "column name, column number or field that contains secrets (repeatable)"
     )
     from_env: bool = flag("--from-env", help="read the environment instead of a file")
-    all: bool = flag("--all", help="take every variable; with --forget, the records of every folder")
-    secrets: bool = flag("--secrets", help="take what looks like a secret, without asking")
+    all: bool = flag("--all", help="migrate every variable; with --forget, apply to every folder")
+    secrets: bool = flag("--secrets", help="migrate the detected secrets without asking")
     map: tuple[tuple[str, str], ...] = repeated(
-        "--map", "VARIABLE=NAME", "also take this variable, and store it under this name (repeatable)", read=_mapping
+        "--map", "VARIABLE=NAME", "also migrate this variable, and store it under NAME (repeatable)", read=_mapping
     )
-    only: tuple[str, ...] = repeated("--only", "VARIABLE", "take only this variable (repeatable)")
-    without: tuple[str, ...] = repeated("--except", "VARIABLE", "leave this variable out (repeatable)")
-    force: bool = flag("--force", help="overwrite entries that hold other values")
-    keep: bool = flag("--keep", help="leave the files as they are (the default)")
-    blank: bool = flag("--blank", help="then remove the values from the files")
-    replace: bool = flag("--replace", help="then replace the values in the files by references (fw://…)")
-    declare: bool = flag("--declare", help="then write the project's file, as `init` does")
+    only: tuple[str, ...] = repeated("--only", "VARIABLE", "migrate only this variable (repeatable)")
+    without: tuple[str, ...] = repeated("--except", "VARIABLE", "skip this variable (repeatable)")
+    force: bool = flag("--force", help="overwrite stored secrets that have a different value")
+    keep: bool = flag("--keep", help="leave the files unchanged (default)")
+    blank: bool = flag("--blank", help="remove the migrated values from the files")
+    replace: bool = flag("--replace", help="replace the migrated values in the files with references (fw://…)")
+    declare: bool = flag("--declare", help="also declare the variables in factorywager.toml, as `fw init` does")
     resume: bool = flag("--resume", help="continue an interrupted migration")
     undo: bool = flag("--undo", help="undo the latest migration")
-    forget: bool = flag("--forget", help="delete the copies that are kept for --undo")
-    list: bool = flag("--list", help="list the migrations that can be undone or continued")
-    run: str | None = option("--run", "ID", "the migration to resume, undo or forget; --list shows the IDs")
+    forget: bool = flag("--forget", help="delete the encrypted backups that are kept for --undo")
+    list: bool = flag("--list", help="list the migrations that can be undone or resumed")
+    run: str | None = option("--run", "ID", "migration to resume, undo or forget (see --list for IDs)")
 
     @property
     def verb(self) -> MigrateVerb:
@@ -144,12 +147,12 @@ class Options(RehearsedOptions):
             if field.name in common or field.name == verb or getattr(self, field.name) == field.default:
                 continue
             if (field.name == "run") if verb is MigrateVerb.MIGRATE else field.name not in _TAKES[verb]:
-                beside = "migrating" if verb is MigrateVerb.MIGRATE else f"--{verb}"
-                raise ArgumentValueError(f"{field.label} does nothing beside {beside}", hint="leave it out")
+                beside = "without --resume, --undo or --forget" if verb is MigrateVerb.MIGRATE else f"with --{verb}"
+                raise ArgumentValueError(f"{field.label} cannot be used {beside}", hint=f"remove {field.label}")
         if verb is MigrateVerb.FORGET and self.all and (self.files or self.run):
-            raise ArgumentValueError("give --all, FILES or --run, not several of them")
+            raise ArgumentValueError("--all cannot be combined with FILES or --run")
         if self.declare and self.from_env:
-            raise ArgumentValueError("--declare is about a project's files, and --from-env takes none")
+            raise ArgumentValueError("--declare needs a file and cannot be used with --from-env")
 
     @property
     def treatment(self) -> Treatment:
@@ -183,7 +186,7 @@ def _migrate(
 ) -> Result[Migrated | Reverted | Forgotten | MigrationRuns]:
     _warn_of_repeated_maps(session, options)
     if _only_in_environment(options):
-        session.output.note("there is no .env here: the environment has the values, as with --from-env")
+        session.output.note("No .env file found. Reading the environment instead, as with --from-env.")
         options.from_env = True
     read = [nameable(each) if options.declare else each for each in _sources(session, options)]
     if options.treatment is not Treatment.KEEP and session.at_terminal and not (options.dry_run or options.json):
@@ -243,7 +246,7 @@ def _warn_of_repeated_maps(session: Session, options: Options) -> None:
     names = dict(options.map)
     for variable, name in options.map:
         if names[variable] != name:
-            session.output.warning(f"--map names {variable} twice: its entry is {names[variable]}, and not {name}")
+            session.output.warning(f"{variable} is mapped twice with --map; using {names[variable]}, not {name}")
 
 
 def _would_overwrite(
@@ -272,8 +275,11 @@ def _agreed(session: Session, options: Options, migrations: Migrations, job: Job
         warn_of_sharing(session, [Ref(job.service, name) for name in others], paths)
     if not others or not session.at_terminal or options.dry_run or options.json:
         return job
-    what = f"{', '.join(others)} {'has another value' if len(others) == 1 else 'have other values'} in the store"
-    return job._replace(force=session.prompts.confirm(f"{what}. Replace by the file's?"))
+    what = (
+        f"{'A different value is' if len(others) == 1 else 'Different values are'} already stored for "
+        f"{', '.join(others)}"
+    )
+    return job._replace(force=session.prompts.confirm(f"{what}. Overwrite?"))
 
 
 def _on_record(session: Session, place: Destination) -> list[ManifestChange]:
@@ -297,8 +303,8 @@ def heed_interrupted(session: Session, paths: set[str], journals: Sequence[Journ
             refuse_interrupted(journal)
     for at in unknown_drafts(paths, journals):
         session.output.warning(
-            f"{at} may hold values in the clear: a migration was interrupted whose records are not in this store; "
-            "resume it there (--resume --store NAME), or remove the file"
+            f"{at} may contain plaintext secrets from an interrupted migration to another store; resume it with "
+            f"`--resume --store NAME`, or delete the file"
         )
 
 
@@ -364,10 +370,10 @@ def _sources(session: Session, options: Options) -> list[ValueFile]:
             found.setdefault(one.path or str(number), one)
         return list(found.values())
     if options.files:
-        raise ArgumentValueError("give a file or --from-env, not both")
+        raise ArgumentValueError("FILES cannot be used with --from-env")
     if options.all:
         raise ArgumentValueError(
             "--all with --from-env would store the whole environment",
-            hint="name the variables with --only or --map",
+            hint="specify the variables with --only or --map",
         )
     return [value_files.from_environment()]

@@ -44,7 +44,9 @@ def offer(session: Session, read: list[ValueFile]) -> list[ValueFile]:
     left = []
     for source in read:
         tool = tool_of(source)
-        question = f"{tool} can ask the store itself. Set that up, and put no references into {source.given}?"
+        question = (
+            f"{tool} can use fw as a credential helper. Set that up instead of writing references to {source.given}?"
+        )
         if tool is None or not session.prompts.confirm(question):
             left.append(source)
             continue
@@ -58,7 +60,7 @@ def offer(session: Session, read: list[ValueFile]) -> list[ValueFile]:
         for changed in outcome.files:
             for line in (changed.path, *changed.difference()):
                 session.output.note(shown(line))
-        session.output.note(f"{tool} asks the store from now on; `fw integrate {tool} --undo` takes that back")
+        session.output.note(f"{tool} now gets its credentials from the store. To undo: fw integrate {tool} --undo")
         for line in asked(tool, outcome):
             session.output.note(line)
         if outcome.advice:
@@ -78,40 +80,48 @@ class _Readers(NamedTuple):
 _LOGIN: Final = "log in again, or use --keep"
 _READERS: Final = {
     "git-credentials": _Readers(
-        "git sends a reference as the password, and erases the line when the server refuses it",
-        "git sends an empty password, and erases the line when the server refuses it",
+        "git will send the reference as the password, and delete the line when the server rejects it",
+        "git will send an empty password, and delete the line when the server rejects it",
     ),
     "netrc": _Readers(
-        "curl, git and other readers of .netrc send a reference as the password",
-        "curl, git and other readers of .netrc send an empty password",
+        "curl, git and other tools that read .netrc will send the reference as the password",
+        "curl, git and other tools that read .netrc will send an empty password",
     ),
-    "docker": _Readers(f"docker sends a reference as the password: {_LOGIN}", f"docker finds no password: {_LOGIN}"),
-    "npmrc": _Readers("npm sends a reference as the token", "npm finds no token"),
-    "pypirc": _Readers("twine sends a reference as the password", "twine finds no password, and asks for one"),
-    "aws": _Readers("the AWS tools sign with a reference, and are refused", "the AWS tools find no key"),
-    "pgpass": _Readers("psql and others send a reference as the password", "psql and others find no password"),
-    "pg-service": _Readers("psql and others send a reference as the password", "psql and others find no password"),
-    "mysql": _Readers("mysql and its tools send a reference as the password", "mysql and its tools send no password"),
-    "kube": _Readers("kubectl does not follow references, and is refused", "kubectl finds no credentials"),
-    "cargo": _Readers("cargo sends a reference as the token", "cargo finds no token"),
-    "gh": _Readers("gh sends a reference as the token", f"gh finds no token: {_LOGIN}"),
-    "bundler": _Readers("Bundler sends a reference as the login", "Bundler finds no login"),
+    "docker": _Readers(
+        f"docker will send the reference as the password ({_LOGIN})", f"docker will find no password ({_LOGIN})"
+    ),
+    "npmrc": _Readers("npm will send the reference as the token", "npm will find no token"),
+    "pypirc": _Readers("twine will send the reference as the password", "twine will prompt for the password"),
+    "aws": _Readers("AWS tools will use the reference as the key, so requests will fail", "AWS tools will find no key"),
+    "pgpass": _Readers(
+        "psql and other clients will send the reference as the password", "psql and other clients will find no password"
+    ),
+    "pg-service": _Readers(
+        "psql and other clients will send the reference as the password", "psql and other clients will find no password"
+    ),
+    "mysql": _Readers("MySQL clients will send the reference as the password", "MySQL clients will send no password"),
+    "kube": _Readers(
+        "kubectl cannot resolve references, so authentication will fail", "kubectl will find no credentials"
+    ),
+    "cargo": _Readers("cargo will send the reference as the token", "cargo will find no token"),
+    "gh": _Readers("gh will send the reference as the token", f"gh will find no token ({_LOGIN})"),
+    "bundler": _Readers("Bundler will send the reference as the credentials", "Bundler will find no credentials"),
     "keyring": _Readers(
-        "python-keyring gives programs a reference as the password, unless it asks the store itself "
-        "(PYTHON_KEYRING_BACKEND=factorywager.contrib.keyring.Keyring)",
-        "python-keyring gives programs an empty password",
+        "python-keyring will return the reference as the password, unless you set "
+        "PYTHON_KEYRING_BACKEND=factorywager.contrib.keyring.Keyring",
+        "python-keyring will return an empty password",
     ),
-    "pip": _Readers("pip uses a reference as the address or password", "pip finds no address"),
+    "pip": _Readers("pip will use the reference as the URL or password", "pip will find no index URL"),
     "dotenv": _Readers(
-        "docker compose, Node, Bun and python-dotenv read a reference as the value",
+        "without `fw run`, docker compose, Node, Bun and python-dotenv will read the reference as the value",
     ),
     "shell": _Readers(
-        'programs get a reference from the shell, unless `fw run` starts them; NAME="$(factorywager get '
-        'ENTRY)" asks the store each time',
-        "programs get no value from the shell",
+        "commands will get the reference as the value unless you start them with `fw run`; to look the secret up in "
+        'the script, write NAME="$(fw get SECRET)"',
+        "commands started from this shell will get an empty value",
     ),
 }
-_OTHERS: Final = _Readers("programs read a reference as the value")
+_OTHERS: Final = _Readers("tools that read this file will get the reference instead of the value")
 
 
 def warn_of_readers(output: Output, sources: Sequence[ValueFile], treatment: Treatment) -> None:
@@ -124,5 +134,5 @@ def warn_of_readers(output: Output, sources: Sequence[ValueFile], treatment: Tre
             what = readers.reference if treatment is Treatment.REPLACE else readers.blank
             if what is not None:
                 tool = tool_of(source)
-                instead = f"; `fw integrate {tool}` makes it ask the store instead" if tool else ""
+                instead = f"; run `fw integrate {tool}` to use the store instead" if tool else ""
                 output.warning(f"{source.given}: {what}{instead}")

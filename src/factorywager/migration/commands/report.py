@@ -22,6 +22,7 @@ from ..plan import Treatment
 from ..runs import here, is_of
 from ..selection import looks_like, sources_of
 from ..transaction import Tally
+from .labels import describe_kind, describe_skip
 from .readers import warn_of_readers
 from .starts import Starting
 
@@ -38,7 +39,7 @@ _DONE: Final = {"new": "migrated", "conflict": "replaced"}
 _FILE_DONE: Final = {Treatment.BLANK: "blanked", Treatment.REPLACE: "replaced"}
 
 _UNREMARKABLE: Final = ("configuration", "empty", "not taken", "--except")
-_REFERENCES: Final = ("is a reference already", "are references already")
+_REFERENCES: Final = ("is already a reference", "are already references")
 _MOST: Final = 8  # names in one note
 
 
@@ -83,10 +84,10 @@ class MigrateReport:
                 remarked.setdefault(remark, []).append(f"{step.found.key}{line}")
         for remark, keys in remarked.items():
             output.warning(f"{list_names(keys)}: {remark}")
-        for state, one, many in (("empty", "is empty", "are empty"), ("reference", *_REFERENCES)):
+        for state, why in (("empty", "empty"), ("reference", "already a reference")):
             skipped = list(dict.fromkeys(step.found.key for step in plan.steps if step.state == state))
             if skipped:
-                output.note(f"{_several(skipped, one, many)}, and skipped")
+                output.note(f"Skipped {list_names(skipped)}: {why}.")
         for note in self._left_values():
             output.note(note)
         if not self._choice.answered:
@@ -98,10 +99,10 @@ class MigrateReport:
         notes: list[str] = []
         if not steps:
             notes = [
-                *([_several(self._choice.references, *_REFERENCES)] if self._choice.references else []),
+                *([f"{_several(self._choice.references, *_REFERENCES)}."] if self._choice.references else []),
                 *self._left_values(),
                 self._nothing(),
-                *(f"`fw import {quote_argument(file)}` moves the secrets of {file}" for file in self.others),
+                *(f"To move the secrets in {file}, run `fw import {quote_argument(file)}`." for file in self.others),
             ]
         elif failure is None and not self._dry_run:
             notes = list(self._afterwards())
@@ -115,8 +116,9 @@ class MigrateReport:
         choice = self._choice
         secrets = list(dict.fromkeys(one.found.key for one in self._left if _is_takeable(one)))
         if secrets and choice.limited:
-            look = ("looks like a secret and stays", "look like secrets and stay")
-            yield _several(secrets, *look) + ("; --secrets takes what does" if self._given is None else "")
+            advice = " Use --secrets to migrate every detected secret." if self._given is None else ""
+            look = ("looks like a secret but was", "look like secrets but were")
+            yield f"{_several(secrets, *look)} not selected.{advice}"
         why: dict[str, list[str]] = {}
         going = {one.found.key for one in choice.chosen}  # `warn` has reported these
         for one in self._left:
@@ -126,17 +128,16 @@ class MigrateReport:
                 why.setdefault(one.why, []).append(one.found.key)
         plain = list(dict.fromkeys(one.found.key for one in self._left if one.why == "configuration"))
         if plain and not (choice.limited or choice.answered):
-            look = ("looks like configuration and stays", "look like configuration and stay")
-            yield f"{_several(plain, *look)}; --all takes everything, --only VARIABLE one"
+            yield f"Skipped {list_names(plain)}: not secret. Use --all or --only VARIABLE to migrate settings."
         for reason, keys in why.items():
-            yield f"{_several(list(dict.fromkeys(keys)), 'stays as it is', 'stay as they are')}: {reason}"
+            yield f"Skipped {list_names(list(dict.fromkeys(keys)))}: {describe_skip(reason)}."
 
     def _nothing(self) -> str:
         if self._status():
-            return "nothing was migrated"
+            return "Nothing was migrated."
         if self._choice.references and not any(one.reason or one.why == OTHERS_STAY for one in self._left):
-            return "every secret is a reference already: there is nothing to migrate"
-        return "there is nothing to migrate"
+            return "Nothing to migrate: every secret is already a reference."
+        return "Nothing to migrate."
 
     def _status(self) -> int:
         """`FOUND` if a secret stays that the user did not leave out, or a variable stays that the user named."""
@@ -154,42 +155,40 @@ class MigrateReport:
         if plan is not None and plan.moves:
             if self._given is None:
                 yield (
-                    "the environment still holds these values: "
-                    "remove them from where they are set, such as a shell profile"
+                    "The values are still in your environment. Remove them from where they are set, such as your "
+                    "shell profile."
                 )
             for source in self._sources:
                 sealed = source.format is not None and source.format.name == "keepass"
                 if source.given is not None and source.path not in self.tally.changed and not sealed:
-                    deletion = "delete those lines once your programs read the store"
-                    advice = deletion if any(found.places for found in source.found) else "whoever can read it has them"
-                    yield f"{source.given} still holds these values in the clear: {advice}"
+                    deletion = "Delete those lines once your tools read from the store."
+                    advice = (
+                        deletion
+                        if any(found.places for found in source.found)
+                        else "Anyone who can read the file can see them."
+                    )
+                    yield f"{source.given} still contains the values in plaintext. {advice}"
             changed = [source.given or "" for source in self._sources if source.path in self.tally.changed]
             if changed:
-                yield f"changed {', '.join(changed)}: {self._now(plan)}"
+                yield from self._describe_change(plan, ", ".join(changed))
             yield from self._in_git(plan)
             for starting in self._starting:
                 yield from starting.notes()
             if self._choice.service not in self._own_services() and not any(each.folder for each in self._starting):
-                yield (
-                    f"the entries are in the service {self._choice.service}: name it with --service, or set "
-                    "FACTORYWAGER_SERVICE"
-                )
+                yield (f"To use these secrets, pass `--service {self._choice.service}` or set FACTORYWAGER_SERVICE.")
             named = plan is not None and plan.provider and plan.rewrites and not may_have_project(here())
             if self._session.other_store is not None and not named:  # a manifest names no store
-                yield (
-                    f"the entries are in the store {self._session.other_store}: name it with --store, or set "
-                    "FACTORYWAGER_STORE"
-                )
+                yield (f"To use these secrets, pass `--store {self._session.other_store}` or set FACTORYWAGER_STORE.")
         if self.others:
-            yield f"`fw import FILE` moves the secrets of {' or '.join(self.others)}, too"
+            yield f"Found more secrets in {', '.join(self.others)}. To move them, run `fw import FILE`."
         if plan is not None and not plan.moves:
-            yield "every value is a reference already, or empty: nothing was changed"
+            yield "Nothing was changed: every value is empty or already a reference."
         if journal is None and not self.tally.stored and plan is not None and plan.moves and self._given is not None:
-            yield "every value is in the store already; nothing was changed"
+            yield "Nothing was changed: every value is already in the store."
         if journal is not None:
             until = time.strftime("%Y-%m-%d", time.localtime(journal.undo_until))
-            forget = "" if self._session.command == "import" else "; --forget drops the encrypted copy"
-            yield f"`{self._back(journal)}` takes this back, until {until}{forget}"
+            forget = "" if self._session.command == "import" else " (--forget deletes the backup)"
+            yield f"Undo until {until} with `{self._back(journal)}`{forget}."
 
     def _in_git(self, plan: MigrationPlan) -> Iterator[str]:
         """A note on changed files that the last commit has with one of these values."""
@@ -201,7 +200,10 @@ class MigrateReport:
                 if committed is not None and any(each.encode(errors="surrogateescape") in committed for each in values):
                     found.append(source.given or "")
         if found:
-            yield f"git still has {', '.join(found)} with these values: `fw scan` shows which to replace"
+            yield (
+                f"The values are still in the git history of {', '.join(found)}. Run `fw scan` to see which ones to "
+                f"rotate."
+            )
 
     def _own_services(self) -> Sequence[str]:
         """The services in which commands look for entries from here; the manifest may have changed."""
@@ -211,13 +213,12 @@ class MigrateReport:
         own = own_services(lambda: current.project_of(session, session.settings.profiles))
         return own or (session.settings.service,)
 
-    def _now(self, plan: MigrationPlan) -> str:
-        """A clause on the contents of the changed files, and on the way to the values."""
+    def _describe_change(self, plan: MigrationPlan, files: str) -> tuple[str, str]:
+        """What happened to the changed files, and how to get the values now."""
         if self._treatment is Treatment.BLANK:
-            return f"programs find empty values there now; {self._reader()}"
-        if not plan.references:
-            return f"its secrets are comments now; {self._follower()}"
-        return f"programs read references (fw://…) there now; {self._follower()}"
+            return f"Removed the values from {files}.", self._reader()
+        references = "references (fw://…)" if plan.references else "commented-out references"
+        return f"Replaced the secrets in {files} with {references}.", self._follower()
 
     @cached_property
     def _starting(self) -> Sequence[Starting]:
@@ -231,28 +232,24 @@ class MigrateReport:
         return [Starting.of(self._session, source, plan) for source in changed if plan is not None]
 
     def _follower(self) -> str:
-        """The command that follows the references in the files, as a clause."""
+        """The command that follows the references in the files, as a sentence."""
         if self._starting:
             return self._starting[0].command()
         if any(source.format is not None and source.format.name == "shell" for source in self._sources):
-            return "`fw run -- COMMAND` gives a program the values, from a new shell"
-        return "`fw get` and HybridConfig follow them, and other programs do not"
+            return "Open a new shell, then start your app with `fw run -- COMMAND`."
+        return "Only `fw get` and HybridConfig resolve these references."
 
     def _reader(self) -> str:
-        """The command that reads the store in the place of an empty value, as a clause."""
+        """The command that reads the store in the place of an empty value, as a sentence."""
         if not self._starting:
-            return "they must read the store"
+            return "Tools that used them must now read from the store."
         first = self._starting[0]
-        return first.command() if first.has_project else f"after `fw init`, {first.command()}"
+        return first.command() if first.has_project else f"Run `fw init` first. {first.command()}"
 
     def _back(self, journal: Journal[FileNote]) -> str:
         """The command that takes a migration back, from here."""
         is_here = is_of(journal, here())
-        words = [
-            "factorywager import --undo"
-            if self._session.command == "import" and is_here
-            else "factorywager migrate --undo"
-        ]
+        words = ["fw import --undo" if self._session.command == "import" and is_here else "fw migrate --undo"]
         if not is_here:
             words.append(f"--run {journal.identity[-8:]}")
         if not any(file.path for file in journal.items):
@@ -315,7 +312,7 @@ class MigrateReport:
         return self._given[0] if self._given is not None and len(self._given) == 1 else None
 
     def _table(self, steps: Sequence[MigrationStep]) -> Table:
-        columns = {"VARIABLE": [step.found.key for step in steps], "ENTRY": [step.name for step in steps]}
+        columns = {"VARIABLE": [step.found.key for step in steps], "SECRET": [step.name for step in steps]}
         if len(self._sources) > 1:
             columns = {"FILE": [step.source.given or "-" for step in steps]} | columns
         if self._dry_run:
@@ -333,7 +330,7 @@ def _is_takeable(one: Proposal) -> bool:
 def _kind(step: MigrationStep) -> str:
     if step.state in ("empty", "reference"):
         return "-"
-    return looks_like(step.source, step.found) or "configuration"
+    return describe_kind(looks_like(step.source, step.found))
 
 
 def list_names(keys: Sequence[str]) -> str:

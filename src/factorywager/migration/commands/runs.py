@@ -36,7 +36,7 @@ def listed(session: Session, journals: Sequence[Journal[FileNote]]) -> Result[An
     return Result(
         lambda: cast("MigrationRuns", document),
         table=_table(journals) if journals else None,
-        note=() if journals else "there is no migration that can be undone",
+        note=() if journals else "No migrations to undo or resume.",
     )
 
 
@@ -58,12 +58,12 @@ def ask_which(session: Session, journals: Sequence[Journal[FileNote]]) -> str:
         NotFoundError: none was chosen.
     """
     note = session.output.note
-    note("No migration is of files in this folder. There are:")
+    note("No migration found for this folder. Migrations in other folders:")
     for row in _table(journals).rows:
         note("  " + "  ".join(row))
-    answer = session.prompts.line("Which one? Type its ID, or none", "none").strip()
+    answer = session.prompts.line("Enter the ID of a migration, or none", "none").strip()
     if answer == "none":
-        raise NotFoundError("no migration was chosen: nothing was changed")
+        raise NotFoundError("no migration selected; nothing was changed")
     return answer
 
 
@@ -82,28 +82,30 @@ def reverted(
         "undone": [one._asdict() for one in undone],
     }
     began = iso_of(journal.begun)
-    notes = [f"{'this would take' if dry_run else 'took'} back the migration {short(journal)} of {began}"]
+    notes = [f"{'Would undo' if dry_run else 'Undid'} migration {short(journal)} from {began}."]
     if resumed:
         count = sum(len(file.entries) for file in journal.items)
+        values = f"{count} value{'' if count == 1 else 's'}"
         files = ", ".join(file.title for file in journal.items)
         notes = [
-            f"this would continue the migration {short(journal)} of {files}: {count} values"
+            f"Would resume migration {short(journal)} of {files} ({values})."
             if dry_run
-            else f"{count} values are in the store; the files are complete"
+            else f"Finished migration {short(journal)} of {files} ({values} stored)."
         ]
     notes += [_explain_kept(one) for one in undone if one.reason is not None]
     if journal.items[0].moved and any(one.what == "entry" and one.outcome == "removed" for one in undone):
-        notes.append("other checkouts of this project share these entries, and lose them too")
-    table = Table(("WHAT", "NAME", "OUTCOME"), [(one.what, one.name, one.outcome) for one in undone])
+        notes.append("Other checkouts of this project share these secrets and lose access to them too.")
+    rows = [("secret" if one.what == "entry" else one.what, one.name, one.outcome) for one in undone]
+    table = Table(("WHAT", "NAME", "OUTCOME"), rows)
     return Result(lambda: cast("Reverted", document), table=table if undone else None, note=notes)
 
 
 def _explain_kept(item: UndoneItem) -> str:
     if item.reason == "needed":
-        return f"{item.name} is kept: {item.needed_by or 'another file or checkout'} relies on it"
+        return f"Kept {item.name}: still needed by {item.needed_by or 'another file or checkout'}."
     if item.what == "file":
-        return f"{item.name} is kept: it was changed since"
-    return f"{item.name} is kept: it holds another value now, and the file has the old one"
+        return f"Kept {item.name}: it was edited after the migration."
+    return f"Kept {item.name}: its value changed after the migration, and the file has the old value."
 
 
 def forgotten(session: Session, journals: Sequence[Journal[FileNote]], *, dry_run: bool) -> Result[Any]:
@@ -115,15 +117,13 @@ def forgotten(session: Session, journals: Sequence[Journal[FileNote]], *, dry_ru
         "forgotten": count,
         "runs": [journal.identity for journal in journals],
     }
-    can = (
-        "could no longer be undone: their copies would be gone"
-        if dry_run
-        else "can no longer be undone: the copies are gone"
-    )
+    backups = "backup of 1 migration" if count == 1 else f"backups of {count} migrations"
+    they = "It" if count == 1 else "They"
+    note = f"Would delete the {backups}." if dry_run else f"Deleted the {backups}. {they} can no longer be undone."
     return Result(
         lambda: cast("Forgotten", document),
         table=_table(journals) if journals and dry_run else None,
-        note=f"{count} migration{'' if count == 1 else 's'} {can}",
+        note=note if count else "No migrations to forget.",
     )
 
 
@@ -131,10 +131,10 @@ def interrupted(journal: Journal[FileNote]) -> str:
     """A warning about a migration that was interrupted, and about the drafts it left."""
     files = ", ".join(file.path or file.title for file in journal.items)
     left = remaining_drafts(journal)
-    beside = f"; {', '.join(left)} may hold values in the clear" if left else ""
+    beside = f" ({', '.join(left)} may contain plaintext secrets)" if left else ""
     return (
-        f"a migration of {files} was interrupted{beside}: --resume --run {short(journal)} continues it, "
-        f"--undo --run {short(journal)} takes it back"
+        f"a migration of {files} was interrupted{beside}; finish it with `fw migrate --resume --run "
+        f"{short(journal)}`, or undo it with `fw migrate --undo --run {short(journal)}`"
     )
 
 
@@ -145,7 +145,7 @@ def _table(journals: Sequence[Journal[FileNote]]) -> Table:
         names = _names(journal)
         state = _STATES[journal.stage]
         rows.append((short(journal), iso_of(journal.begun), files, journal.items[0].service, str(len(names)), state))
-    return Table(("ID", "WHEN", "FILES", "SERVICE", "ENTRIES", "STATE"), rows)
+    return Table(("ID", "WHEN", "FILES", "SERVICE", "SECRETS", "STATE"), rows)
 
 
 def _run(journal: Journal[FileNote]) -> MigrationRun:

@@ -55,7 +55,7 @@ class Starting(NamedTuple):
         variables = [step.found.key for step in plan.steps if step.source is source and step.state != "empty"]
         folder, file = os.path.split(path)
         undeclared = _undeclared(session, folder, variables)
-        words = ["factorywager run"]
+        words = ["fw run"]
         if undeclared is not None and (profile := profile_of(file)) is not None:
             words.append(f"--profile {profile}")
         elif undeclared is None and plan.treatment is Treatment.REPLACE:
@@ -76,30 +76,30 @@ class Starting(NamedTuple):
         return self.undeclared is not None
 
     def command(self) -> str:
-        """The command that gives a program the values, as a clause."""
-        where = f"in {self.folder}, " if self.folder else ""
-        return f"{where}`{self.run} {self.start or 'COMMAND'}` gives a program the values"
+        """The command that gives a program the values, as a sentence."""
+        where = f" in {self.folder}" if self.folder else ""
+        return f"Start your app{where} with `{self.run} {self.start or 'COMMAND'}`."
 
     def notes(self) -> Iterator[str]:
         """The lines to change in tools that `run` cannot reach."""
         if self.alone:
             other = self.alone.replace(_ALONE, ".env")
             yield (
-                f"move what is left in {self.alone} to {other}, and remove it: "
-                "`wrangler dev` reads nothing else beside it"
+                f"Move the remaining settings from {self.alone} to {other}, then delete {self.alone}: `wrangler dev` "
+                f"ignores other sources while that file exists."
             )
         lines = self.edits
         if lines:
-            yield "these tools need an edit to get the values:"
+            yield "Update these files so that their tools get the secrets:"
         for each in lines[:_MOST]:
             yield f"  {each.file}{f' ({each.within})' if each.within else ''}: {each.line}"
         if len(lines) > _MOST:
-            yield f"  and {len(lines) - _MOST} more in the same way; --json has them all"
+            yield f"  and {len(lines) - _MOST} more (use --json to see all)"
         if any(SERVED in each.line for each in lines[:_MOST]):
-            yield f"`fw env-file {SERVED}` serves that file while it runs"
+            yield f"Keep `fw env-file {SERVED}` running to provide that file."
         if self.undeclared:
             names = ", ".join(self.undeclared)
-            yield f"the project's file does not declare {names}: `fw add {self.undeclared[0]}` does it"
+            yield f"Not declared in factorywager.toml: {names}. Run `fw add {self.undeclared[0]}` to declare it."
 
     def document(self) -> list[StartToChange]:
         return [{"file": each.file, "within": each.within, "line": each.line} for each in self.edits]

@@ -161,7 +161,7 @@ def _ask_or_fail(
         return Which(run=ask_which(session, journals)).of(journals)[0]
     raise NotFoundError(
         "no import to undo in this project",
-        hint="`fw list` shows the secrets still in the store, and `fw migrate --list` the imports of all folders",
+        hint="run `fw migrate --list` to see imports in other folders, or `fw list` to see the stored secrets",
     )
 
 

@@ -141,8 +141,8 @@ class UndoReport:
             yield f"{self._choose('Undid', 'Would undo')} {what}: {'; '.join(acts) or 'no file to restore'}."
         if removed := sum(item.outcome == "removed" for _, item in entries):
             yield (
-                f"{self._choose('Removed', 'Would remove')} {_count(removed)} from the store; "
-                f"other checkouts of this project can no longer read {'it' if removed == 1 else 'them'}."
+                f"{self._choose('Removed', 'Would remove')} {_count(removed)} from the store (for every checkout of "
+                f"this project)."
             )
         if restored := [name for name, item in entries if item.outcome == "restored"]:
             yield f"{self._choose('Restored', 'Would restore')} the previous stored value of {_join(restored)}."
@@ -157,7 +157,10 @@ class UndoReport:
         if edited := [name for name, item in files if item.reason == "changed"]:
             yield f"{kept} {_join(edited)}, which was edited after the import. Delete it if you no longer need it."
         if needed := [name for name, item in files if item.reason == "needed"]:
-            yield f"{kept} {_join(needed)} for the rest of the import. To undo that too, run the command in its folder."
+            yield (
+                f"{kept} {_join(needed)}: the rest of the import still needs it. To undo that too, run the command "
+                f"in its folder."
+            )
         reported = {name for name, _ in files}
         left = [os.path.relpath(os.path.join(folder, NAME)) for folder in self.manifests]
         if self.writes and (left := [path for path in left if path not in reported and os.path.exists(path)]):
@@ -168,14 +171,14 @@ class UndoReport:
             if changed := [name for name in changed if name in last]:
                 yield (
                     f"{_join([last[name] for name in changed])} changed after the import: the file "
-                    f"{self._choose('got', 'would get')} the OLD value. "
-                    f"The store keeps the new one: {self._make_get(changed, journal.items[0].service)}"
+                    f"{self._choose('got', 'would get')} the OLD value. The new value is still in the store: "
+                    f"{self._make_get(changed, journal.items[0].service)}"
                 )
         if needed := [name for name, item in entries if item.reason == "needed"]:
             users = [item.needed_by for _, item in entries if item.needed_by] or ["another file or checkout"]
             yield f"{kept} {_join(needed)} in the store: still needed by {_join(users)}."
         if before := [name for name, item in entries if item.outcome == "untouched" and self._was_stored(item)]:
-            yield f"{kept} {_join(before)} in the store, as before the import."
+            yield f"{kept} {_join(before)} in the store: already stored before the import."
 
     def _was_stored(self, item: UndoneItem) -> bool:
         return item.reason is None and item.name in self._stored_before
@@ -197,7 +200,7 @@ class UndoReport:
         for (file, problem), names in problems.items():
             yield f"Could not write {', '.join(names)} into {file}: {problem}."
         if problems:
-            yield "Those lines are unchanged. Read a stored value with `fw get NAME`, and do not delete its entry."
+            yield "Those lines are unchanged. Use `fw get NAME` to read a value, and keep the secret in the store."
         for file, names in self._dangling.items():
             yield f"{file} still refers to removed secrets: {_join(names)}. Copy their values from the restored file."
         waiting = [one["name"] for one in self._remaining if one["file"] is not None and one["problem"] is None]
@@ -205,9 +208,10 @@ class UndoReport:
         if self._earlier:
             parts.append(f"{_count(self._earlier, 'other import')} {'remains' if self._earlier == 1 else 'remain'}.")
         if parts:
-            yield f"{' '.join(parts)} To undo everything: fw import --undo --all{self._session.store_option}"
+            yield " ".join(parts)
+            yield f"To undo everything: fw import --undo --all{self._session.store_option}"
         for service, names in unlisted.items():
-            yield f"Only in the store, in no dotenv file: {_join(names)}. To read: {self._make_get(names, service)}"
+            yield f"Stored, but not in any dotenv file: {_join(names)}. To read: {self._make_get(names, service)}"
 
     def _make_get(self, entries: Sequence[str], service: str) -> str:
         return f"fw get {quote_argument(entries[0])} --service {quote_argument(service)}{self._session.store_option}"

@@ -97,9 +97,7 @@ def _make_jobs(
                 beside += filter(None, [record_of(target.folder, target.service)])
             paths = {move.file.source.path for move in moves}
             contents = {path: raw for path, raw in plan.contents.items() if path in paths}
-            taking = (
-                "replace the stored values with the file's (force=True), or keep a variable in the file (without=NAME)"
-            )
+            taking = "overwrite the stored values (force=True), or keep a variable in the file (without=NAME)"
             jobs.append(
                 Job(
                     target.name_service(mode or context.profile),
@@ -107,7 +105,9 @@ def _make_jobs(
                     Treatment.REPLACE,
                     provider=context.provider,
                     beside=beside,
-                    advice=taking if target.file is not None else f"keep this project apart (service=NAME), {taking}",
+                    advice=taking
+                    if target.file is not None
+                    else f"use a separate service for this project (service=NAME), {taking}",
                     edit=Edit(batch, contents, plan.replaces),
                 )
             )

@@ -37,14 +37,14 @@ def list_cautions(plan: FolderPlan, survey: Survey, root: str) -> Iterator[str]:
             yield from _check_modes(file, moves, layout, survey)
     if references and (literal := find_literal_readers(layout.loaders)):
         yield (
-            f"always start with `fw run`: without it, {literal[0].title} gives your app the text ${{FW_…}} "
-            f"as the value of {join_names(references)}"
+            f"always start your app with `fw run`; otherwise {literal[0].title} sets {join_names(references)} to the "
+            f"literal text ${{FW_…}}"
         )
     yield from _check_declared(plan, layout)
     turbos = [each for file in plan.files for each in file.readers if each.loader == TURBO]
     if turbos and not is_within(turbos[0].evidence, root):
         above = os.path.relpath(os.path.dirname(turbos[0].evidence))
-        yield f"to start Turborepo's tasks from {above}, run `fw import` there too"
+        yield f"to run Turborepo tasks from {above}, run `fw import` there too"
 
 
 def join_names(names: Iterable[str]) -> str:
@@ -59,10 +59,10 @@ def _check_file(file: ImportFile, moves: Sequence[Move], layout: Layout, *, has_
             yield reader.caveat
     if file.committed is not None:
         is_leaked = any(move.is_new and move.found.value.encode() in file.committed for move in moves)
-        more = "; its history still has the secrets, so rotate them" if is_leaked else ""
-        yield f"git tracks {file.shown}: once you commit it, everyone needs fw{more}"
+        more = "; the secrets are still in the git history, so rotate them" if is_leaked else ""
+        yield f"{file.shown} is tracked by git: once you commit this change, your teammates will need fw too{more}"
     if file.mode is not None and not all(move.is_reference for move in moves):
-        yield f"for the secrets of {file.shown}, start your app with `fw run --profile {file.mode}`"
+        yield f"to use the secrets from {file.shown}, start your app with `fw run --profile {file.mode}`"
     if not layout.loaders:  # loaders differ on these lines, and it is not known which one counts
         remarks = ((move.found.key, remark) for move in moves for remark in move.found.remarks)
         yield from (
@@ -85,7 +85,7 @@ def _check_modes(file: ImportFile, moves: Sequence[Move], layout: Layout, survey
         if any(each.name not in _LAYERING and not each.file_only for each in loaders):
             found.append(os.path.relpath(path))
     if found:
-        yield f"a program that loads {' or '.join(found)} instead of {file.shown} now gets {join_names(plain)} too"
+        yield f"commands that load {' or '.join(found)} instead of {file.shown} will now also get {join_names(plain)}"
 
 
 def _check_declared(plan: FolderPlan, layout: Layout) -> Iterator[str]:
@@ -96,6 +96,6 @@ def _check_declared(plan: FolderPlan, layout: Layout) -> Iterator[str]:
     if rivals and layout.loaders:
         files = join_names(os.path.relpath(file.path) for found in rivals.values() for file in found)
         yield (
-            f"`fw run` overrides {join_names(rivals)} of {files}, because the manifest declared that earlier; "
-            "remove the declarations of settings to leave them to your loader"
+            f"`fw run` overrides {join_names(rivals)} in {files}, because factorywager.toml already declares them; "
+            f"remove settings from the manifest to let your dotenv loader set them"
         )

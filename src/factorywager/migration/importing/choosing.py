@@ -101,7 +101,7 @@ def _judge(file: ImportFile, found: Found, reading: Reading) -> Candidate:
     if reading.parts and reading.value is None:
         return Candidate(file, found, reading, reason or "a secret in it", "not taken", is_fixed=False)
     if not is_declarable(found.key):
-        return Candidate(file, found, reading, reason, "a manifest cannot declare this name", is_fixed=True)
+        return Candidate(file, found, reading, reason, "its name is not valid in factorywager.toml", is_fixed=True)
     if is_reference(found.value):
         return Candidate(file, found, reading._replace(value=found.value), "a reference", "not taken", is_fixed=False)
     return Candidate(file, found, reading, reason, judgement.why_not or "not taken", judgement.stays or not found.value)

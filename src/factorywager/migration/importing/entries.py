@@ -48,7 +48,7 @@ class Entries:
     def claim(self, service: str, entry: str, value: str, file: str) -> str | None:
         """Reserve an entry for a file's value; returns why that is not possible, as a clause."""
         other, owner = self._claims.setdefault((service, entry), (value, file))
-        return None if other == value else f"{owner} has another value of it; import each file from its own folder"
+        return None if other == value else f"{owner} sets it to a different value; import each file from its own folder"
 
     def read_earlier(self, service: str, file: DotenvFile) -> Flow[dict[str, tuple[Found, str]]]:
         """The stored value and the entry of each comment or reference in a file, as far as the store has them.

@@ -67,12 +67,13 @@ def find_files(root: str, survey: Survey, known: Sequence[str], deadline: Deadli
     others = [os.path.relpath(path) for path in survey.files if is_within(path, root) and may_be_loaded(path)]
     if others:
         raise NotFoundError(
-            "no .env or .env.local in this folder",
-            hint=f"name the files to import: `fw import {join_arguments(others[:_MOST_NAMED])}`",
+            "no .env or .env.local found in this folder",
+            hint=f"specify the files to import: `fw import {join_arguments(others[:_MOST_NAMED])}`",
         )
     raise NotFoundError(
-        "no .env or .env.local in this folder",
-        hint="go to your project's folder, or name a file; `fw migrate --from-env` reads the environment",
+        "no .env or .env.local found in this folder",
+        hint="run this in your project's folder, or specify a file with `fw import FILE`; to read environment "
+        "variables, run `fw migrate --from-env`",
     )
 
 

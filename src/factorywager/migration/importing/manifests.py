@@ -51,7 +51,7 @@ def draft_manifest(
     except UnwritableError as error:
         raise ConflictError(
             f"cannot update {NAME if file is None else file.shown}: {error}",
-            hint="write its [project], [dotenv] and [secrets] as tables with one key on each line",
+            hint="rewrite [project], [dotenv] and [secrets] as standard TOML tables with one key per line",
         ) from None
     if file is None:
         return ManifestChange(os.path.join(target.folder, NAME), None, text.encode())

@@ -52,11 +52,11 @@ def _check_loaders(
     if [each.name for each in file.loaders] == [DOCKER]:
         yield "docker --env-file reads only the file, and does not expand references"
     if is_part and "godotenv" in syntaxes:
-        yield "another line is built from it, and godotenv looks for it only in the file"
+        yield "another variable is built from it, and godotenv expands only values that are in the file"
     if candidate.found.others and (is_part or "django-environ" in syntaxes):
-        yield "several lines set it; keep only one"
+        yield "it is set on more than one line; remove the duplicates"
     if "\0" in candidate.found.value:
-        yield "it has a null character"
+        yield "it contains a NUL character"
     if file.path.endswith(".local") and layout.loaders:
         weaker = file.path.removesuffix(".local")
         own = {each.name for each in file.loaders}
@@ -65,28 +65,28 @@ def _check_loaders(
         cannot_refer = any(not each.expands and not each.preloadable for each in layout.loaders)
         if is_set and theirs and (not own or (cannot_refer and not theirs <= own)):
             title = LOADERS[min(theirs - own)].title
-            yield f"{title} reads only {os.path.relpath(weaker)}, which sets it too, and would get this value instead"
+            yield f"{title} reads only {os.path.relpath(weaker)}, which also sets it, and would get this value instead"
 
 
 def _check_manifest(candidate: Candidate, target: Target) -> Iterator[str]:
     declaration = target.declarations.get(candidate.name)
     if is_dangerous(candidate.name) and declaration is None:
-        yield "it decides what programs run or where they connect, so `fw run` would need `fw allow` to set it"
+        yield "it controls which commands run or where they connect, so `fw run` can set it only after `fw allow`"
     if declaration is None or target.project is None:
         return
     is_stored = target.project.manifest.keeper(declaration) is not None and delivered.is_whole(declaration)
     is_text = not candidate.is_template and "\0" not in candidate.found.value
     if not is_stored or declaration.file is not None:
-        yield "the manifest takes it from another place, or in another form"
+        yield "factorywager.toml declares a different source or delivery method for it"
     elif is_text and (problem := problem_of(declaration, Secret(candidate.found.value))) is not None:
-        yield f"its value {problem}, so the manifest would reject it"
+        yield f"factorywager.toml would reject it: the value {problem}"
 
 
 def _check_template(candidate: Candidate, layout: Layout, *, is_shadowed: bool) -> Iterator[str]:
     """`run` fills in the parts of a stored template before any loader runs, so each must have one value."""
-    advice = "give the secret its own line"
+    advice = "move the secret to a separate variable"
     if candidate.file.mode is not None or is_shadowed or not all(each.expands for each in layout.loaders):
-        yield f"it has a secret of its own and is built from other variables; {advice}"
+        yield f"it mixes a secret with other variables; {advice}"
     for part in sorted(collect_parts(layout, candidate.reading.parts)):
         if layout.loaders and (rivals := layout.find_rivals(part, layout.find_home(part))):
-            yield f"it is built from {part}, which {os.path.relpath(rivals[0].path)} sets too; {advice}"
+            yield f"it is built from {part}, which {os.path.relpath(rivals[0].path)} also sets; {advice}"

@@ -222,7 +222,7 @@ class _Planner:
         if why is None and not is_shadowed:
             why = self._entries.claim(service, entry, found.value, file.shown)
         if why is None and not value:
-            why = "it has a secret of its own and is built from other variables; give the secret its own line"
+            why = "it mixes a secret with other variables; move the secret to a separate variable"
         if why is None and value:
             choice = self._choose_form(indexed, name, value)
             if choice.form == "value":
@@ -248,9 +248,9 @@ class _Planner:
         choice = self._choose_form(indexed, name, found.value)
         if choice.form == "value":
             raise ConflictError(
-                f"{name} of {file.shown} can no longer be delivered as before: {choice.reason}",
-                hint="remove it from the other file, or add that file to `hides` under [dotenv] in factorywager.toml; "
-                "`fw import --undo --all` puts the secrets back",
+                f"`fw run` can no longer provide {name} from {file.shown} as before: {choice.reason}",
+                hint="remove the variable from the other file, add that file to `hides` under [dotenv] in "
+                "factorywager.toml, or put the secrets back with `fw import --undo --all`",
             )
         is_reference_ = line.form == "reference"
         is_outdated = is_reference_ and TURBO in self._table.loaders and not is_turbo_reference(line.text)

@@ -104,12 +104,15 @@ def read_line(file: ImportFile, found: Found, loaders: Sequence[Loader], variabl
             return Reading(written, None, f"{loader.title} does not read its line as NAME=VALUE", parts)
         if (value := read_spelling(loader, written)) is None:
             return Reading(
-                written, None, f"{loader.title} may change its special characters; {_advise(written)}", parts
+                written,
+                None,
+                f"{loader.title} may alter the special characters in its value; {_advise(written)}",
+                parts,
             )
         values.setdefault(value, loader)
     if len(values) > 1:
         first, second, *_ = values.values()
-        return Reading(written, None, f"{first.title} and {second.title} read it differently", parts)
+        return Reading(written, None, f"{first.title} and {second.title} read its value differently", parts)
     return Reading(written, next(iter(values)), "", [name for name in parts if name in variables])
 
 
@@ -138,5 +141,5 @@ def list_dependents(readings: Mapping[str, Reading], names: Collection[str]) -> 
 
 def _advise(written: str) -> str:
     if "$" in written:
-        return "escape or quote its $ as that loader requires"
-    return "put it in single quotes" if written[:1] != "'" else "write it without backslashes"
+        return "escape or quote the $ as that loader requires"
+    return "put the value in single quotes" if written[:1] != "'" else "write the value without backslashes"

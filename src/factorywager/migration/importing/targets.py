@@ -116,8 +116,8 @@ def find_target(folder: str, sources: Sequence[ValueFile], services: Services, t
     service = project.manifest.service
     if services.is_named and not taken and services.default.partition("/")[0] != service != services.default:
         raise ConflictError(
-            f"this project keeps its secrets in the service {service}, not in {services.default}",
-            hint="leave out --service",
+            f"this project uses the service {service}, not {services.default}",
+            hint="run the command without --service",
         )
     return Target(folder, service, project, file, written)
 

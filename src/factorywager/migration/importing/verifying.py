@@ -47,8 +47,8 @@ def check_contents(plan: FolderPlan) -> None:
         now = {**given, **dotenv.read_values(after, file.shown, given)}
         if changed := [name for name, value in before.items() if now.get(name) != value]:
             raise ConflictError(
-                f"{changed[0]} in {file.shown} would change if the secrets moved; nothing was imported",
-                hint=f"move {changed[0]} below the variables that it is built from, or leave those out with --except",
+                f"moving the secrets would change the value of {changed[0]} in {file.shown}; nothing was imported",
+                hint=f"move {changed[0]} below the variables that it is built from, or exclude those with --except",
             )
 
 
@@ -67,7 +67,7 @@ def check_delivery(
             is_due = move.file.mode == mode or (mode is None and move.is_reference)
             if plan is not None and is_due and move.found.key not in hidden and not _arrives(plan, move, delivered):
                 raise ConflictError(
-                    f"`fw run` would not deliver the value that {move.found.key} has in {move.file.shown}",
+                    f"`fw run` would not give {move.found.key} the same value as {move.file.shown} does",
                     hint=f"check its declaration in factorywager.toml, or add `--except {move.found.key}`",
                 )
 
@@ -104,7 +104,7 @@ def _deliver(
         finally:
             values = revealed(outcomes)
         if missing := [name for name in missing if name not in os.environ]:
-            warn(f"`fw run` still needs {', '.join(missing)}; run `fw setup`")
+            warn(f"`fw run` still needs a value for {', '.join(missing)}; run `fw setup`")
         yield from delivery.arrange(values)
     finally:
         resolver.close()

@@ -57,7 +57,7 @@ _OVERRIDES: Final = (
     r"read_env\(.*overwrite=True|\.Over[lL]oad\(|create\w*Mutable\(|Dotenv\.over|->overload\(|dotenv_override\("
 )
 _OVERRIDDEN: Final = (
-    "{evidence} lets {file} override the environment, but a variable that you set will now beat its secrets."
+    "{evidence} lets {file} override the environment, but variables that you set will now override its secrets."
 )
 
 

@@ -28,8 +28,10 @@ _DOTENV_CLI: Final = re.compile(
 _INSTALLS: Final = re.compile(r"\b(?:install|add|i|echo|import|require)\s")
 
 _DOCKER: Final = "{evidence} passes {file} to `docker --env-file`, so that container will not get the moved secrets."
-_SUDO: Final = "{evidence} starts Compose with sudo, which drops the moved secrets of {file}; use `sudo -E`."
-_HATCH: Final = "{evidence} limits Hatch's environment with `env-include`, which can hide the moved secrets of {file}."
+_SUDO: Final = "{evidence} starts Compose with sudo, which drops the secrets moved from {file}; use `sudo -E`."
+_HATCH: Final = (
+    "{evidence} limits Hatch's environment with `env-include`, which can hide the secrets moved from {file}."
+)
 _EDITOR: Final = "{evidence} loads {file} for the debugger, which gets the moved secrets only under `fw run`."
 
 

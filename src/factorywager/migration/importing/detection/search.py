@@ -21,7 +21,7 @@ _NOT_LIBRARY: Final = re.compile(r"(?i)config\.\w+$|test|spec|e2e|script|seed|mi
 _NEEDS_NO_PRELOAD: Final = re.compile(r"\s(?:next|nux[ti]|astro|vite|react-scripts|tsc|tsup|eslint|prettier)(?:\s|$)")
 _SETS_NODE_OPTIONS: Final = re.compile(r"""\bNODE_OPTIONS=("[^"]*"|'[^']*'|\S*)""")
 _NODE_OPTIONS: Final = (
-    "NODE_OPTIONS is overwritten by a script in {package}, which may then miss the secrets of {{file}}."
+    "NODE_OPTIONS is overwritten by a script in {package}, so that script may not get the secrets from {{file}}."
 )
 
 
