@@ -106,7 +106,7 @@ class Offline:
         try:
             return (yield from flow)
         except (StoreError, ImportError, OSError) as error:
-            text = f"the offline copy of the {context.store} store cannot be used: {understood(error)}"
+            text = f"cannot use the offline cache of the {context.store} store: {understood(error)}"
             warn(text, OfflineWarning)
             return None
 
@@ -142,6 +142,6 @@ def _served(operation: Operation, context: Context, said: ServerValues, error: S
     context.cached = True
     what = "/".join(filter(None, (operation.service, operation.name)))
     when = f"{datetime.fromtimestamp(said.since, UTC):%Y-%m-%d %H:%M} UTC"
-    reason = f"the {context.store} store cannot be reached ({error.message})"
-    warn(f"{reason}: {what} is as it was on {when}", OfflineWarning)
+    reason = f"cannot reach the {context.store} store ({error.message})"
+    warn(f"{reason}; using the value of {what} cached on {when}", OfflineWarning)
     return said.values if operation.verb is Verb.GET_MANY else said.values.get(operation.names[0])

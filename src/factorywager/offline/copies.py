@@ -53,7 +53,7 @@ class ServerCopy:
         self.directory = records_home(ROOM, f"{store}-{place}")
         self._own = Operations(open_own(), timeout=terms.deadline.seconds, interactive=terms.interactive)
         self._sealed = SealedVault(
-            self.directory, KeyStore(self._own), "the copies of the server's values", "they are made anew"
+            self.directory, KeyStore(self._own), "the offline cache", "values are fetched from the server again"
         )
 
     def close(self) -> None:

@@ -194,7 +194,7 @@ def revised(store: str, ref: Ref) -> ConflictError:
     .. versionadded:: 1.4
     """
     return ConflictError(
-        "this entry was changed in the meantime", hint="try again", store=store, service=ref.service, name=ref.name
+        "the secret was changed by another process", hint="try again", store=store, service=ref.service, name=ref.name
     )
 
 
@@ -350,8 +350,8 @@ def no_version(store: str, ref: Ref, number: int) -> NotFoundError:
     .. versionadded:: 1.4
     """
     return NotFoundError(
-        f"there is no version {number}",
-        hint=f"`fw history {typed(ref)}` shows which there are",
+        f"version {number} not found",
+        hint=f"run `fw history {typed(ref)}` to see the available versions",
         store=store,
         service=ref.service,
         name=ref.name,

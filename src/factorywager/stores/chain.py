@@ -92,7 +92,7 @@ class Chain:
 
     def after_fork(self) -> None:
         """A thread of the parent may hold the lock."""
-        self._deciding = Lock("the choice of a store")
+        self._deciding = Lock("the store selection")
 
     @property
     def name(self) -> str:
@@ -119,7 +119,7 @@ class Chain:
         self.tried = tried
         if found is None:
             reasons = "; ".join(each.failure.message for each in tried if each.failure is not None)
-            raise UnavailableError(reasons or "there is no store to choose from", store=self._name)
+            raise UnavailableError(reasons or "no store is available", store=self._name)
         _, (store, self.reason) = found
         if tried and self._on_fallback is not None:
             self.reason = self._on_fallback(store, tried)
@@ -134,7 +134,7 @@ def _reached(make: Callable[[], Store], terms: Terms) -> Flow[tuple[Store, str]]
     store = make()
     try:
         reach: Callable[[Terms], Flow[str]] | None = getattr(store, "reach", None)  # `abilities.Reachable`
-        answer = f"the {store.name} store is used" if reach is None else (yield from reach(terms))
+        answer = f"using the {store.name} store" if reach is None else (yield from reach(terms))
     except BaseException:
         store.close()
         raise
@@ -151,13 +151,15 @@ def _warn(store: Store, tried: Sequence[TriedStore]) -> str:
     from .surroundings import here
 
     reason = "; ".join(each.failure.message for each in tried if each.failure is not None)
-    place = next(iter(here()), None)
-    advice = ""
-    if place is not None:
-        reason += f", {place.where}"
-        advice = f"; {place.advice}" if place.advice else ""
     home = getattr(store, "home", None)  # a registry may open a different class
     where = f" in {home}" if home else ""
-    text = f"{reason}: using the encrypted vault{where}; name it (FACTORYWAGER_STORE=vault) to silence this{advice}"
+    text = (
+        f"no system keyring is available ({reason}); using the encrypted vault{where}. "
+        "Set FACTORYWAGER_STORE=vault to hide this warning."
+    )
+    if (place := next(iter(here()), None)) is not None:
+        reason += f" (running {place.where})"
+        if place.advice:
+            text += f" When running {place.where}, {place.advice}."
     warn(text, FallbackWarning)
     return reason

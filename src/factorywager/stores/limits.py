@@ -37,7 +37,7 @@ def check_limits(store: Store, ref: Ref, value: Secret) -> None:
         with value.bytes as view:
             if len(view) > longest:
                 raise TooLongError(
-                    f"a value has at most {longest:,} bytes in this store",
+                    f"value too long: this store allows at most {longest:,} bytes",
                     hint="use the vault (FACTORYWAGER_STORE=vault)",
                     store=store.name,
                 )

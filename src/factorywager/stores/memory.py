@@ -254,8 +254,8 @@ def _copy(ref: Ref, value: Secret, expires: datetime | None = None) -> Secret:
         view = value.bytes
     except SecretReleasedError:  # nothing else wipes a value that is here
         raise SecretReleasedError(
-            f"{ref} stays in the parent process: memory that holds secrets is wiped at a fork",
-            hint="set it again in the child, or keep it in the vault (FACTORYWAGER_STORE=vault)",
+            f"{ref} is not available in a forked child process, because in-memory secrets are wiped on fork",
+            hint="set it again in the child, or use the vault (FACTORYWAGER_STORE=vault)",
         ) from None
     with view:
         secret = Secret(view)

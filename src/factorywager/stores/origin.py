@@ -27,16 +27,16 @@ def origin(url: str, port: int, what: str, hint: str) -> str:
     """
     scheme, slashes, rest = url.strip().rstrip("/").partition("://")
     if scheme not in ("http", "https") or not slashes or not _HOST.fullmatch(rest):
-        raise ArgumentValueError(f"{what} is not usable", hint=hint)
+        raise ArgumentValueError(f"{what} is invalid", hint=hint)
     parts = urlsplit(f"{scheme}://{rest}")
     host = parts.hostname or ""
     if scheme == "http" and not _THIS_MACHINE.fullmatch(host):
         raise ArgumentValueError(
-            f"{what} {host} has no TLS, so others on the network could read secrets",
-            hint="use https://; without TLS, only a server on this machine is used",
+            f"{what} does not use TLS, so secrets sent to {host} could be read on the network",
+            hint="use https://; plain http:// is only allowed for localhost",
         )
     try:
         given = parts.port or port
     except ValueError:
-        raise ArgumentValueError(f"the port of {what} is not usable", hint="it is at most 65535") from None
+        raise ArgumentValueError(f"{what} has an invalid port", hint="use a port number up to 65535") from None
     return f"{scheme}://{f'[{host}]' if ':' in host else host}:{given}"

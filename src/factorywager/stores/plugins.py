@@ -45,7 +45,7 @@ class Plugins:
             return None
         if len(points) > 1:
             packages = " and ".join(sorted(package or value for value, package in points))
-            raise self.unusable(name, f"is declared by {packages}", "uninstall one of them")
+            raise self.unusable(name, f"is provided by more than one package: {packages}", "uninstall one of them")
         (((_, package), point),) = points.items()
         advice = f"update or uninstall {package}" if package else None
         try:
@@ -56,7 +56,7 @@ class Plugins:
     def unloadable(self, name: str, error: Exception, hint: str | None) -> UnavailableError:
         """The error for one whose code raised another."""
         missing = f" ({error.name})" if isinstance(error, ImportError) and error.name else ""
-        return self.unusable(name, f"cannot be loaded: {type(error).__name__}{missing}", hint)
+        return self.unusable(name, f"failed to load: {type(error).__name__}{missing}", hint)
 
     def unusable(self, name: str, what: str, hint: str | None = None) -> UnavailableError:
         """The error for one that cannot be used."""

@@ -159,7 +159,7 @@ def place_of(name: str, settings: Settings) -> str:
 BUILT_IN: Final = (
     BuiltIn(
         "secret-service",
-        "the desktop's keyring, over D-Bus",
+        "the Linux desktop keyring, over D-Bus",
         "secret_service.store:SecretServiceStore",
         ("linux",),
         native=True,
@@ -175,21 +175,21 @@ BUILT_IN: Final = (
     BuiltIn("vault", "an encrypted file", _vault),
     BuiltIn("openbao", "an OpenBao or HashiCorp Vault server", _openbao, placed=True),
     BuiltIn("aws", "AWS Secrets Manager", "aws.store:AwsStore", placed=True),
-    BuiltIn("ssm", "AWS's Parameter Store", "aws.parameters:ParameterStore", placed=True),
-    BuiltIn("gcp", "Google Cloud's Secret Manager", "google.store:GoogleStore", placed=True),
-    BuiltIn("azure", "an Azure Key Vault", "azure.store:AzureStore", placed=True),
+    BuiltIn("ssm", "AWS Systems Manager Parameter Store", "aws.parameters:ParameterStore", placed=True),
+    BuiltIn("gcp", "Google Cloud Secret Manager", "google.store:GoogleStore", placed=True),
+    BuiltIn("azure", "Azure Key Vault", "azure.store:AzureStore", placed=True),
     BuiltIn(
         "onepassword",
-        "a vault of 1Password, through its Connect server",
+        "1Password, through a Connect server",
         "onepassword.store:OnePasswordStore",
         placed=True,
     ),
     BuiltIn("conjur", "CyberArk Conjur", "conjur.store:ConjurStore"),
-    BuiltIn("k8s", "a Kubernetes cluster's secrets, through kubectl", "kubernetes.store:KubernetesStore", placed=True),
-    BuiltIn("doppler", "a config of Doppler", "doppler.store:DopplerStore", placed=True),
-    BuiltIn("infisical", "a folder of Infisical", "infisical.store:InfisicalStore", placed=True),
-    BuiltIn("team", "a team's file, which git keeps", _team, placed=True),
-    BuiltIn("memory", "this process's memory, for tests", "memory:of_this_process"),
+    BuiltIn("k8s", "Kubernetes Secrets, through kubectl", "kubernetes.store:KubernetesStore", placed=True),
+    BuiltIn("doppler", "a Doppler config", "doppler.store:DopplerStore", placed=True),
+    BuiltIn("infisical", "an Infisical folder", "infisical.store:InfisicalStore", placed=True),
+    BuiltIn("team", "an encrypted team file in git", _team, placed=True),
+    BuiltIn("memory", "an in-memory store for tests", "memory:of_this_process"),
 )
 
 BY_NAME: Final[Mapping[str, BuiltIn]] = MappingProxyType({provider.name: provider for provider in BUILT_IN})

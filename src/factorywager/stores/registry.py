@@ -104,7 +104,10 @@ class Registry:
         source = "" if origin == "flag" else describe(STORE, origin)  # the user who gave the option knows its source
         provider = self.provider(name, source)
         if place and not getattr(provider, "placed", False):
-            raise ArgumentValueError(f"the {name} store is in one place only", hint=f"name it without ://: {name}")
+            raise ArgumentValueError(
+                f"the {name} store does not accept an address",
+                hint=f"remove :// and the address, leaving just `{name}`",
+            )
         return Only(opened(provider, settings))
 
     def auto(self, settings: Settings) -> Chain:
@@ -125,7 +128,7 @@ class Registry:
             if provider.native and sys.platform in provider.platforms:
                 return provider.open(settings)
         raise UnavailableError(
-            f"no OS store is supported on {sys.platform} yet", hint="use the vault (FACTORYWAGER_STORE=vault)"
+            f"no system keyring is supported on {sys.platform}", hint="use the vault (FACTORYWAGER_STORE=vault)"
         )
 
 
@@ -179,8 +182,8 @@ def open_named(name: str, source: str = "a reference", settings: Settings | None
     """
     if name not in PROVIDERS.names() or name == AUTO:
         raise ArgumentValueError(
-            f"{source} names a store that does not exist",
-            hint=f"stores are: {', '.join(each for each in PROVIDERS.names() if each != AUTO)}",
+            f"unknown store in {source}",
+            hint=_suggest_store(name, [each for each in PROVIDERS.names() if each != AUTO]),
         )
     return opened(PROVIDERS.provider(name, source), Settings.current() if settings is None else settings)
 
@@ -215,7 +218,7 @@ def opened(provider: Provider, settings: Settings) -> Store:
     except Exception as error:
         if (reason := understood(error)) is not error:
             raise reason from None
-        what = f"raised {type(error).__name__} when its store was opened"
+        what = f"raised {type(error).__name__} while opening its store"
         raise _plugins().unusable(provider.name, what) from error
 
 
@@ -235,18 +238,22 @@ _ELSEWHERE: Final = {
 }
 
 
+def _suggest_store(name: str, known: Sequence[str]) -> str:
+    """The hint for an unknown store.  It never repeats ``name``, which could be a secret."""
+    from ..model.suggestions import suggest_name
+
+    near = _ELSEWHERE.get(name.lower()) or suggest_name(name, known)
+    available = f"stores: {', '.join(known)}"
+    return f"did you mean `{near}`? Available {available}" if near else f"available {available}"
+
+
 def _load(name: str, source: str, names: Callable[[], Sequence[str]]) -> Provider:
     plugins = _plugins()
     found = plugins.load(name)
     if found is None:
-        from difflib import get_close_matches
-
-        known = names()
-        near = [_ELSEWHERE.get(name.lower()), *get_close_matches(name.lower(), known, n=1)]
-        meant = next((f"did you mean {each}? " for each in near if each), "")
         raise ArgumentValueError(
-            f"there is no store named {name!r}" + (f" ({source} names it)" if source else ""),
-            hint=f"{meant}stores are: {', '.join(known)}",
+            f"unknown store {name!r}" + (f" (from {source})" if source else ""),
+            hint=_suggest_store(name, names()),
         )
     make, advice = found
     try:
@@ -255,7 +262,11 @@ def _load(name: str, source: str, names: Callable[[], Sequence[str]]) -> Provide
         raise plugins.unloadable(name, error, advice) from error
     lacking = [member for member in _MEMBERS if not hasattr(provider, member)]
     if lacking or getattr(provider, "name", None) != name:
-        what = f"lacks {', '.join(lacking)}" if lacking else "calls itself something else"
+        what = (
+            f"is missing required attributes: {', '.join(lacking)}"
+            if lacking
+            else "has a `name` that differs from its entry point's name"
+        )
         raise plugins.unusable(name, what, advice)
     served: Provider = provider
     return served

@@ -21,8 +21,8 @@ _AT_ONCE: Final = 8  # as many connections as `transports.http` keeps
 _LONGEST_PAUSE: Final = 0.5  # seconds between two looks at what others change
 _PATIENCE: Final = 10.0  # seconds between two requests to a service that is busy
 _TRIES: Final = 5  # that no server is reached at all
-_LATE: Final = "the server did not answer"
-_BUSY: Final = "the service is too busy or cannot be reached: try again later"
+_LATE: Final = "the server did not respond"
+_BUSY: Final = "try again later; the service is busy or unreachable"
 
 
 class RequestAttempt(Protocol):
@@ -60,7 +60,7 @@ class Quiet:
         """
         left = self._until - monotonic()
         if left > 0.0:
-            yield from _rest(left, deadline, f"the service asks to be left alone for {left:.0f} s: try again then")
+            yield from _rest(left, deadline, f"the service is rate limiting requests; try again in {left:.0f} s")
 
 
 def insist(
@@ -218,8 +218,8 @@ def kept(
     """
     return {
         ref: ConflictError(
-            f"{service} keeps its own value of this secret, as it does where it rotates it",
-            hint=f"change it in {service}, or store your value by another name",
+            f"{service} kept its own value for this secret, probably because it manages the secret's rotation",
+            hint=f"change the value in {service}, or store yours under a different name",
         )
         for secret, ref in refs.items()
         if now.get(secret, written[secret]) != written[secret]
@@ -330,5 +330,5 @@ def _varied(seconds: float) -> float:
 def _rest(seconds: float, deadline: Deadline, hint: str | None) -> Flow[None]:
     remaining = deadline.remaining()
     if remaining is not None and remaining <= seconds:
-        raise deadline.error("no server could carry this out", hint=hint)
+        raise deadline.error("the request could not be completed", hint=hint)
     yield Pause(seconds)

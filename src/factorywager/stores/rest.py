@@ -124,8 +124,8 @@ class ServiceErrors:
             error, message, hint = meaning
             return error(message, hint=hint)
         if answer.passing or answer.status >= 500:
-            return UnavailableError.for_now(f"{self._service} is not available now", hint=self._away)
-        return PlatformError(f"{self._service} refused the request", hint=self._refused)
+            return UnavailableError.for_now(f"{self._service} is temporarily unavailable", hint=self._away)
+        return PlatformError(f"{self._service} rejected the request", hint=self._refused)
 
 
 class Access(Protocol):

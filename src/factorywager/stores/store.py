@@ -127,7 +127,7 @@ def check_options(store: Store, options: Options) -> None:
     """
     if checked_expiry(options.expires) is not None and not getattr(store, "keeps_expiry", False):
         raise ArgumentValueError(
-            f"the {store.name} store keeps no expiry dates", hint="use the vault (FACTORYWAGER_STORE=vault)"
+            f"the {store.name} store does not support expiry dates", hint="use the vault (FACTORYWAGER_STORE=vault)"
         )
     if not options.specific:
         return
@@ -138,8 +138,8 @@ def check_options(store: Store, options: Options) -> None:
             declared[name].read(value)
         elif name not in BUNS_OPTIONS:
             raise ArgumentValueError(
-                f"the {store.name} store has no option {name!r}",
-                hint=f"it has: {', '.join(declared)}" if declared else "it has none",
+                f"unknown option {name!r} for the {store.name} store",
+                hint=f"valid options: {', '.join(declared)}" if declared else "remove the option; this store has none",
             )
 
 
@@ -156,7 +156,7 @@ def check_value(store: Store, value: Secret) -> None:
 
         if not is_text(value):
             raise ArgumentValueError(
-                f"the {store.name} store keeps text only, and the value is not UTF-8 text",
+                f"the value is not valid UTF-8, and the {store.name} store only supports text",
                 hint="encode it, for example with base64, or use the vault (FACTORYWAGER_STORE=vault)",
             )
 

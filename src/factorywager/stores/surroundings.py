@@ -49,7 +49,11 @@ def _flatpak(environ: Mapping[str, str], read: Read) -> Surrounding | None:
         return None
     app = environ.get("FLATPAK_ID") or "APP"
     granted = "org.freedesktop.secrets=talk" in info or "org.freedesktop.secrets=own" in info
-    advice = None if granted else f"run: flatpak override --user --talk-name=org.freedesktop.secrets {app}"
+    advice = (
+        None
+        if granted
+        else f"allow keyring access with `flatpak override --user --talk-name=org.freedesktop.secrets {app}`"
+    )
     return Surrounding("Flatpak", "in a Flatpak", "/.flatpak-info", advice)
 
 
@@ -62,7 +66,8 @@ def _snap(environ: Mapping[str, str], read: Read) -> Surrounding | None:
         "Snap",
         "in a Snap",
         "$SNAP_NAME",
-        f"run: snap connect {name}:password-manager-service, or use the vault (FACTORYWAGER_STORE=vault)",
+        f"allow keyring access with `snap connect {name}:password-manager-service`, or use the vault "
+        f"(FACTORYWAGER_STORE=vault)",
     )
 
 
@@ -88,8 +93,8 @@ def _container(environ: Mapping[str, str], read: Read) -> Surrounding | None:
         "container",
         "in a container",
         mark,
-        "keep the vault on a volume (FACTORYWAGER_HOME), or its entries are lost with the container; "
-        "or pass secrets in the environment, which `HybridConfig` reads too",
+        "point FACTORYWAGER_HOME at a volume so that the vault outlives the container, or pass secrets as environment "
+        "variables",
     )
 
 
@@ -104,8 +109,8 @@ def _wsl(environ: Mapping[str, str], read: Read) -> Surrounding | None:
         "WSL",
         "in WSL",
         mark,
-        "nothing unlocks a keyring at login here: use the vault (`fw vault init --mode passphrase`), or "
-        "start a keyring: `printf %s PASSWORD | gnome-keyring-daemon --unlock --components=secrets`",
+        "use the vault (`fw vault init --mode passphrase`), because WSL does not unlock a keyring at login, or start "
+        "one with `printf %s PASSWORD | gnome-keyring-daemon --unlock --components=secrets`",
     )
 
 
@@ -130,8 +135,8 @@ def _ci(environ: Mapping[str, str], read: Read) -> Surrounding | None:
         "CI",
         "in CI",
         f"${marks[0]}",
-        "nothing answers prompts here, and a vault lasts only as long as the job: pass secrets in the environment, "
-        "from the CI system's own store; `HybridConfig` reads them",
+        "pass secrets as environment variables from your CI system's secret store, because nobody can answer prompts "
+        "and the vault is deleted with the job",
     )
 
 
@@ -139,12 +144,12 @@ def _ssh(environ: Mapping[str, str], read: Read) -> Surrounding | None:
     marks = [name for name in ("SSH_CONNECTION", "SSH_TTY") if environ.get(name)]
     if not marks:
         return None
-    unlock = ": `fw vault unlock` asks on this terminal" if sys.platform == "linux" else ""
+    unlock = " and unlock it in this terminal with `fw vault unlock`" if sys.platform == "linux" else ""
     return Surrounding(
         "SSH",
         "over SSH",
         f"${marks[0]}",
-        "a locked keyring shows its prompt on the desktop, not here: unlock it there first, or use the vault "
+        f"unlock the keyring on the desktop first, because its prompt cannot appear here, or use the vault "
         f"(FACTORYWAGER_STORE=vault){unlock}",
     )
 
@@ -157,7 +162,7 @@ def _service(environ: Mapping[str, str], read: Read) -> Surrounding | None:
         "systemd service",
         "in a systemd service without a login session",
         "$INVOCATION_ID",
-        "set StateDirectory= in the unit, FACTORYWAGER_HOME to that directory and FACTORYWAGER_STORE=vault",
+        "add StateDirectory= to the unit, point FACTORYWAGER_HOME at that directory and set FACTORYWAGER_STORE=vault",
     )
 
 

@@ -42,7 +42,7 @@ def _decode(document: dict[str, Any]) -> Applied:
     return Applied(**document | {"known": None if known is None else LastInStep(*known)})
 
 
-FORMAT: Final = StoredFormat("the record of a sync", 1)
+FORMAT: Final = StoredFormat("the sync history", 1)
 ROOM: Final = Room("syncs", "sync", Codec(FORMAT, Applied._asdict, _decode))
 
 

@@ -14,7 +14,7 @@ from ..stores.store import PLAIN
 from .applied import Applied
 from .merging import LastInStep
 
-FORMAT: Final = StoredFormat("what sync remembers of its pairings", 1)
+FORMAT: Final = StoredFormat("the sync state", 1)
 NUMBER: Final = Ref("base", "format")
 
 

@@ -180,7 +180,7 @@ class Execution:
             if (None if value is None else self._ledger.fingerprints.of_value(value)) != wanted.fingerprint:
                 raise self._operations.error(
                     ConflictError,
-                    "this entry was changed in the meantime",
+                    "the secret was changed by another process",
                     source.ref(change.name),
                     hint="try again",
                 )

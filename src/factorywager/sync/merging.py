@@ -8,6 +8,7 @@ from enum import StrEnum
 from typing import Any, Final, NamedTuple
 
 from ..errors import ArgumentValueError
+from ..model.suggestions import suggest_name
 from .pairing import Pairing
 from .side import ABSENT, SideState
 
@@ -109,7 +110,7 @@ def merge(
 
 def _merged(name: str, here: SideState, there: SideState, known: LastInStep | None) -> EntryChange:
     if here.unreadable or there.unreadable:
-        return EntryChange(name, Action.NONE, here, there, "it cannot be read, or is empty")
+        return EntryChange(name, Action.NONE, here, there, "the value is empty or unreadable")
     before = None if known is None else known.fingerprint
     if here.fingerprint == there.fingerprint:
         action = Action.NONE
@@ -135,7 +136,7 @@ def decide(
     if change.name in consent.newer:
         ours, theirs = here.get(change.name), there.get(change.name)
         if ours is None or theirs is None or ours == theirs:
-            return change._replace(held="it is not known which side is newer: choose --here or --there")
+            return change._replace(held="cannot tell which side is newer; use --here or --there")
         return change._replace(action=Action.PUSH if ours > theirs else Action.PULL)
     if change.name in consent.here:
         return change._replace(action=Action.PUSH if change.here.fingerprint else Action.DELETE_THERE)
@@ -158,9 +159,11 @@ def decide_all(
     known, seen = {change.name for change in changes}, set[str]()
     for name in (*{*consent.here}, *{*consent.there}, *{*consent.newer}):
         if name not in known:
-            raise ArgumentValueError(f"neither store has an entry {name!r}")
+            near = suggest_name(name, known)
+            hint = f"did you mean `{near}`?" if near else "run `fw sync plan` to see the conflicts"
+            raise ArgumentValueError(f"no secret named {name!r} in either store", hint=hint)
         if name in seen:
-            raise ArgumentValueError(f"only one side can win {name!r}")
+            raise ArgumentValueError(f"{name!r} was passed to more than one of --here, --there and --newer")
         seen.add(name)
     return [decide(change, consent, here, there) for change in changes]
 
@@ -207,22 +210,22 @@ def hold(
         if change.held is not None or action in (Action.NONE, Action.CONFLICT):
             return change.held
         if change.name in rotating:
-            return "its rotation is not finished"
+            return "a rotation is in progress"
         if not (pairing.pushes if action.goes_there else pairing.pulls):
-            return f"the pairing does not {'push' if action.goes_there else 'pull'}"
+            return f"this remote is {'pull' if action.goes_there else 'push'}-only"
         if change.name in strangers and change.name not in consent.adopt:
-            return "it was created by others there; --adopt takes it over"
+            return "created on the remote outside this sync; use --adopt to allow changes"
         if action.deletes:
             if consent.deletions == len(deletions):
                 return None
             if not (pairing.deletes or consent.prune):
                 if change.renamed is not None:
-                    return f"its value is also in {change.renamed} now; --prune deletes the old name"
-                return "it was deleted on the other side; --prune deletes it here too"
+                    return f"renamed to {change.renamed}; use --prune to delete the old name"
+                return "deleted on one side; use --prune to delete it on the other"
             if gone[action]:
-                return f"the other side is empty, and may be a different store: --deletions {len(deletions)} allows it"
+                return f"one side is empty and may be the wrong store; confirm with --deletions {len(deletions)}"
             if len(deletions) > limit:
-                return f"{len(deletions)} deletions are many: --deletions {len(deletions)} allows them"
+                return f"bulk deletion of {len(deletions)} secrets; confirm with --deletions {len(deletions)}"
         return None
 
     return [change._replace(held=reason(change)) for change in changes]

@@ -6,9 +6,10 @@ from collections.abc import Mapping
 from typing import Final, NamedTuple
 
 from ..errors import ArgumentValueError, NotFoundError
+from ..model.suggestions import suggest_name
 from ..project.manifest.compiled import Manifest
 
-_HINT: Final = 'declare one in the project\'s file: [sync.NAME] with store = "openbao://HOST/MOUNT"'
+_HINT: Final = 'add a [sync.NAME] table, for example with store = "openbao://HOST/MOUNT"'
 
 
 class Pairing(NamedTuple):
@@ -66,8 +67,8 @@ def pairings(manifest: Manifest, service: str) -> Mapping[str, Pairing]:
             near = new.prefix.startswith(other.prefix) or other.prefix.startswith(new.prefix)
             if near and (new.store, new.there) == (other.store, other.there):
                 raise ArgumentValueError(
-                    f"sync.{other.name} and sync.{name} cover the same entries",
-                    hint="give each a service or a prefix of its own, or leave one out",
+                    f"sync.{other.name} and sync.{name} cover the same secrets",
+                    hint="give each remote its own `service` or `prefix`, or remove one",
                 )
         found[name] = new
     return found
@@ -81,9 +82,11 @@ def chosen(found: Mapping[str, Pairing], name: str | None) -> Pairing:
         ArgumentValueError: there are several.
     """
     if name is None and len(found) > 1:
-        raise ArgumentValueError("the project has several pairings", hint=f"name one: {', '.join(found)}")
+        raise ArgumentValueError("the project has more than one remote", hint=f"specify one of: {', '.join(found)}")
     if not found:
-        raise NotFoundError("the project's file declares no pairing with another store", hint=_HINT)
+        raise NotFoundError("no remotes are declared in factorywager.toml", hint=_HINT)
     if name is not None and name not in found:
-        raise NotFoundError("the project's file has no pairing of that name", hint=f"there are: {', '.join(found)}")
+        near = suggest_name(name, found)
+        hint = f"did you mean `{near}`?" if near else f"specify one of: {', '.join(found)}"
+        raise NotFoundError("no remote with that name in factorywager.toml", hint=hint)
     return found[name or next(iter(found))]

@@ -129,15 +129,17 @@ class Syncs:
             yield from attempt.begin(self._latest(journals), self._now)
             for journal in journals:
                 if journal.items[0].pairing == self.pairing.key and journal.stage is Stage.UNDOING:
-                    raise ConflictError("undoing the last run was interrupted", hint="run `fw sync undo`")
+                    raise ConflictError(
+                        "the last `fw sync undo` was interrupted", hint="run `fw sync undo` again to finish it"
+                    )
                 if journal.unfinished:  # what it did not do is planned again
                     yield from ledger.reach(journal, Stage.DONE)
             base = Base(ledger.records, self.pairing.key)
             plan, look = yield from self._plan(ledger.fingerprints, base, consent)
             if seal is not None and seal != plan.seal:
                 raise ConflictError(
-                    "the plan is out of date: something has changed since it was made",
-                    hint="look at a new one: `fw sync plan`",
+                    "the plan is out of date: secrets have changed since it was created",
+                    hint="run `fw sync plan` to review the current changes",
                 )
             agree(plan)
             yield from self._begin(base, plan, look)
@@ -323,11 +325,11 @@ class Syncs:
 def _refuse(latest: Journal[Applied] | None, vain: int | None) -> Journal[Applied]:
     """The latest run, unless a later one began in vain."""
     if latest is None:
-        raise NotFoundError("there is no run to undo", hint="see the runs with `fw sync status`")
+        raise NotFoundError("no sync to undo", hint="run `fw sync status` to see the last sync")
     if vain is not None:
         raise NotFoundError(
-            f"the run of {_time(vain)} was interrupted before it changed anything: nothing was undone",
-            hint=f"run `fw sync undo` again to undo the one of {_time(latest.begun)}",
+            f"nothing to undo: the sync from {_time(vain)} was interrupted before it changed anything",
+            hint=f"run `fw sync undo` again to undo the earlier sync from {_time(latest.begun)}",
         )
     return latest
 
@@ -360,5 +362,5 @@ def _allowed(changes: list[EntryChange], side: Side, *, goes_there: bool, delete
         if change.goes and (change.action.goes_there, change.action.deletes) == (goes_there, deletes)
     ]
     refused = yield from side.refused(names, deletes=deletes)
-    why = f"you may not {'delete' if deletes else 'write'} it {'there' if goes_there else 'here'}"
+    why = f"no permission to {'delete' if deletes else 'write'} it {'on the remote' if goes_there else 'in your store'}"
     return [change._replace(held=why) if change.name in refused else change for change in changes]

@@ -28,7 +28,7 @@ def _operations(session: Session) -> Operations:
     named = session.settings.store if session.settings.store.partition("://")[0] == "team" else "team"
     if session.options.store not in (None, named):
         raise ArgumentValueError(
-            "this command is about a team's file, and --store names another store",
-            hint="leave --store out, or name the file: --store team://PATH",
+            "`fw team` commands only work on a team file, but --store selects another store",
+            hint="remove --store, or use --store team://PATH",
         )
     return session.another(named)

@@ -51,8 +51,8 @@ class Teams:
         def init(admin: TeamAdmin, terms: Terms) -> Flow[None]:
             if not os.path.lexists(admin.path) and (yield from committed_at(admin.path, terms.deadline)) is not None:
                 raise ConflictError(
-                    f"there is a team already: git's last commit has {admin.path}",
-                    hint="`fw team repair` takes the file from there",
+                    f"a team already exists: {admin.path} is in the last git commit",
+                    hint="run `fw team repair` to restore the file",
                     store=STORE,
                 )
             yield from admin.init(name, terms)

@@ -27,4 +27,4 @@ def examine(session: AwsSession, profile: str, action: str, terms: Terms) -> Flo
             raise session.error(answer, action)
     except FactoryWagerError as error:
         return [Diagnosis("problem", "AWS", error.message, error.hint)]
-    return [Diagnosis("ok", "AWS", f"{access.url} answers the access key {access.login.key}")]
+    return [Diagnosis("ok", "AWS", f"connected to {access.url} with access key {access.login.key}")]

@@ -74,4 +74,4 @@ def _parsed(status: int, text: str) -> Answer:
 
 
 def _away(answer: Answer) -> StoreError:
-    return answer.failure or PlatformError(f"AWS answered {answer.status}", native=answer.status)
+    return answer.failure or PlatformError(f"AWS returned HTTP {answer.status}", native=answer.status)

@@ -84,7 +84,7 @@ class AwsIdentity:
         self._profile = profile
         self._service = service
         self.client = Client(thorough=True)
-        self._kept = KeptLogin("the login to AWS", _KEPT, self._log_in)
+        self._kept = KeptLogin("the AWS login", _KEPT, self._log_in)
         self.forget()
 
     def forget(self) -> None:
@@ -128,15 +128,15 @@ class AwsIdentity:
             configured.endpoint(self._service.section, os.environ)
             or f"https://{standard(self._service.name, region, fips=fips, both=both)}",
             _PORT,
-            f"the endpoint of AWS's {self._service.name}",
-            "correct AWS_REGION or AWS_ENDPOINT_URL: https://HOST[:PORT]",
+            f"the AWS {self._service.name} endpoint",
+            "check AWS_REGION and AWS_ENDPOINT_URL; the URL must look like https://HOST[:PORT]",
         )
         return AwsAccess(login, region, self._service.name, url)
 
     def _log_in(self, terms: Terms) -> Flow[AwsAccess]:
         found = self._of_environment(os.environ)
         if found is None:
-            found = yield Work(self._of_botocore, terms.deadline, "the login to AWS did not end")
+            found = yield Work(self._of_botocore, terms.deadline, "the AWS login did not finish")
         return found
 
     def _of_environment(self, environment: Mapping[str, str]) -> AwsAccess | None:
@@ -157,7 +157,7 @@ class AwsIdentity:
             from ...model.installation import with_extra
 
             raise UnavailableError(
-                "no access key is in the environment, and nothing else can be looked for without botocore",
+                "no AWS access key in the environment, and using AWS profiles, SSO or roles requires botocore",
                 hint=f"set AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION, or {with_extra('aws')}",
             ) from None
         try:
@@ -170,11 +170,11 @@ class AwsIdentity:
             configured = Configured(self._session.get_scoped_config(), self._session.full_config.get("services") or {})
             if frozen is None:
                 raise AuthenticationError(
-                    "there are no credentials for AWS",
+                    "no AWS credentials found",
                     hint="run `aws configure` or `aws sso login`, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
                 )
         except Unreachable:
-            raise UnavailableError.for_now("the source of the AWS credentials cannot be reached") from None
+            raise UnavailableError.for_now("cannot reach the AWS credential provider") from None
         except ClientError as error:
             raise _translate_login_error(error.response) from None
         except BotoCoreError as error:
@@ -228,7 +228,7 @@ def region_of(environment: Mapping[str, str]) -> str | None:
 
 
 def _no_region() -> UnavailableError:
-    return UnavailableError("no AWS region is set", hint="set AWS_REGION")
+    return UnavailableError("no AWS region is configured", hint="set AWS_REGION")
 
 
 def _translate_login_error(response: Mapping[str, Any]) -> FactoryWagerError:
@@ -236,7 +236,7 @@ def _translate_login_error(response: Mapping[str, Any]) -> FactoryWagerError:
     code = str(response.get("Error", {}).get("Code") or "Unknown")
     status = response.get("ResponseMetadata", {}).get("HTTPStatusCode", 0)
     if status >= 500 or status == 429 or code.startswith("Throttling"):
-        return UnavailableError.for_now("the AWS login service is not available now", hint="try again later")
+        return UnavailableError.for_now("the AWS login service is temporarily unavailable", hint="try again later")
     return AuthenticationError(
         "AWS rejected the login", hint="run `aws sts get-caller-identity` for details", native=code
     )
@@ -248,14 +248,16 @@ def _explained(error: Exception, profile: str) -> FactoryWagerError:
 
     name = type(error).__name__
     if name == "ProfileNotFound":
-        return AuthenticationError("there is no such profile", hint="`aws configure list-profiles` names them")
+        return AuthenticationError(
+            "AWS profile not found", hint="run `aws configure list-profiles` to see your profiles"
+        )
     if "SSO" in name or name == "TokenRetrievalError" or name.startswith("Login"):
         command = "aws login" if name.startswith("Login") else "aws sso login"
         return AuthenticationError(
-            "the login to AWS has ended, or not begun",
-            hint=f"run: {command}{profile and f' --profile {quote_argument(profile)}'}",
+            "you are not logged in to AWS, or your session has expired",
+            hint=f"run `{command}{profile and f' --profile {quote_argument(profile)}'}`",
             native=name if name == "UnauthorizedSSOTokenError" else None,  # the only one that is the server's answer
         )
     return AuthenticationError(
-        f"the credentials could not be obtained ({name})", hint="run `aws sts get-caller-identity` for details"
+        f"failed to load AWS credentials ({name})", hint="run `aws sts get-caller-identity` for details"
     )

@@ -151,17 +151,19 @@ class ParameterStore(WrittenAgain):
 
     def check_limits(self, ref: Ref, value: Secret) -> None:
         if not possible(parameter_of(ref)):
-            raise ArgumentValueError("service and name are too long, or have too many slashes, for the Parameter Store")
+            raise ArgumentValueError(
+                "the service and name are too long for Parameter Store, or contain too many slashes"
+            )
         with value.bytes as view:
             if len(view) > self.longest_value:
                 raise TooLongError(
-                    "a parameter has at most 4,096 bytes",
-                    hint="use AWS Secrets Manager, which takes 65,536 (FACTORYWAGER_STORE=aws)",
+                    "value too long: Parameter Store allows at most 4,096 bytes",
+                    hint="use AWS Secrets Manager, which allows 65,536 bytes (FACTORYWAGER_STORE=aws)",
                 )
         if refers(value.reveal()):
             raise ArgumentValueError(
-                "a parameter's value cannot contain {{…}}, which stands for another parameter there",
-                hint="use AWS Secrets Manager (FACTORYWAGER_STORE=aws), or encode it, for example with base64",
+                "the value contains {{…}}, which Parameter Store treats as a reference to another parameter",
+                hint="use AWS Secrets Manager (FACTORYWAGER_STORE=aws), or encode the value, for example with base64",
             )
 
     # --- the service --------------------------------------------------------------------------
@@ -231,7 +233,7 @@ def _value(entry: Mapping[str, Any] | None) -> Secret:
     """
     value = (entry or {}).get("Value")
     if not isinstance(value, str):
-        raise CorruptError("the answer has no value", store=STORE)
+        raise CorruptError("the server's response contains no value", store=STORE)
     return Secret(value)
 
 

@@ -34,7 +34,9 @@ _BATCH: Final = 20  # secrets of one BatchGetSecretValue
 _PAGE: Final = 100  # secrets of one ListSecrets
 _TURNS: Final = 10  # in which a secret appears and vanishes while it is written
 
-_NAME_TOO_LONG: Final = f"service and name together may have {LONGEST} characters in AWS Secrets Manager"
+_NAME_TOO_LONG: Final = (
+    f"name too long: AWS Secrets Manager allows {LONGEST} characters for the service and name combined"
+)
 
 
 class AwsStore(OneByOne):
@@ -90,7 +92,9 @@ class AwsStore(OneByOne):
         if written in (None, answer.body.get("VersionId")) or deleted(answer):
             return answer
         for turn in range(_TURNS):
-            yield from pause(turn, terms.deadline, "AWS does not yet return what it has stored")
+            yield from pause(
+                turn, terms.deadline, "AWS accepted the write but is still returning older data; try again in a moment"
+            )
             own = yield from self._session.ask("GetSecretValue", {"SecretId": secret, "VersionId": written}, terms)
             if own.done and _CURRENT in own.body.get("VersionStages", ()):
                 return own
@@ -337,7 +341,7 @@ def _check_length(value: Secret) -> None:
     with value.bytes as view:
         if len(view) > AwsStore.longest_value:
             raise TooLongError(
-                "a secret has at most 65,536 bytes there",
-                hint="keep the value in a file, and its key here",
+                "value too long: AWS Secrets Manager allows at most 65,536 bytes",
+                hint="keep the data in an encrypted file and store only its key",
                 store=STORE,
             )

@@ -15,7 +15,8 @@ from ...model import Secret
 from ...model.named_tuple import NamedTuple
 
 HINT: Final = (
-    "store what `aws configure export-credentials` prints, or the lines aws_access_key_id=… and aws_secret_access_key=…"
+    "store the output of `aws configure export-credentials`, or the two lines aws_access_key_id=… and "
+    "aws_secret_access_key=…"
 )
 
 # Key of ~/.aws/credentials: key of what the command prints.
@@ -67,7 +68,9 @@ def stored_key(value: Secret) -> StoredKey:
     if not _KEY.fullmatch(key) or not _SECRET.fullmatch(secret):
         raise CorruptError("the value is not an AWS access key", hint=HINT)
     if len({text for name, text in pairs if name == "AccessKeyId"}) > 1:
-        raise CorruptError("the value has several access keys", hint="store each in an entry of its own")
+        raise CorruptError(
+            "the value contains more than one AWS access key", hint="store each access key as a separate secret"
+        )
     return StoredKey(key, secret, found.get("SessionToken"), found.get("Region", ""))
 
 

@@ -40,34 +40,37 @@ def _meant(answer: Answer, action: str) -> StoreError:  # noqa: PLR0911 - a tabl
             "the credentials have expired, or this machine's clock is wrong"
             if late
             else "AWS does not recognize the credentials",
-            hint="`aws sts get-caller-identity` shows whether they are valid",
+            hint="run `aws sts get-caller-identity` to check your credentials",
         )
     if answer.kind in _DENIED:
         return AccessDeniedError(
-            f"the policies do not allow {action}", hint="allow it in an IAM policy, for this secret"
+            f"permission denied: your IAM policies do not allow {action}",
+            hint="allow this action on the secret in an IAM policy",
         )
     if answer.kind in ("DecryptionFailure", "EncryptionFailure", "InvalidKeyId"):
         return AccessDeniedError(
-            "the secret's KMS key cannot be used", hint="allow kms:Decrypt and kms:GenerateDataKey"
+            "cannot use the secret's KMS key", hint="allow kms:Decrypt and kms:GenerateDataKey on the key"
         )
     if answer.kind == "InvalidParameterException" and "replica regions" in answer.message:
         return ConflictError(
-            "the secret is replicated to other regions, and cannot be deleted before that ends",
-            hint="run `aws secretsmanager remove-regions-from-replication`",
+            "cannot delete a secret that is replicated to other regions",
+            hint="remove the replicas first with `aws secretsmanager remove-regions-from-replication`",
         )
     if answer.kind == "InvalidParameterException" and "replica secret" in answer.message:
         return ConflictError(
-            "the secret is a replica, which only its primary region can change",
-            hint="set AWS_REGION to the PrimaryRegion that `aws secretsmanager describe-secret` shows",
+            "the secret is a replica and can only be changed in its primary region",
+            hint="set AWS_REGION to the PrimaryRegion shown by `aws secretsmanager describe-secret`",
         )
     if answer.kind == "HierarchyTypeMismatchException":
         return ConflictError(
-            "this parameter is not a SecureString", hint="AWS cannot change its type: use a different name"
+            "the existing parameter is not a SecureString",
+            hint="use a different name; AWS cannot change a parameter's type",
         )
     if answer.kind in ("LimitExceededException", "ParameterLimitExceeded"):
         return StorageFullError(
-            "the account has as many secrets, or versions, as it may have", hint="have AWS allow more (Service Quotas)"
+            "the AWS account has reached its quota of secrets or versions",
+            hint="request an increase in AWS Service Quotas",
         )
     if answer.passing:
-        return UnavailableError.for_now("the service is not available now", hint="try again later")
-    return PlatformError("the service refused the request", hint="CloudTrail shows it, with the reason")
+        return UnavailableError.for_now("AWS is temporarily unavailable", hint="try again later")
+    return PlatformError("AWS rejected the request", hint="look up the request in CloudTrail to see why")

@@ -26,7 +26,7 @@ class AzureIdentity:
 
     def __init__(self, vault: str) -> None:
         self._vault = vault
-        self._kept = KeptLogin("the login to Azure", LEAST, self._log_in)
+        self._kept = KeptLogin("the Azure login", LEAST, self._log_in)
         self.client = Client(thorough=True)
         self._login = AzureLogin(self.client)
         self._quiet = Quiet()
@@ -65,6 +65,6 @@ class AzureIdentity:
         named = f"https://{self._vault}" + ("" if "." in self._vault else ".vault.azure.net") if self._vault else ""
         url = named or os.environ.get("AZURE_KEYVAULT_URL")
         if not url:
-            hint = "name it: azure://VAULT, or set AZURE_KEYVAULT_URL"
-            raise UnavailableError("no Key Vault is set", hint=hint, store=STORE)
-        return origin(url, 443, "the address of the Key Vault", "expected azure://VAULT, or https://HOST[:PORT]")
+            hint = "specify the store as azure://VAULT, or set AZURE_KEYVAULT_URL"
+            raise UnavailableError("no Azure Key Vault is configured", hint=hint, store=STORE)
+        return origin(url, 443, "the Key Vault URL", "expected azure://VAULT or https://HOST[:PORT]")

@@ -54,7 +54,7 @@ class Refusal(NamedTuple):
 
 
 def refused(refusal: Refusal) -> AuthenticationError:
-    hint = "run `az login`, or correct the service principal"
+    hint = "run `az login`, or check the service principal's credentials"
     return AuthenticationError(refusal.what, hint=hint, store=STORE, native=refusal.code or refusal.kind or None)
 
 
@@ -91,7 +91,7 @@ class AzureLogin:
             argv = ["az", "account", "get-access-token", f"--resource={resource}", "--output=json"]
             done = yield from ran(argv, terms.deadline)
         except PlatformError:
-            what = f"there are no credentials for Azure: set {', '.join(_PRINCIPAL)}, or install az"
+            what = f"no Azure credentials found: set {', '.join(_PRINCIPAL)}, or install the Azure CLI (az)"
             raise self._error(Refusal(what)) from None
         if done.status:
             code = _CODE.search(done.errors)
@@ -123,14 +123,16 @@ class AzureLogin:
         if not answer.done:
             codes = answer.body.get("error_codes")
             code = f"AADSTS{codes[0]}" if isinstance(codes, list) and codes and isinstance(codes[0], int) else ""
-            raise self._error(Refusal("Azure refuses the login of AZURE_CLIENT_ID", answer.rejection or "", code))
+            raise self._error(
+                Refusal("Azure rejected the credentials for AZURE_CLIENT_ID", answer.rejection or "", code)
+            )
         lasts = answer.body.get("expires_in")
         return AzureToken(self._named(answer.body, "access_token"), lasts if isinstance(lasts, int) else LEAST)
 
     def _named(self, document: Mapping[str, Any], member: str) -> str:
         found = document.get(member)
         if not isinstance(found, str):
-            raise self._error(Refusal("the login returned no token"))
+            raise self._error(Refusal("the Azure login returned no token"))
         return found
 
 

@@ -54,19 +54,23 @@ class AzureStore(RestStore, WrittenAgain, OneByOne):
             return None
         value = answer.body.get("value")
         if not isinstance(value, str) or "id" not in answer.body:
-            raise CorruptError("the answer has no value", store=STORE)
+            raise CorruptError("the server's response contains no value", store=STORE)
         if ref_of(answer.body) is None:
-            raise ConflictError("another entry uses the secret of this name", hint="choose another name", store=STORE)
+            raise ConflictError(
+                "this name maps to a Key Vault secret that is already used for a different name",
+                hint="choose another name",
+                store=STORE,
+            )
         return Secret(value)
 
     def check_limits(self, ref: Ref, value: Secret) -> None:
         if tags_of(ref) is None:
-            raise ArgumentValueError("service and name may have 256 characters each in a Key Vault")
+            raise ArgumentValueError("name too long: Key Vault allows 256 characters each for the service and the name")
         with value.bytes as view:
             if len(view) > self.longest_value:
                 raise TooLongError(
-                    "a secret has at most 25,600 bytes there",
-                    hint="keep the value in a file, and its key here",
+                    "value too long: Key Vault allows at most 25,600 bytes",
+                    hint="keep the data in an encrypted file and store only its key",
                     store=STORE,
                 )
 
@@ -75,7 +79,11 @@ class AzureStore(RestStore, WrittenAgain, OneByOne):
         secret, tags = secret_of(ref), tags_of(ref)
         assert tags is not None  # checked above
         for turn in range(_TURNS):
-            yield from pause(turn, terms.deadline, "a deleted secret of this name is being recovered")
+            yield from pause(
+                turn,
+                terms.deadline,
+                "Key Vault is still recovering a deleted secret with this name; try again in a moment",
+            )
             kept = yield from self._kept(ref, terms)
             marks = {**kept.get("tags", {}), **tags, _WRITTEN: str(time.time_ns())}
             if len(marks) > _MOST_TAGS:
@@ -96,7 +104,9 @@ class AzureStore(RestStore, WrittenAgain, OneByOne):
         """A deletion takes some seconds, and only then can the vault forget the secret."""
         deleting = yield from self.delete(ref, terms)
         for turn in range(_TURNS):
-            yield from pause(turn, terms.deadline, "the secret is deleted, and can still be recovered")
+            yield from pause(
+                turn, terms.deadline, "the secret was deleted but not purged, so it can still be recovered"
+            )
             answer = yield from self._ask("DELETE", f"/deletedsecrets/{secret_of(ref)}?{_VERSION}", terms)
             if answer.done or not deleting:
                 return

@@ -56,17 +56,17 @@ translate: Final = ServiceErrors(
     STORE,
     "the Key Vault",
     {
-        401: (AuthenticationError, "the Key Vault does not recognize the login", "run `az login`"),
+        401: (AuthenticationError, "the Key Vault rejected your credentials", "run `az login`"),
         403: (
             AccessDeniedError,
-            "the vault's policies or its firewall do not allow this",
-            "the roles Key Vault Secrets User (to read) and Key Vault Secrets Officer allow it",
+            "permission denied by the Key Vault's access policies or firewall",
+            "ask for the role Key Vault Secrets User (to read) or Key Vault Secrets Officer (to write)",
         ),
         409: (
             ConflictError,
-            "a deleted secret takes this name",
-            "`az keyvault secret recover` brings it back",
+            "a soft-deleted secret is still using this name",
+            "run `az keyvault secret recover` to restore it",
         ),
     },
-    refused="look for the reason in its diagnostic logs",
+    refused="check the Key Vault's diagnostic logs for the reason",
 )

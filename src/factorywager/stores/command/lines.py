@@ -89,17 +89,22 @@ def parsed(name: str, table: Any, where: str) -> StoreCommands:
         return ArgumentValueError(f"{where}: [{name}] {what}", hint=hint)
 
     if not _NAME.fullmatch(name):
-        raise ArgumentValueError(f"{where}: a table has no usable name", hint="lower case, digits and dashes")
+        raise ArgumentValueError(
+            f"{where}: invalid store name", hint="use only lower-case letters, digits and dashes in table names"
+        )
     if not isinstance(table, Mapping) or "get" not in table:
-        raise wrong("has no command that reads an entry", 'for example: get = ["pass", "show", "{entry}"]')
+        raise wrong("is missing the `get` command", 'add one, for example: get = ["pass", "show", "{entry}"]')
     for key, value in table.items():
         if key not in _KEYS:
-            raise wrong(f"has a key that is not known: {key}", f"keys are: {', '.join(_KEYS)}")
+            raise wrong(f"has an unknown key: {key}", f"valid keys: {', '.join(_KEYS)}")
         if key in _TEXTS:
             if not isinstance(value, str) or not value:
-                raise wrong(f"needs a text as {key}", f'for example: {key} = "…"')
+                raise wrong(f"{key} must be a non-empty string", f'for example: {key} = "…"')
         elif not isinstance(value, list) or not value or not all(isinstance(word, str) and word for word in value):
-            raise wrong(f"needs a list of texts as {key}", "the program first, then each argument; no shell reads them")
+            raise wrong(
+                f"{key} must be an array of non-empty strings",
+                "list the executable first, then each argument; the command is not run through a shell",
+            )
     entry = table.get("entry", "{service}/{name}")
     line = table.get("line", entry)
     for key, text in (("entry", entry), ("line", line)):
@@ -108,7 +113,7 @@ def parsed(name: str, table: Any, where: str) -> StoreCommands:
             or text.count("{service}") != entry.count("{service}")
             or "{service}{name}" in text
         ):
-            raise wrong(f"needs {{name}} in {key}, once", 'for example: entry = "{service}/{name}"')
+            raise wrong(f"{key} must contain {{name}} exactly once", 'for example: entry = "{service}/{name}"')
     return StoreCommands(
         table["get"], table.get("set"), table.get("delete"), table.get("list"), table.get("missing"), entry, line
     )

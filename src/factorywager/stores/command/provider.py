@@ -57,9 +57,11 @@ def providers() -> dict[str, CommandProvider]:
 
         tables = {}
         what = ": ".join(not_utf8(raw)) if isinstance(error, UnicodeError) else cause(str(error))
-        raise ArgumentValueError(f"{path} is not TOML: {what}", hint="docs/stores/command.md has examples") from None
+        raise ArgumentValueError(
+            f"{path} is not valid TOML: {what}", hint="see docs/stores/command.md for examples"
+        ) from None
     if taken := tables.keys() & NAMES:
         raise ArgumentValueError(
-            f"{path} has the name of a built-in store: {min(taken)}", hint="call your store something else there"
+            f"{path} defines a store with a built-in name: {min(taken)}", hint="give your store a different name"
         )
     return {name: CommandProvider(name, parsed(name, table, path)) for name, table in tables.items()}

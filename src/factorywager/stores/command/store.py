@@ -49,7 +49,7 @@ class CommandStore:
         with value.bytes as view:
             given = as_written(bytes(view))
         if (yield from self._run(argv, terms, given)) is None:
-            raise PlatformError("the program does not know the entry that it was given", hint=_BY_HAND)
+            raise PlatformError("the store's `set` command reported that the secret was not found", hint=_BY_HAND)
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
         if self._commands.named(ref) is None:
@@ -78,13 +78,15 @@ class CommandStore:
     def _writing(self, key: str, command: Sequence[str] | None, ref: Ref) -> Sequence[str]:
         if command is None:
             raise ArgumentValueError(
-                f"the {self.name} store has no command for this", hint=f"add `{key}` to its table in stores.toml"
+                f"the {self.name} store has no `{key}` command",
+                hint=f"add `{key}` to the [{self.name}] table in stores.toml",
             )
         entry = self._commands.named(ref)
         if entry is None:
             raise PlatformError(
-                "the program would take these names for another entry, or for an option",
-                hint="use names without line ends, without - at the start, and without the characters between them",
+                "the store's command would mistake this service and name for another secret or for an option",
+                hint="use names that contain no newlines, do not start with -, and do not contain the separator used "
+                "in stores.toml",
             )
         return self._commands.argv(command, ref, entry)
 
@@ -96,7 +98,7 @@ class CommandStore:
         missing = self._commands.missing
         if missing is not None and missing.casefold() in done.complaint.casefold():
             return None
-        raise PlatformError(f"{argv[0]} ended with status {done.status}", hint=_BY_HAND)
+        raise PlatformError(f"{argv[0]} exited with status {done.status}", hint=_BY_HAND)
 
 
 def _drawn(output: bytes, entry: str) -> bool | None:
@@ -109,7 +111,7 @@ def _drawn(output: bytes, entry: str) -> bool | None:
 
 _COLOUR: Final = re.compile(rb"\x1b\[[0-9;]*m")
 _BRANCH: Final = re.compile(rb"(?:\xe2\x94[\x94\x9c]|[|`])(?:\xe2\x94\x80|-){2}")  # as tree(1) and gopass draw them
-_BY_HAND: Final = "run its command by hand to see its error message; stores.toml has it"
+_BY_HAND: Final = "run the command from stores.toml yourself to see its error message"
 
 
 class ListingStore(CommandStore):

@@ -44,7 +44,7 @@ class ConjurIdentity:
         named = os.environ.get("CONJUR_CERT_FILE") or os.environ.get("CONJUR_SSL_CERTIFICATE")
         self.client = Client(authorities=named or None)
         self._quiet = Quiet()
-        self._kept = KeptLogin("the login to Conjur", _KEPT, self._log_in)
+        self._kept = KeptLogin("the Conjur login", _KEPT, self._log_in)
 
     def forget(self) -> None:
         self._kept.forget()
@@ -69,8 +69,8 @@ class ConjurIdentity:
         found = origin(
             f"{scheme}://{host}",
             80 if scheme == "http" else 443,
-            "the address of the Conjur server",
-            "correct CONJUR_APPLIANCE_URL: https://HOST[:PORT][/PATH]",
+            "the Conjur URL",
+            "set CONJUR_APPLIANCE_URL to https://HOST[:PORT][/PATH]",
         )
         return f"{found}/{quote(path)}".rstrip("/")
 
@@ -88,9 +88,9 @@ class ConjurIdentity:
 
         answer = yield from settled(request, parsed, terms, self._quiet, translate)
         if not answer.done:
-            hint = "correct CONJUR_ACCOUNT, CONJUR_AUTHN_LOGIN and CONJUR_AUTHN_API_KEY"
+            hint = "check CONJUR_ACCOUNT, CONJUR_AUTHN_LOGIN and CONJUR_AUTHN_API_KEY"
             raise AuthenticationError(
-                "Conjur does not recognize the login", hint=hint, store=STORE, native=answer.rejection
+                "Conjur rejected your credentials", hint=hint, store=STORE, native=answer.rejection
             )
         return ConjurToken(base64.b64encode(answer.body[RAW]).decode(), url)
 

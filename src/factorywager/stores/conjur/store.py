@@ -68,8 +68,8 @@ class ConjurStore(RestStore, WrittenAgain, OneByOne):
         if (yield from self.get(ref, terms)) is None:
             return False
         raise ArgumentValueError(
-            "only a policy deletes a variable of Conjur, and its values",
-            hint="load one with `!delete` and the variable as its `record`",
+            "Conjur variables and their values can only be deleted by a policy",
+            hint="load a policy with a `!delete` statement whose `record` is the variable",
         )
 
     # --- several ------------------------------------------------------------------------------
@@ -136,5 +136,5 @@ def _document(answer: Answer, kind: type) -> Any:
     except ValueError:
         found = None
     if not isinstance(found, kind):
-        raise CorruptError("the answer is not a document of Conjur's", store=STORE)
+        raise CorruptError("unexpected response: the server does not look like Conjur", store=STORE)
     return found

@@ -29,18 +29,18 @@ translate: Final = ServiceErrors(
     STORE,
     "the Conjur server",
     {
-        401: (AuthenticationError, "the login has ended", "correct CONJUR_AUTHN_API_KEY"),
+        401: (AuthenticationError, "the Conjur session has expired", "check CONJUR_AUTHN_API_KEY"),
         403: (
             AccessDeniedError,
-            "the policy does not allow this",
-            "`!permit` gives the privileges execute (to read a value) and update (to write one)",
+            "permission denied by the Conjur policy",
+            "grant the execute (to read) and update (to write) privileges with `!permit`",
         ),
         404: (
             AccessDeniedError,
-            "no policy declares this variable, or this login may not see it; Conjur does not tell which",
-            "a policy declares it with `!variable`, and permits the login to read, execute and update it",
+            "the variable is not declared in any policy, or you do not have permission to see it",
+            "declare it with `!variable` in a policy, and grant your identity the read, execute and update privileges",
         ),
-        413: (TooLongError, "the value is too long for Conjur", "keep it in a file, and its key here"),
+        413: (TooLongError, "value too long for Conjur", "keep the data in an encrypted file and store only its key"),
     },
-    refused="look for the reason in its log; a value of nothing but spaces is one",
+    refused="check the server's log for the reason; for example, Conjur rejects a value that is only whitespace",
 )

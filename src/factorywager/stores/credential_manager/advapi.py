@@ -176,8 +176,8 @@ def _advapi() -> Any:
     """
     if sys.platform != "win32":
         raise UnavailableError(
-            "this system has no Credential Manager",
-            hint="it is part of Windows; choose another store (FACTORYWAGER_STORE)",
+            "Credential Manager is only available on Windows",
+            hint="choose another store (FACTORYWAGER_STORE)",
             store=STORE,
         )
     try:

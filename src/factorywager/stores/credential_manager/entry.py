@@ -26,10 +26,13 @@ def target(ref: Ref) -> str:
     name = str(ref)
     if _units(name) > LONGEST_TARGET:
         raise TooLongError(
-            f"service and name have more than {LONGEST_TARGET - 1:,} characters together", hint="choose shorter ones"
+            f"name too long: Windows allows {LONGEST_TARGET - 1:,} characters for the service and name combined",
+            hint="use a shorter service or name",
         )
     if _units(ref.name) > LONGEST_USER:
-        raise TooLongError(f"the name has more than {LONGEST_USER} characters", hint="choose a shorter one")
+        raise TooLongError(
+            f"name too long: Windows allows at most {LONGEST_USER} characters", hint="use a shorter name"
+        )
     return name
 
 
@@ -62,11 +65,11 @@ def check(credential: Credential, wanted: Ref) -> None:
     """
     if credential.target == str(wanted) and credential.user == wanted.name:
         return
-    owner = f"is {credential.target!r} of the user name {credential.user!r}" if credential.user else "has no user name"
+    owner = f"{credential.target!r}, user name {credential.user!r}" if credential.user else "no user name"
     raise ConflictError(
-        f"another credential has this entry's target: it {owner}",
-        hint="choose another service or name: Windows keeps one credential for each `service/name`, whatever the case "
-        "and wherever the slash is; Credential Manager in the Control Panel shows them",
+        f"a different credential already uses this target name ({owner})",
+        hint="choose another service or name. Windows keeps one credential per `service/name`, ignoring case and the "
+        "position of the slash; open Credential Manager in the Control Panel to see them",
         store=STORE,
     )
 
@@ -81,8 +84,8 @@ def value(credential: Credential) -> Secret:
     if credential.comment == KEYRING_COMMENT or _has_nul(blob):
         blob.wipe()
         raise CorruptError(
-            "another program wrote this value, as UTF-16 (python-keyring, cmdkey and .NET do)",
-            hint="read it with the program that wrote it; `fw set` replaces it",
+            "the value was stored as UTF-16 by another application, such as python-keyring, cmdkey or .NET",
+            hint="read it with the application that stored it, or replace it with `fw set`",
             store=STORE,
         )
     return Secret.adopt(blob)
@@ -95,7 +98,9 @@ def check_length(view: memoryview) -> None:
         TooLongError: more than `LONGEST_BLOB` bytes.
     """
     if len(view) > LONGEST_BLOB:
-        raise TooLongError(f"a Windows credential has at most {LONGEST_BLOB:,} bytes", hint=SEALED_HINT, store=STORE)
+        raise TooLongError(
+            f"value too long: Credential Manager allows at most {LONGEST_BLOB:,} bytes", hint=SEALED_HINT, store=STORE
+        )
 
 
 def _has_nul(blob: LockedBuffer) -> bool:

@@ -17,18 +17,24 @@ def examine(session: Flow[str], entries: Flow[list[Info]]) -> Flow[list[Diagnosi
     try:
         findings.append(Diagnosis("ok", "logon session", (yield from session)))
         count = len((yield from entries))
-        findings.append(Diagnosis("ok", "contents", f"{count} entries of Bun's and ours"))
         findings.append(
-            Diagnosis("ok", "limits", f"a value has at most {advapi.LONGEST_BLOB:,} bytes; the vault takes longer ones")
+            Diagnosis(
+                "ok", "contents", f"{count} {'secret' if count == 1 else 'secrets'} stored by FactoryWager or Bun"
+            )
+        )
+        findings.append(
+            Diagnosis(
+                "ok", "limits", f"values are limited to {advapi.LONGEST_BLOB:,} bytes; use the vault for longer ones"
+            )
         )
         if _is_wine():
             findings.append(
                 Diagnosis(
                     "note",
                     "Wine",
-                    "this is Wine, not Windows: it keeps credentials in its registry, next to the "
-                    "key that scrambles them",
-                    "use the vault for values that matter (FACTORYWAGER_STORE=vault)",
+                    "running under Wine, which stores credentials in its registry along with the key that obfuscates "
+                    "them",
+                    "use the vault for real secrets (FACTORYWAGER_STORE=vault)",
                 )
             )
     except FactoryWagerError as error:

@@ -69,8 +69,8 @@ def read_foreign(wanted: Foreign) -> Secret | None:
         return Secret(str(blob.view, "utf-16-le"))
     except UnicodeError:
         raise CorruptError(
-            f"the value is not the UTF-16 text that {wanted.writer} writes",
-            hint="read it with the program that wrote it",
+            f"the value is not valid UTF-16, the encoding that {wanted.writer} uses",
+            hint="read it with the application that stored it",
             store=STORE,
         ) from None
     finally:

@@ -30,7 +30,7 @@ _PERSISTENCE: Final = {"local": advapi.LOCAL_MACHINE, "enterprise": advapi.ENTER
 
 def _read_persist(value: object) -> str:
     if not isinstance(value, str) or value not in _PERSISTENCE:
-        raise ArgumentValueError("persist is neither 'local' nor 'enterprise'")
+        raise ArgumentValueError("invalid persist option: expected 'local' or 'enterprise'")
     return value
 
 
@@ -83,7 +83,7 @@ class CredentialManagerStore:
         def act() -> str:
             if advapi.longest_persistence() < advapi.LOCAL_MACHINE:
                 raise translate(_NO_LOGON_SESSION)
-            return "Windows Credential Manager keeps this logon session's credentials"
+            return "Windows Credential Manager is available in this logon session"
 
         return _work(act, terms)
 
@@ -202,7 +202,7 @@ def _work(function: Callable[[], T], terms: Terms) -> Flow[T]:
 
     def act() -> T:
         if terms.deadline.passed:
-            raise terms.deadline.error("Windows Credential Manager was not reached", unsent=True)
+            raise terms.deadline.error("could not reach Windows Credential Manager", unsent=True)
         return function()
 
     result: T = yield Work(act, terms.deadline)
@@ -248,7 +248,7 @@ def _alone(target: str, deadline: Deadline) -> Iterator[None]:
     lock = _locks[hash(target.casefold()) % len(_locks)]
     remaining = deadline.remaining()
     if not lock.acquire(timeout=-1 if remaining is None else remaining):
-        raise deadline.error("another thread did not finish with the entry", unsent=True)
+        raise deadline.error("another thread did not release the secret", unsent=True)
     try:
         yield
     finally:

@@ -25,8 +25,8 @@ STORE: Final = "credential-manager"
 NOT_FOUND: Final = 1168  # ERROR_NOT_FOUND: there is no such credential, which is a result and not a failure
 
 SEALED_HINT: Final = (
-    "use the vault, which has no such limit: create it once with `fw vault init --mode sealed`, "
-    "then select it (FACTORYWAGER_STORE=vault)"
+    "use the vault, which has no such limit: create it with `fw vault init --mode sealed`, then "
+    "select it (FACTORYWAGER_STORE=vault)"
 )
 
 
@@ -38,33 +38,32 @@ class _Meaning(NamedTuple):
 
 _DENIED: Final = _Meaning(
     AccessDeniedError,
-    "Windows does not let this program use the user's credentials",
-    "run it as the user who owns the credentials, outside any sandbox",
+    "Windows denied access to the user's credentials",
+    "run as the user who owns the credentials, outside any sandbox",
 )
 _FULL: Final = _Meaning(
     StorageFullError,
-    "Windows has no room for another credential",
-    "free some disk space, or delete credentials that are no longer used; nothing was changed",
+    "not enough space to store another credential; nothing was changed",
+    "free up disk space, or delete credentials that you no longer use",
 )
 _STOPPED: Final = _Meaning(
     UnavailableError,
-    "the Credential Manager service does not answer",
-    "start the service VaultSvc (`net start VaultSvc`), or use the vault (FACTORYWAGER_STORE=vault)",
+    "the Credential Manager service is not responding",
+    "start it with `net start VaultSvc`, or use the vault (FACTORYWAGER_STORE=vault)",
 )
 _MISSING: Final = _Meaning(
     UnavailableError,
-    "this Windows has no Credential Manager",
+    "Credential Manager is not available in this edition of Windows",
     "use the vault (FACTORYWAGER_STORE=vault)",
 )
 _UNDECRYPTABLE: Final = _Meaning(
     CorruptError,
     "Windows cannot decrypt the credential",
-    "after an administrator resets the password, old credentials cannot be decrypted: log in with the old password, "
-    "or store the value again",
+    "if an administrator reset your password, log in with the old password or store the value again",
 )
 _REJECTED: Final = _Meaning(
     PlatformError,
-    "Windows did not accept the entry's name or value",
+    "Windows rejected the secret's name or value",
     "use a shorter, simpler name, or the vault (FACTORYWAGER_STORE=vault)",
 )
 
@@ -72,18 +71,20 @@ _MEANINGS: Final[dict[int, _Meaning]] = {
     # ERROR_NO_SUCH_LOGON_SESSION: such a session has no credentials, for any user
     1312: _Meaning(
         UnavailableError,
-        "this logon session has no credentials: it came over the network (SSH, WinRM, a scheduled task), "
-        "or a policy forbids keeping them",
-        "log in at the machine or by Remote Desktop, or use the vault (FACTORYWAGER_STORE=vault)",
+        "Credential Manager is unavailable in logon sessions started over the network, such as SSH, WinRM and some "
+        "scheduled tasks, or when a policy forbids storing credentials",
+        "log in locally or through Remote Desktop, or use the vault (FACTORYWAGER_STORE=vault)",
     ),
     # RPC_X_BAD_STUB_DATA: a member is longer than wincred.h allows, such as a blob of more than 2,560 bytes
-    1783: _Meaning(TooLongError, "the value or the name is longer than a Windows credential can have", SEALED_HINT),
-    111: _Meaning(TooLongError, "the name is longer than Windows can hold", SEALED_HINT),  # ERROR_BUFFER_OVERFLOW
-    206: _Meaning(TooLongError, "the name is longer than Windows can hold", SEALED_HINT),  # ERROR_FILENAME_EXCED_RANGE
+    1783: _Meaning(TooLongError, "value or name too long for Credential Manager", SEALED_HINT),
+    111: _Meaning(TooLongError, "name too long for Credential Manager", SEALED_HINT),  # ERROR_BUFFER_OVERFLOW
+    206: _Meaning(TooLongError, "name too long for Credential Manager", SEALED_HINT),  # ERROR_FILENAME_EXCED_RANGE
     5: _DENIED,  # ERROR_ACCESS_DENIED
     1260: _DENIED,  # ERROR_ACCESS_DISABLED_BY_POLICY
     1314: _DENIED,  # ERROR_PRIVILEGE_NOT_HELD
-    1223: _Meaning(CanceledError, "the user dismissed Windows' prompt", "try again, and answer it"),  # ERROR_CANCELLED
+    1223: _Meaning(
+        CanceledError, "the Windows prompt was canceled", "try again and confirm the prompt"
+    ),  # ERROR_CANCELLED
     8: _FULL,  # ERROR_NOT_ENOUGH_MEMORY
     14: _FULL,  # ERROR_OUTOFMEMORY
     39: _FULL,  # ERROR_HANDLE_DISK_FULL
@@ -102,7 +103,7 @@ _MEANINGS: Final[dict[int, _Meaning]] = {
     126: _MISSING,  # ERROR_MOD_NOT_FOUND
     127: _MISSING,  # ERROR_PROC_NOT_FOUND
     1460: _Meaning(  # ERROR_TIMEOUT
-        DeadlineError, "Windows did not answer in time", "try again; `fw doctor` examines the store"
+        DeadlineError, "timed out waiting for Credential Manager", "try again, or run `fw doctor` to check the store"
     ),
     13: _UNDECRYPTABLE,  # ERROR_INVALID_DATA
     0x80090003: _UNDECRYPTABLE,  # NTE_BAD_KEY
@@ -124,7 +125,7 @@ def translate(code: int) -> StoreError:
     if meaning is None:
         return PlatformError(
             "Windows Credential Manager reported an error",
-            hint=f"`net helpmsg {code}` explains it",
+            hint=f"run `net helpmsg {code}` for details",
             store=STORE,
             native=code,
         )

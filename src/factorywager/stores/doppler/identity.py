@@ -45,11 +45,11 @@ class DopplerIdentity:
         yield from ()
         token = os.environ.get("DOPPLER_TOKEN")
         if not token:
-            hint = "set DOPPLER_TOKEN; `doppler configure get token --plain` prints yours"
-            raise AuthenticationError("there is no token for Doppler", hint=hint, store=STORE)
+            hint = "set DOPPLER_TOKEN; to print your token, run `doppler configure get token --plain`"
+            raise AuthenticationError("no Doppler token found", hint=hint, store=STORE)
         if not token.startswith(_OF_A_CONFIG) and not all(self._named()):
-            hint = "name both: doppler://PROJECT/CONFIG, or set DOPPLER_PROJECT and DOPPLER_CONFIG"
-            raise UnavailableError("no Doppler project and config are set", hint=hint, store=STORE)
+            hint = "specify the store as doppler://PROJECT/CONFIG, or set DOPPLER_PROJECT and DOPPLER_CONFIG"
+            raise UnavailableError("no Doppler project and config are specified", hint=hint, store=STORE)
         return Bearer(token, f"{self._url()}/v3/configs/config")
 
     def config(self) -> dict[str, str]:
@@ -62,4 +62,4 @@ class DopplerIdentity:
 
     def _url(self) -> str:
         host = os.environ.get("DOPPLER_API_HOST") or _SERVICE
-        return origin(host, 443, "the address of Doppler", "correct DOPPLER_API_HOST: https://HOST[:PORT]")
+        return origin(host, 443, "the Doppler API URL", "set DOPPLER_API_HOST to https://HOST[:PORT]")

@@ -158,7 +158,7 @@ def _value(entry: Mapping[str, Any] | None) -> Secret | None:
     if computed is None:
         raise AccessDeniedError(
             "the secret is restricted: only service tokens can read it",
-            hint="create a service token for this config, and set DOPPLER_TOKEN to it",
+            hint="create a service token for this config and set DOPPLER_TOKEN to it",
             store=STORE,
         )
     return Secret(computed if raw is None or refers(raw) else raw)
@@ -172,7 +172,7 @@ def _written(value: Secret) -> str:
     text = value.reveal()
     if refers(text):
         raise ArgumentValueError(
-            "there, ${NAME} in a value stands for the value of another secret",
-            hint="`doppler secrets set` writes references; keep other texts of this kind elsewhere",
+            "the value contains ${NAME}, which Doppler treats as a reference to another secret",
+            hint="use `doppler secrets set` to create a reference; to keep the text literally, use another store",
         )
     return text

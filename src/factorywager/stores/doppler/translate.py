@@ -18,20 +18,20 @@ def parsed(status: int, raw: bytes | bytearray) -> Answer:
 
 translate: Final = ServiceErrors(
     STORE,
-    "the service",
+    "Doppler",
     {
-        401: (AuthenticationError, "Doppler does not recognize the token", "correct DOPPLER_TOKEN"),
+        401: (AuthenticationError, "Doppler rejected the token", "check DOPPLER_TOKEN"),
         403: (
             AccessDeniedError,
-            "the token does not allow this",
-            "create a service token with access to read and write",
+            "permission denied for this Doppler token",
+            "create a service token with read/write access",
         ),
         404: (
             UnavailableError,
-            "there is no such project or config, or the token is not for it",
-            "`doppler configs` lists what there is",
+            "project or config not found, or the token has no access to it",
+            "run `doppler configs` to see the available configs",
         ),
     },
     refused="run `doppler secrets set` with the same token to see why",
-    away="try again later; `doppler secrets` shows more",
+    away="try again later, or run `doppler secrets` for details",
 )

@@ -32,7 +32,7 @@ class GoogleIdentity:
         self._project = project
         self._login = GoogleLogin()
         self.client = self._login.client
-        self._kept = KeptLogin("the login to Google Cloud", _KEPT, self._log_in)
+        self._kept = KeptLogin("the Google Cloud login", _KEPT, self._log_in)
 
     def forget(self) -> None:
         """Look for credentials again at the next request."""
@@ -56,8 +56,8 @@ class GoogleIdentity:
         found = yield from self._login.token(terms)
         project = self.where() or found.project
         if not project:
-            hint = "set GOOGLE_CLOUD_PROJECT, or name it: gcp://PROJECT"
-            raise UnavailableError("no Google Cloud project is set", hint=hint, store=STORE)
+            hint = "specify the store as gcp://PROJECT, or set GOOGLE_CLOUD_PROJECT"
+            raise UnavailableError("no Google Cloud project is configured", hint=hint, store=STORE)
         service = os.environ.get(_OWN_ENDPOINT) or _SERVICE
-        url = origin(service, 443, "the endpoint of Secret Manager", f"correct {_OWN_ENDPOINT}: https://HOST[:PORT]")
+        url = origin(service, 443, "the Secret Manager endpoint", f"set {_OWN_ENDPOINT} to https://HOST[:PORT]")
         return found.at(f"{url}/v1/projects/{project}")

@@ -60,7 +60,7 @@ class GoogleLogin:
             AuthenticationError: there are no credentials, or they cannot be renewed.
             UnavailableError: google-auth is not installed, or the login cannot be reached.
         """
-        found: GoogleToken = yield Work(self._found, terms.deadline, "the login to Google Cloud did not end")
+        found: GoogleToken = yield Work(self._found, terms.deadline, "the Google Cloud login did not finish")
         return found
 
     def _found(self) -> GoogleToken:
@@ -76,7 +76,7 @@ class GoogleLogin:
             from ...model.installation import with_extra
 
             raise UnavailableError(
-                "google-auth is needed to log in to Google Cloud",
+                "logging in to Google Cloud requires the google-auth package",
                 hint=f"set CLOUDSDK_AUTH_ACCESS_TOKEN, or {with_extra('gcp')}",
                 store=STORE,
             ) from None
@@ -88,10 +88,10 @@ class GoogleLogin:
             if not credentials.valid:
                 credentials.refresh(request)
         except TransportError:
-            raise UnavailableError.for_now("Google's login cannot be reached", store=STORE) from None
+            raise UnavailableError.for_now("cannot reach Google's login service", store=STORE) from None
         except GoogleAuthError as error:
             raise AuthenticationError(
-                f"there are no credentials for Google Cloud, or they cannot be renewed ({type(error).__name__})",
+                f"Google Cloud credentials were not found or could not be refreshed ({type(error).__name__})",
                 hint="run `gcloud auth application-default login`",
                 store=STORE,
                 native=next((code for code in _REJECTIONS if code in str(error)), None),

@@ -77,7 +77,7 @@ class GoogleStore(RestStore, WrittenAgain, OneByOne):
             return None
         data = (answer.body.get("payload") or {}).get("data")
         if not isinstance(data, str):
-            raise CorruptError("the answer has no value", store=STORE)
+            raise CorruptError("the server's response contains no value", store=STORE)
         return Secret(base64.b64decode(data))
 
     def check_limits(self, ref: Ref, value: Secret) -> None:
@@ -100,7 +100,7 @@ class GoogleStore(RestStore, WrittenAgain, OneByOne):
         turn = 0
         while not made and turn < _TURNS:
             yield from pause(
-                turn, terms.deadline, "another program has created this secret and not yet given it a value"
+                turn, terms.deadline, "another process created this secret but has not added a value yet; try again"
             )
             if (yield from self._state(ref, terms)) is not None:
                 return False
@@ -259,9 +259,9 @@ class GoogleStore(RestStore, WrittenAgain, OneByOne):
         answer = yield from self._ask("POST", f"/secrets?secretId={secret}", terms, {"replication": {"automatic": {}}})
         if answer.kind == "FAILED_PRECONDITION":
             raise AccessDeniedError(
-                "an organization policy does not let Google choose where a new secret is kept",
-                hint="create it where you may, then try again: "
-                f"`gcloud secrets create {secret} --replication-policy=user-managed --locations=REGION`",
+                "an organization policy forbids creating secrets with automatic replication",
+                hint=f"create the secret in an allowed region with `gcloud secrets create {secret} "
+                f"--replication-policy=user-managed --locations=REGION`, then try again",
                 store=STORE,
             )
         return answer
@@ -288,8 +288,8 @@ def _check_length(value: Secret) -> None:
     with value.bytes as view:
         if len(view) > GoogleStore.longest_value:
             raise TooLongError(
-                "a secret has at most 65,536 bytes there",
-                hint="keep the value in a file, and its key here",
+                "value too long: Secret Manager allows at most 65,536 bytes",
+                hint="keep the data in an encrypted file and store only its key",
                 store=STORE,
             )
 
@@ -307,5 +307,7 @@ def _named(ref: Ref) -> str:
     """
     secret = secret_of(ref)
     if len(secret) > LONGEST:
-        raise ArgumentValueError(f"service and name together may have {LONGEST} characters in Secret Manager")
+        raise ArgumentValueError(
+            f"name too long: Secret Manager allows {LONGEST} characters for the service and name combined"
+        )
     return secret

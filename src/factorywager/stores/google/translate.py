@@ -10,7 +10,7 @@ from ..rest import Answer, ServiceErrors
 STORE: Final = "gcp"
 UNKNOWN_LOGIN: Final = (
     AuthenticationError,
-    "Google Cloud does not recognize the credentials",
+    "Google Cloud rejected your credentials",
     "run `gcloud auth application-default login`",
 )
 """The meaning of ``UNAUTHENTICATED``, for every service."""
@@ -27,14 +27,14 @@ def absent(found: Answer) -> bool:
 
 translate: Final = ServiceErrors(
     STORE,
-    "the service",
+    "Secret Manager",
     {
         "UNAUTHENTICATED": UNKNOWN_LOGIN,
         "PERMISSION_DENIED": (
             AccessDeniedError,
-            "the project's policies do not allow this",
-            "the roles secretmanager.secretAccessor (to read) and secretmanager.admin allow it",
+            "permission denied by the project's IAM policies",
+            "ask for the role secretmanager.secretAccessor (to read) or secretmanager.admin (to write)",
         ),
     },
-    refused="look for the reason in the project's audit logs",
+    refused="check the project's audit logs for the reason",
 )

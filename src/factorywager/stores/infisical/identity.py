@@ -32,7 +32,7 @@ class InfisicalIdentity:
 
     def __init__(self, place: str) -> None:
         self._place = place
-        self._kept = KeptLogin("the login to Infisical", _KEPT, self._log_in)
+        self._kept = KeptLogin("the Infisical login", _KEPT, self._log_in)
         self.client = Client()
         self._quiet = Quiet()
 
@@ -63,14 +63,14 @@ class InfisicalIdentity:
         environment, _, path = rest.partition("/")
         project = project or os.environ.get("INFISICAL_PROJECT_ID", "")
         if not project:
-            hint = "name it: infisical://PROJECT/ENVIRONMENT, or set INFISICAL_PROJECT_ID"
-            raise UnavailableError("no Infisical project is set", hint=hint, store=STORE)
+            hint = "specify the store as infisical://PROJECT/ENVIRONMENT, or set INFISICAL_PROJECT_ID"
+            raise UnavailableError("no Infisical project is configured", hint=hint, store=STORE)
         return {"projectId": project, "environment": environment or _ENVIRONMENT, "secretPath": f"/{path}"}
 
     def _url(self) -> str:
         host = os.environ.get("INFISICAL_DOMAIN") or os.environ.get("INFISICAL_API_URL") or _SERVICE
-        hint = "correct INFISICAL_DOMAIN: https://HOST[:PORT]"
-        return origin(host.rstrip("/").removesuffix("/api"), 443, "the address of Infisical", hint)
+        hint = "set INFISICAL_DOMAIN to https://HOST[:PORT]"
+        return origin(host.rstrip("/").removesuffix("/api"), 443, "the Infisical URL", hint)
 
     def _log_in(self, terms: Terms) -> Flow[Access]:
         url = self._url()
@@ -82,7 +82,7 @@ class InfisicalIdentity:
         client = os.environ.get("INFISICAL_UNIVERSAL_AUTH_CLIENT_ID")
         secret = os.environ.get("INFISICAL_UNIVERSAL_AUTH_CLIENT_SECRET")
         if not client or not secret:
-            raise _refused("there are no credentials for Infisical")
+            raise _refused("no Infisical credentials found")
         body = json.dumps({"clientId": client, "clientSecret": secret}).encode()
 
         def request() -> Http:
@@ -93,7 +93,9 @@ class InfisicalIdentity:
         answer = yield from settled(request, parsed, terms, self._quiet, translate)
         found = answer.body.get("accessToken")
         if not isinstance(found, str):
-            raise _refused("Infisical refuses the login of INFISICAL_UNIVERSAL_AUTH_CLIENT_ID", answer.rejection)
+            raise _refused(
+                "Infisical rejected the credentials for INFISICAL_UNIVERSAL_AUTH_CLIENT_ID", answer.rejection
+            )
         return found
 
 

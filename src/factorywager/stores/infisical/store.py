@@ -196,8 +196,8 @@ class InfisicalStore(RestStore, AllAtOnce):
         answer = yield from self._ask(method, "/batch", what, terms)
         if "approval" in answer.body:
             raise AccessDeniedError(
-                "the project requires approval for this change: nothing has changed yet",
-                hint="approve it in Infisical, under change requests",
+                "the change requires approval and has not been applied yet",
+                hint="approve the change request in Infisical",
                 store=STORE,
             )
         return answer
@@ -241,11 +241,11 @@ def _check(text: str, there: Container[str]) -> None:
     """
     if any("." in name or name in there or refers_in_doppler(f"${{{name}}}") for name in references(text)):
         raise ArgumentValueError(
-            "there, ${NAME} in a value stands for the value of another secret",
-            hint="`infisical secrets set` writes references; keep other texts of this kind elsewhere",
+            "the value contains ${NAME}, which Infisical treats as a reference to another secret",
+            hint="use `infisical secrets set` to create a reference; to keep the text literally, use another store",
         )
     if text.strip(_TRIMMED) + "\n" * text.endswith("\n") != text:
         raise ArgumentValueError(
-            "Infisical removes spaces and line ends around a value, except for one line end after it",
-            hint="remove them first, or encode the value, for example with base64",
+            "Infisical would strip the whitespace around this value (it keeps only one trailing newline)",
+            hint="remove the whitespace, or encode the value, for example with base64",
         )

@@ -22,31 +22,31 @@ def parsed(status: int, raw: bytes | bytearray) -> Answer:
 def hidden() -> AccessDeniedError:
     """The error for a secret that is described, and not read."""
     return AccessDeniedError(
-        "the identity may see the secret's name, but not its value",
-        hint="its role in the project needs the permission to read values",
+        "permission denied: your Infisical identity can list this secret but cannot read its value",
+        hint="give the identity's project role permission to read secret values",
         store=STORE,
     )
 
 
 translate: Final = ServiceErrors(
     STORE,
-    "the service",
+    "Infisical",
     {
         401: (
             AuthenticationError,
-            "Infisical does not recognize the token",
-            "correct INFISICAL_TOKEN, or log in",
+            "Infisical rejected the token",
+            "check INFISICAL_TOKEN, or log in again",
         ),
         403: (
             AccessDeniedError,
-            "the identity does not allow this",
-            "its role in the project decides, for each environment and folder",
+            "permission denied for this Infisical identity",
+            "check that its project role covers this environment and folder",
         ),
         404: (
             UnavailableError,
-            "there is no such project, environment or folder",
-            "name it: infisical://PROJECT/ENVIRONMENT/FOLDER",
+            "project, environment or folder not found",
+            "specify the store as infisical://PROJECT/ENVIRONMENT/FOLDER",
         ),
     },
-    refused="the project may require names in capitals; its audit logs show more",
+    refused="check whether the project requires upper-case names, or see its audit logs",
 )

@@ -19,13 +19,12 @@ _AD_HOC: Final = 2  # kSecCodeSignatureAdhoc
 _SINT64: Final = 4  # kCFNumberSInt64Type
 
 _SEALED_HINT = (
-    "macOS identifies a program by its signature: it asks once for every entry, and again after "
-    "each update of this Python. "
-    "`fw vault init --mode sealed` keeps any number of secrets behind one entry"
+    "macOS identifies applications by their code signature, so it prompts once per secret and again after "
+    "each Python update. Run `fw vault init --mode sealed` to protect all your secrets with a single Keychain item"
 )
 _LIST_HINT = (
-    "other programs, Bun among them, do not find the entries there; "
-    "`security list-keychains -s` sets the list, of which it prints the present one without `-s`"
+    "add it with `security list-keychains -s`, or other applications such as Bun will not find its secrets "
+    "(`security list-keychains` prints the current list)"
 )
 
 
@@ -123,6 +122,8 @@ def _signature_finding(frameworks: Frameworks) -> Diagnosis:
     if found.identifier is None:
         return Diagnosis("note", "signature", "this Python is not signed", _SEALED_HINT)
     if found.ad_hoc:
-        return Diagnosis("note", "signature", f"this Python ({found.identifier}) is signed ad hoc", _SEALED_HINT)
+        return Diagnosis(
+            "note", "signature", f"this Python ({found.identifier}) has only an ad hoc signature", _SEALED_HINT
+        )
     team = f" by team {found.team}" if found.team else ""
     return Diagnosis("ok", "signature", f"{found.identifier}, signed{team}")

@@ -105,8 +105,8 @@ class Frameworks:
             self.true = _constant(self.cf, "kCFBooleanTrue")
         except (OSError, AttributeError, ValueError) as error:
             raise UnavailableError(
-                "the Keychain's libraries cannot be used here",
-                hint="the Keychain is part of macOS; choose another store (FACTORYWAGER_STORE)",
+                "cannot load the macOS Keychain libraries",
+                hint="the Keychain is only available on macOS; choose another store (FACTORYWAGER_STORE)",
                 store=STORE,
                 native=type(error).__name__,
             ) from None
@@ -128,7 +128,7 @@ class Frameworks:
         """
         if os.getpid() != self._pid:
             raise PlatformError(
-                "the Keychain cannot be used in a forked process: macOS's frameworks do not survive a fork",
+                "cannot use the Keychain in a forked process, because the macOS frameworks are not fork-safe",
                 hint="start workers with multiprocessing's spawn method, or read the secret before forking",
                 store=STORE,
             )

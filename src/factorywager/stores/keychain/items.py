@@ -103,7 +103,7 @@ class Items:
                         deleted.append(pool.read_path(keychain))
                 except StoreError as error:
                     if deleted:
-                        error.hint = f"{error.hint}; the entry is already deleted from {' and '.join(deleted)}"
+                        error.hint = f"{error.hint}; the secret was already deleted from {' and '.join(deleted)}"
                     raise
         return deleted
 

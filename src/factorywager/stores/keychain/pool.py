@@ -124,7 +124,9 @@ class Pool:
         """
         if not self.is_a(reference, kind):
             raise PlatformError(
-                f"the Keychain returned something that is not a {kind}", hint="please report it", store=STORE
+                f"unexpected result from the Keychain: expected a {kind}",
+                hint="please report this as a bug",
+                store=STORE,
             )
 
     def read_text(self, string: int) -> str:

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-_LATE_HINT = "a dialog may be on the screen: answer it and try again; a longer limit (timeout=) allows more time"
+_LATE_HINT = "check the screen for a Keychain dialog, answer it and try again, or increase the timeout (timeout=)"
 
 # Let any program of the user read the entry without a prompt (see ``access_list.py``).
 UNRESTRICTED: Final = Option("unrestricted", False, bool)
@@ -57,7 +57,7 @@ class KeychainStore:
             while not (items.update(ref, value) or items.add(ref, value, UNRESTRICTED.of(options))):
                 # another program added the entry between the two
                 if terms.deadline.passed:
-                    raise terms.deadline.error("the entry kept changing while it was being written")
+                    raise terms.deadline.error("other processes kept changing the secret, so it could not be written")
 
         return self._on_items(action, terms)
 
@@ -71,7 +71,10 @@ class KeychainStore:
         deleted = yield from self._on_items(lambda items: items.delete(ref), terms)
         if len(deleted) > 1:
             where = " and ".join(deleted)
-            warn(f"{ref} was in {len(deleted)} keychains, and is deleted from all of them: {where}", HistoryWarning)
+            warn(
+                f"{ref} was stored in {len(deleted)} keychains and has been deleted from all of them: {where}",
+                HistoryWarning,
+            )
         return bool(deleted)
 
     def exists(self, ref: Ref, terms: Terms) -> Flow[bool]:
@@ -82,7 +85,7 @@ class KeychainStore:
         from .examine import default_keychain
 
         yield from self._on_frameworks(default_keychain, terms)
-        return "this user has a default keychain"
+        return "found a default keychain"
 
     def examine(self, terms: Terms) -> Flow[list[Diagnosis]]:
         from .examine import examine

@@ -66,7 +66,7 @@ class Kubectl:
         except ValueError:
             answer = None
         if not isinstance(answer, dict):
-            raise CorruptError("kubectl did not print an object of the cluster", store=STORE)
+            raise CorruptError("unexpected output from kubectl: expected a Kubernetes object", store=STORE)
         return answer, None
 
     def place(self, terms: Terms) -> Flow[Place]:
@@ -77,8 +77,8 @@ class Kubectl:
         done = yield from ran([*self._program, "config", "view", "--minify", "-o=json"], terms.deadline, here=True)
         if done.status:
             raise ArgumentValueError(
-                "kubectl knows no cluster",
-                hint="`kubectl config get-contexts` names those that it knows: k8s://CONTEXT",
+                "no cluster is configured for this kubectl context",
+                hint="run `kubectl config get-contexts`, then specify the store as k8s://CONTEXT",
             )
         found = json.loads(done.output)
         context, cluster = ((found.get(key) or [{}])[0] for key in ("contexts", "clusters"))

@@ -53,7 +53,8 @@ def _named(text: str, usable: re.Pattern[str]) -> str:
     name = text if usable.fullmatch(text) and not text.startswith(_CODED) else _coded(text)
     if len(name) > _LONGEST:
         raise ArgumentValueError(
-            f"a name may have {_LONGEST} characters in Kubernetes, where an odd character counts as more"
+            f"name too long: Kubernetes allows {_LONGEST} characters, or fewer if the name has special characters "
+            f"that must be encoded"
         )
     return name
 

@@ -81,7 +81,9 @@ class KubernetesStore:
         with value.bytes as view:
             if len(view) > _LONGEST_SECRET:
                 raise TooLongError(
-                    "a Secret holds at most 1 MiB", hint="keep the value in a file, and its key here", store=STORE
+                    "value too long: a Kubernetes Secret holds at most 1 MiB",
+                    hint="keep the data in an encrypted file and store only its key",
+                    store=STORE,
                 )
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
@@ -185,7 +187,7 @@ class KubernetesStore:
         doubtful: Values | None = None  # what may have been written without an answer
         reason = ""
         for turn in range(_TURNS):
-            yield from pause(turn, terms.deadline, "other programs keep changing this Secret")
+            yield from pause(turn, terms.deadline, "other processes keep changing this Secret; try again")
             found = yield from self._read(service, terms)
             if doubtful is not None and _values(found) == doubtful:
                 return True
@@ -199,8 +201,8 @@ class KubernetesStore:
                 _, refusal = yield from self._ask("create", "", terms, made)
                 if refusal == "NotFound":
                     raise ArgumentValueError(
-                        f"the cluster has no namespace {self._namespace}",
-                        hint="`kubectl get namespaces` shows those that it has: k8s://CONTEXT/NAMESPACE",
+                        f"namespace not found: {self._namespace}",
+                        hint="run `kubectl get namespaces`, then specify the store as k8s://CONTEXT/NAMESPACE",
                         store=STORE,
                     )
             else:

@@ -86,39 +86,43 @@ def _meant(reason: str) -> StoreError:  # noqa: PLR0911 - a table
     match reason:
         case "":
             return UnavailableError.for_now(
-                "kubectl could not ask the cluster", hint="run `kubectl get secrets` with the same context to see why"
+                "kubectl cannot connect to the cluster",
+                hint="run `kubectl get secrets` with the same context to see why",
             )
         case "Forbidden":
             return AccessDeniedError(
-                "the cluster does not allow this", hint="`kubectl auth can-i --list` shows what it allows"
+                "permission denied by the cluster", hint="run `kubectl auth can-i --list` to see your permissions"
             )
         case "Unauthorized":
-            return AuthenticationError("the cluster does not recognize your login", hint="log in as you do for kubectl")
+            return AuthenticationError(
+                "the cluster rejected your credentials", hint="log in to the cluster again, as you would for kubectl"
+            )
         case "LoginFailed":
             return AuthenticationError(
-                "kubectl's login plugin failed", hint="run `kubectl get secrets` with the same context to see why"
+                "kubectl's credential plugin failed", hint="run `kubectl get secrets` with the same context to see why"
             )
         case "QuotaExceeded":
             return StorageFullError(
-                "the namespace has reached its quota of Secrets", hint="`kubectl describe quota` shows the limit"
+                "the namespace has reached its quota of Secrets", hint="run `kubectl describe quota` to see the limit"
             )
         case "AdmissionDenied":
             return AccessDeniedError(
-                "an admission policy of the cluster rejected the request",
-                hint="`kubectl create secret generic test --dry-run=server` may show the policy's message",
+                "an admission policy in the cluster rejected the request",
+                hint="try `kubectl create secret generic test --dry-run=server` to see the policy's message",
             )
         case "Unknown":
             return PlatformError("kubectl failed", hint="run `kubectl get secrets` with the same context to see why")
         case "Conflict" | "AlreadyExists":
-            return ConflictError("another program is changing this Secret", hint="try again")
+            return ConflictError("another process is changing this Secret", hint="try again")
         case "Invalid":
             return ConflictError(
-                "the Secret cannot be changed", hint="it may be immutable: `kubectl get secret -o yaml`"
+                "the Secret cannot be changed", hint="run `kubectl get secret -o yaml` to check whether it is immutable"
             )
         case "RequestEntityTooLarge":
             return TooLongError(
-                "a Secret holds at most a mebibyte, all of its values together", hint="use another service"
+                "value too long: all values in a Kubernetes Secret must fit in 1 MiB combined",
+                hint="store the value under a different service",
             )
         case "ServiceUnavailable" | "TooManyRequests" | "Timeout" | "ServerTimeout" | "InternalError":
-            return UnavailableError.for_now("the cluster is not available now", hint="try again later")
-    return PlatformError("the cluster refused the request", hint="run `kubectl get secrets`, which may show why")
+            return UnavailableError.for_now("the cluster is temporarily unavailable", hint="try again later")
+    return PlatformError("the cluster rejected the request", hint="try `kubectl get secrets` to see why")

@@ -44,16 +44,16 @@ class OnePasswordIdentity:
         """
         url, token = self._url(), os.environ.get("OP_CONNECT_TOKEN")
         if not token:
-            raise _unset("there is no token for the Connect server")
+            raise _unset("no 1Password Connect token found")
         return Bearer(token, f"{url}/v1")
         yield  # a flow that asks for nothing
 
     def _url(self) -> str:
         named = os.environ.get("OP_CONNECT_HOST")
         if not named:
-            raise _unset("no 1Password Connect server is set")
+            raise _unset("no 1Password Connect server is configured")
         port = 80 if named.startswith("http:") else 443
-        return origin(named, port, "the address of the Connect server", "correct OP_CONNECT_HOST: https://HOST[:PORT]")
+        return origin(named, port, "the Connect server URL", "set OP_CONNECT_HOST to https://HOST[:PORT]")
 
 
 def _unset(what: str) -> UnavailableError:

@@ -43,7 +43,7 @@ class OnePasswordStore(RestStore, OneByOne):
     def __init__(self, vault: str = "") -> None:
         self._identity = OnePasswordIdentity(vault)
         self._api = Rest(self._identity, parsed, translate)
-        self._vault = KeptLogin("the vault's identifier", _KEPT, self._find_vault)
+        self._vault = KeptLogin("the 1Password vault lookup", _KEPT, self._find_vault)
 
     def close(self) -> None:
         super().close()
@@ -143,7 +143,7 @@ class OnePasswordStore(RestStore, OneByOne):
         found = [item for item in (yield from self._items(query, terms)) if item["title"] == title]
         if ref.service == TOP and len(found) > 1:
             raise ConflictError(
-                f"{len(found)} items have this title", hint="give each its own in 1Password", store=STORE
+                f"{len(found)} items have this title", hint="give each item a unique title in 1Password", store=STORE
             )
         return found
 
@@ -172,10 +172,10 @@ class OnePasswordStore(RestStore, OneByOne):
         named = self._identity.vault
         found = [vault["id"] for vault in vaults if not named or named in (vault["id"], vault.get("name"))]
         if len(found) != 1:
-            what = "no vault of this name" if named and not found else f"{len(found)} vaults"
+            what = "no 1Password vault with this name" if named and not found else f"{len(found)} 1Password vaults"
             raise UnavailableError(
-                f"the token may see {what}",
-                hint="name one, or its identifier: onepassword://VAULT",
+                f"the token has access to {what}",
+                hint="specify one by name or ID: onepassword://VAULT",
                 store=STORE,
                 native=None if found else "NoVault",
             )

@@ -48,20 +48,24 @@ translate: Final = ServiceErrors(
     {
         401: (
             AuthenticationError,
-            "the Connect server does not recognize the token",
-            "set OP_CONNECT_TOKEN to one of this server's",
+            "the Connect server rejected the token",
+            "set OP_CONNECT_TOKEN to a token issued for this server",
         ),
         403: (
             AccessDeniedError,
-            "the token does not allow this",
-            "`op connect token create --vault VAULT,rw` makes one that may read and write",
+            "permission denied for this Connect token",
+            "create a read/write token with `op connect token create --vault VAULT,rw`",
         ),
         404: (
             UnavailableError,
-            "the vault no longer exists, or the token may not see it",
-            "name another one: onepassword://VAULT",
+            "the 1Password vault no longer exists, or the token has no access to it",
+            "specify another one as onepassword://VAULT",
         ),
-        413: (TooLongError, "the value is too long for an item", "keep it in a file, and its key here"),
+        413: (
+            TooLongError,
+            "value too long for a 1Password item",
+            "keep the data in an encrypted file and store only its key",
+        ),
     },
-    refused="look for the reason in its log",
+    refused="check the Connect server's log for the reason",
 )

@@ -61,7 +61,7 @@ def access(text: str, environment: Mapping[str, str]) -> OpenBaoAccess:
     certificate, key = said("CLIENT_CERT", environment), said("CLIENT_KEY", environment)
     if (certificate is None) is not (key is None):
         raise ArgumentValueError(
-            "the key of the client certificate is missing", hint="set BAO_CLIENT_CERT and BAO_CLIENT_KEY"
+            "a client certificate and its key must be set together", hint="set both BAO_CLIENT_CERT and BAO_CLIENT_KEY"
         )
     proxy = said("PROXY_ADDR", environment) or said("HTTP_PROXY", environment)
     client = Client(
@@ -89,9 +89,7 @@ def token(environment: Mapping[str, str]) -> str | None:
     """
     found = said("TOKEN", environment) or (None if wrapping(environment) or login(environment) else _left_by_login())
     if found and not (found.isascii() and found.isprintable()):
-        raise ArgumentValueError(
-            "the token contains characters that are not allowed in a token", hint="run `bao login` again"
-        )
+        raise ArgumentValueError("the token contains invalid characters", hint="run `bao login` again")
     return found or None
 
 
@@ -112,7 +110,7 @@ def login(environment: Mapping[str, str]) -> LoginRequest | None:
     last, role = "", said("AUTH_ROLE", environment)
     if method := said("AUTH_METHOD", environment):
         if method not in ("cert", "kubernetes"):
-            raise ArgumentValueError("BAO_AUTH_METHOD is not usable", hint="expected cert or kubernetes")
+            raise ArgumentValueError("invalid BAO_AUTH_METHOD", hint="expected cert or kubernetes")
         body = {"name": role} if method == "cert" else {"role": role, "jwt": _of_pod()}
     elif role_id := said("ROLE_ID", environment):
         method, body = "approle", {"role_id": role_id, "secret_id": said("SECRET_ID", environment)}
@@ -138,8 +136,8 @@ def _of_pod() -> str:
             return file.read(_LONGEST_TOKEN).strip()
     except (OSError, ValueError):
         raise AuthenticationError(
-            "there is no service account token here, as a Kubernetes pod has it",
-            hint="mount one (automountServiceAccountToken), or choose another BAO_AUTH_METHOD",
+            "no Kubernetes service account token found",
+            hint="mount one in the pod (automountServiceAccountToken), or choose another BAO_AUTH_METHOD",
             store=STORE,
         ) from None
 

@@ -157,7 +157,7 @@ def living(metadata: Mapping[str, Any]) -> list[Version]:
             if not each["destroyed"] and (not each["deletion_time"] or moment(each["deletion_time"]) > now)
         ]
     except _NONE_SUCH:
-        raise _odd("overview of an entry") from None
+        raise _odd("secret metadata") from None
 
 
 def dates(metadata: Mapping[str, Any]) -> tuple[datetime, datetime | None] | None:
@@ -166,7 +166,7 @@ def dates(metadata: Mapping[str, Any]) -> tuple[datetime, datetime | None] | Non
     try:
         return (moment(metadata["created_time"]), versions[-1].written) if versions and versions[-1].current else None
     except _NONE_SUCH:
-        raise _odd("overview of an entry") from None
+        raise _odd("secret metadata") from None
 
 
 def revision_of(metadata: Mapping[str, Any]) -> str | None:
@@ -178,14 +178,14 @@ def revision_of(metadata: Mapping[str, Any]) -> str | None:
             return None
         return f"{number}@{last['created_time']}"
     except _NONE_SUCH:
-        raise _odd("overview of an entry") from None
+        raise _odd("secret metadata") from None
 
 
 def names(answer: OpenBaoAnswer) -> list[str]:
     """The names in a folder, from an answer to ``LIST metadata/PATH``; none if there is no such folder."""
     found = [] if answer.absent else answer.data.get("keys")
     if not isinstance(found, list) or not all(isinstance(each, str) for each in found):
-        raise _odd("list of entries")
+        raise _odd("list of secrets")
     return found
 
 
@@ -200,7 +200,8 @@ def _now() -> datetime:
 
 def _odd(what: str) -> CorruptError:
     return CorruptError(
-        f"the server's {what} is not what a KV engine sends", hint="check BAO_ADDR, and what is between"
+        f"unexpected response from the server: invalid {what} for a KV engine",
+        hint="check BAO_ADDR and any proxy in front of the server",
     )
 
 

@@ -106,8 +106,9 @@ def with_value(fields: Mapping[str, Any] | None, value: Secret) -> Mapping[str, 
     """
     if fields and VALUE not in fields:
         raise ConflictError(
-            f"the entry has fields of its own, and none is named {VALUE!r}",
-            hint="`bao kv patch` changes one of them; a reference reads one: fw://openbao@SERVICE/NAME?field=/FIELD",
+            f"the secret has custom fields but no field named {VALUE!r}",
+            hint="change a field with `bao kv patch`, or read one with the reference "
+            "fw://openbao@SERVICE/NAME?field=/FIELD",
         )
     return {**(fields or {}), VALUE: value.reveal()}
 

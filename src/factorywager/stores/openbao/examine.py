@@ -20,13 +20,13 @@ def examine(session: OpenBaoSession, place: str, version: str, terms: Terms) -> 
     try:
         where = session.access.place
         health = yield from session.ask("GET", "sys/seal-status", terms, token=None)
-        answers = f"{', '.join(where.nodes)} answers, version {health.body.get('version')}"
+        answers = f"connected to {', '.join(where.nodes)}, version {health.body.get('version')}"
         findings.append(Diagnosis("ok", "server", answers))
         token = yield from session.ask("GET", "auth/token/lookup-self", terms)
         left = token.data.get("ttl")
-        findings.append(Diagnosis("ok", "token", f"valid for {left} s" if left else "valid, without an end"))
+        findings.append(Diagnosis("ok", "token", f"valid for {left} s" if left else "valid, never expires"))
         yield from session.check_engine(version, terms)
-        findings.append(Diagnosis("ok", "engine", f"KV, version {version}, at {where.mount}"))
+        findings.append(Diagnosis("ok", "engine", f"KV version {version}, mounted at {where.mount}"))
     except FactoryWagerError as error:
         findings.append(Diagnosis("problem", "OpenBao", error.message, error.hint))
     return findings

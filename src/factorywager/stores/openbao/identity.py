@@ -40,7 +40,7 @@ class OpenBaoIdentity:
         self._token: str | None = None
         self._known = False  # whether there is a token, or that there is none
         self._due = inf
-        self._lock = Lock("the login to the OpenBao server")  # a secret that may be used once is used once
+        self._lock = Lock("the OpenBao login")  # a secret that may be used once is used once
 
     def forget(self) -> None:
         """Look for a token anew when one is needed."""
@@ -87,16 +87,16 @@ class OpenBaoIdentity:
         if wanted is None:
             if wrapped is None:
                 return None
-            hint = "set BAO_ROLE_ID: a role's secret was wrapped"
-            raise AuthenticationError("there is no token", hint=hint, store=STORE)
+            hint = "set BAO_ROLE_ID; the wrapping token contained an AppRole secret ID"
+            raise AuthenticationError("no OpenBao token found", hint=hint, store=STORE)
         answer = yield from self._post(wanted.path, json.dumps(body).encode(), terms, None)
         given = self._take(answer)
         if given is not None:
             return given
         if answer.status in (400, 403):
             raise AuthenticationError(
-                "the server refuses the login",
-                hint="check the role or the user, and BAO_AUTH_PATH",
+                "the server rejected your credentials",
+                hint="check the role or user name, and BAO_AUTH_PATH",
                 store=STORE,
                 native=answer.status,
             )

@@ -43,15 +43,17 @@ def place(text: str, address: str | None) -> OpenBaoPlace:
     hosts, _, mount = text.partition("/")
     mount = mount.strip("/") or MOUNT
     if not _MOUNT.fullmatch(mount):
-        raise ArgumentValueError("the path of the KV engine is not usable", hint=f"expected {FORM}")
+        raise ArgumentValueError("invalid KV mount path", hint=f"expected {FORM}")
     if hosts:
         nodes = [f"https://{host}" for host in hosts.split(",")]
     elif address:
         nodes = address.split(",")
     else:
-        raise ArgumentValueError("no OpenBao server is set", hint=f"set BAO_ADDR, or name it: {FORM}")
+        raise ArgumentValueError(
+            "no OpenBao server is configured", hint=f"set BAO_ADDR, or specify the store as {FORM}"
+        )
     if len(nodes) > _MOST_NODES:
-        raise ArgumentValueError(f"a cluster of more than {_MOST_NODES} servers is not usable", hint=f"expected {FORM}")
+        raise ArgumentValueError(f"too many servers: at most {_MOST_NODES} are supported", hint=f"expected {FORM}")
     return OpenBaoPlace(tuple(dict.fromkeys(map(origin, nodes))), mount)
 
 
@@ -61,4 +63,4 @@ def origin(url: str) -> str:
     Raises:
         ArgumentValueError: it is not such a URL, or one without TLS to another machine.
     """
-    return usable(url, _PORT, "the address of the OpenBao server", f"expected https://HOST[:PORT], or {FORM}")
+    return usable(url, _PORT, "the OpenBao server address", f"expected https://HOST[:PORT] or {FORM}")

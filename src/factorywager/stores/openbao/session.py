@@ -102,11 +102,11 @@ class OpenBaoSession:
             if token == "" and answer.unauthorized and (yield from self._expired(terms)):
                 if self._identity.is_nobody:
                     hint = "run `bao login`, or set BAO_TOKEN"
-                    raise AuthenticationError("there is no token", hint=hint, store=STORE, native=answer.status)
+                    raise AuthenticationError("no OpenBao token found", hint=hint, store=STORE, native=answer.status)
                 if renewed:
                     raise AuthenticationError(
-                        "the token is not valid, or has expired",
-                        hint="run `bao login`, or renew BAO_TOKEN",
+                        "the token is invalid or has expired",
+                        hint="run `bao login`, or set BAO_TOKEN to a new token",
                         store=STORE,
                         native=answer.status,
                     )
@@ -180,7 +180,7 @@ class OpenBaoSession:
         Raises:
             DeadlineError: there is no time left.
         """
-        yield from pause(turn, terms.deadline, "`bao status` shows whether the cluster has a leader")
+        yield from pause(turn, terms.deadline, "run `bao status` to check whether the cluster has a leader")
 
     # --- understanding ------------------------------------------------------------------------
 
@@ -207,18 +207,19 @@ class OpenBaoSession:
             raise translate(answer)
         if answer.data.get("path") != f"{mount}/" or answer.data.get("type") != "kv":
             raise UnavailableError(
-                f"there is no KV engine at {mount}",
-                hint="name its path after the host: openbao://HOST/MOUNT",
+                f"no KV engine is mounted at {mount}",
+                hint="specify the mount path after the host: openbao://HOST/MOUNT",
                 store=STORE,
             )
         found = (answer.data.get("options") or {}).get("version", "1")
         if found != version:
             name = f"openbao://HOST/{mount}"
             raise UnavailableError(
-                f"the KV engine at {mount} is of version {found}",
-                hint=f"name it {name}{UNVERSIONED}, or give it versions: bao kv enable-versioning {mount}"
+                f"the engine mounted at {mount} is KV version {found}",
+                hint=f"specify the store as {name}{UNVERSIONED}, or upgrade the engine with `bao kv enable-versioning "
+                f"{mount}`"
                 if found == "1"
-                else f"name it {name}",
+                else f"specify the store as {name}",
                 store=STORE,
             )
         self._known_engine = True

@@ -130,7 +130,9 @@ class OpenBaoStore(OpenBaoEngine):
     def restore(self, ref: Ref, number: int, terms: Terms) -> Flow[None]:
         earlier = yield from self._read(ref, terms, number)
         if earlier.fields is None:
-            raise NotFoundError(f"there is no version {number}", hint="`bao kv undelete` brings back a deleted one")
+            raise NotFoundError(
+                f"version {number} not found", hint="if it was deleted, restore it with `bao kv undelete`"
+            )
         yield from self._change(ref, terms, lambda _: earlier.fields)
 
     def purge(self, ref: Ref, terms: Terms) -> Flow[None]:
@@ -170,7 +172,7 @@ class OpenBaoStore(OpenBaoEngine):
                     doubtful = None
             except StoreError as error:
                 if doubtful is not None:
-                    error.message += "; whether the value was stored is not known"
+                    error.message += "; the value may or may not have been stored"
                 raise
             if refused == found.version:  # falsely, or this server is behind: the one that leads does neither
                 self._session.move_on()

@@ -14,7 +14,7 @@ from .answers import OpenBaoAnswer
 
 STORE = "openbao"
 
-_MOUNT_HINT = "name the engine's path after the host: openbao://HOST/MOUNT; `bao secrets list` shows them"
+_MOUNT_HINT = "run `bao secrets list` to see the mounts, then specify the store as openbao://HOST/MOUNT"
 
 
 def translate(answer: OpenBaoAnswer) -> StoreError:
@@ -28,7 +28,7 @@ def translate(answer: OpenBaoAnswer) -> StoreError:
 def too_long() -> TooLongError:
     """The error for a value that a server does not take, or not keep."""
     return TooLongError(
-        "the value is longer than the server can keep", hint="keep it in a file, and its key here", store=STORE
+        "value too long for the server", hint="keep the data in an encrypted file and store only its key", store=STORE
     )
 
 
@@ -38,17 +38,17 @@ def _meant(answer: OpenBaoAnswer) -> StoreError:  # noqa: PLR0911 - a table
     match answer.status:
         case 403:
             return AccessDeniedError(
-                "the token's policies do not allow this",
-                hint="`bao token capabilities MOUNT/data/PATH` shows what they allow",
+                "permission denied by the token's policies",
+                hint="run `bao token capabilities MOUNT/data/PATH` to see what the token can do",
             )
         case 404 if answer.says("no handler for route"):
-            return UnavailableError("the server has no engine at this path", hint=_MOUNT_HINT)
+            return UnavailableError("no secrets engine is mounted at this path", hint=_MOUNT_HINT)
         case 404 if answer.says("namespace not found"):
-            return UnavailableError("the server has no such namespace", hint="correct BAO_NAMESPACE")
+            return UnavailableError("namespace not found on the server", hint="check BAO_NAMESPACE")
         case 400 if answer.refused:
-            return ConflictError("another program is changing this entry", hint="try again")
+            return ConflictError("another process is changing this secret", hint="try again")
         case 501:
             return UnavailableError.for_now("the server is not initialized", hint="run `bao operator init`")
         case 503 if answer.says("sealed"):
             return UnavailableError.for_now("the server is sealed", hint="run `bao operator unseal`")
-    return PlatformError("the server refused the request", hint="look for the reason in its log, or in its audit log")
+    return PlatformError("the server rejected the request", hint="check the server's log or audit log for the reason")

@@ -15,7 +15,7 @@ from ..store import Terms
 from .answers import OpenBaoAnswer
 from .translate import STORE, translate
 
-_lock: Final = Lock("what the OpenBao server has wrapped")
+_lock: Final = Lock("the OpenBao wrapping token")
 _opened: Final[dict[str, OpenBaoAnswer]] = {}
 
 
@@ -37,15 +37,15 @@ def unwrapped(
             made = known.data.get("creation_path")
             if known.done and not str(made).startswith("auth/"):  # a thief who opens one can wrap something else
                 raise AuthenticationError(
-                    "the wrapping token holds neither a token nor a role's secret",
-                    hint="someone may have intercepted what you were sent: revoke it, and ask for another one",
+                    "the wrapping token contains neither a token nor an AppRole secret ID",
+                    hint="revoke it and ask for a new one; it may have been intercepted and replaced",
                     store=STORE,
                 )
             answer = known if not known.done else (yield from post("sys/wrapping/unwrap", b"{}", terms, wrapping))
             if answer.status == 400:
                 raise AuthenticationError(
-                    "the wrapping token has been opened already, or has expired",
-                    hint="if it was not opened on your side, revoke what it held, and ask for another one",
+                    "the wrapping token has already been used or has expired",
+                    hint="ask for a new one; if you did not use it yourself, revoke the credentials it contained",
                     store=STORE,
                 )
             if not answer.done:

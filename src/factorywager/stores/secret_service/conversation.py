@@ -88,7 +88,9 @@ def converse(
                 retry = RETRIES["object vanished"]
                 vanishings += 1
                 if terms.deadline.passed:
-                    raise terms.deadline.error("the entry kept changing while it was being read or written") from None
+                    raise terms.deadline.error(
+                        "other processes kept changing the secret, so the operation did not finish"
+                    ) from None
                 if vanishings > retry.at_once:
                     yield Pause(retry.pause)
             except (StaleSessionError, StoreError) as error:
@@ -99,8 +101,8 @@ def converse(
                     if isinstance(error, StoreError):
                         raise
                     raise PlatformError(
-                        "the daemon lost the session twice in a row",
-                        hint="try again; `fw doctor` examines the store",
+                        "lost the connection to the keyring twice in a row",
+                        hint="try again, or run `fw doctor` to check the keyring",
                         store=STORE,
                         native=str(error),
                     ) from None

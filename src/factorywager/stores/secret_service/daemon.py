@@ -14,7 +14,7 @@ TEXT: Final = "text/plain"
 BYTES: Final = "application/octet-stream"
 
 EXPOSE_HINT: Final = (
-    "in KeePassXC, open a database and expose one of its groups: Database Settings, Secret Service Integration"
+    "in KeePassXC, open a database and expose a group under Database Settings > Secret Service Integration"
 )
 
 _BYTE_ORDER_MARK: Final = "\ufeff"
@@ -66,7 +66,7 @@ class Daemon(NamedTuple):
     writes_text: bool = False
     strips_marks: bool = False
     stores_xml: bool = False
-    unlock_hint: str = "it prompts when it is used"
+    unlock_hint: str = "you will be prompted to unlock it on first use"
     default_hint: str | None = None
 
     @classmethod
@@ -136,7 +136,8 @@ _KWALLET: Final = Daemon(
     drops_attributes=True,
     writes_late=True,
     strips_marks=True,
-    unlock_hint="a login that KWallet shares its password with opens it; otherwise KWallet prompts when it is used",
+    unlock_hint="KWallet will prompt you on first use; to unlock it at login instead, give the wallet your login "
+    "password",
 )
 _KEEPASSXC: Final = Daemon(
     product="KeePassXC",
@@ -145,7 +146,7 @@ _KEEPASSXC: Final = Daemon(
     writes_by_prompt=True,
     strips_marks=True,
     stores_xml=True,
-    unlock_hint="unlock the database in KeePassXC; otherwise it prompts when it is used",
+    unlock_hint="unlock the database in KeePassXC, or wait to be prompted on first use",
     default_hint=EXPOSE_HINT,
 )
 _GNOME_KEYRING: Final = Daemon(

@@ -22,22 +22,24 @@ def examine(links: SessionLinks, terms: Terms) -> Flow[list[Diagnosis]]:
         address = session_bus_addresses()[0].path.replace("\0", "@")
         findings.append(Diagnosis("ok", "session bus", address))
         link = yield from links.obtain(terms.deadline)
-        findings.append(Diagnosis("ok", "session", f"encrypted (Diffie-Hellman, AES-128), daemon at {link.owner}"))
+        findings.append(Diagnosis("ok", "session", f"encrypted (Diffie-Hellman, AES-128), connected to {link.owner}"))
         findings.append(_daemon(link))
         findings += yield from _collections(link, terms.deadline)
     except FactoryWagerError as error:
         findings.append(Diagnosis("problem", "secret service", error.message, error.hint))
     except (StaleSessionError, VanishedError) as error:
-        findings.append(Diagnosis("problem", "secret service", f"the daemon answered {error}", "run `fw doctor` again"))
+        findings.append(
+            Diagnosis("problem", "secret service", f"the keyring reported an error: {error}", "run `fw doctor` again")
+        )
     return findings
 
 
 def _daemon(link: SessionLink) -> Diagnosis:
     daemon = link.daemon
     if not daemon.title:
-        return Diagnosis("note", "daemon", "in another process namespace, so its program cannot be seen")
+        return Diagnosis("note", "daemon", "cannot be identified, because it runs in another PID namespace")
     # The process is the one that the bus names, which may be any: its program is never started to ask for a version.
-    return Diagnosis("ok", "daemon", f"{daemon.title} (process {daemon.pid})" if daemon.name else daemon.title)
+    return Diagnosis("ok", "daemon", f"{daemon.title} (PID {daemon.pid})" if daemon.name else daemon.title)
 
 
 def _collections(link: SessionLink, deadline: Deadline) -> Flow[list[Diagnosis]]:
@@ -45,10 +47,16 @@ def _collections(link: SessionLink, deadline: Deadline) -> Flow[list[Diagnosis]]
     default = yield from link.default_collection(deadline)
     if default is None:
         hint = daemon.default_hint or (yield from way_to_default(link, deadline))
-        return [Diagnosis("problem", "default collection", "there is none, so nothing can be stored", hint)]
+        return [Diagnosis("problem", "default collection", "not found, so secrets cannot be stored", hint)]
     locked = api.property_value((yield from link.ask(api.collection_locked(default), deadline)), "b")
     if locked:
         return [Diagnosis("note", "default collection", f"{default} is locked", daemon.unlock_hint)]
     search = yield from link.ask(api.search(api.attributes_of_service(None)), deadline)
     count = sum(map(len, api.found(search)))
-    return [Diagnosis("ok", "default collection", f"{default} is unlocked, {count} entries of Bun's and ours")]
+    return [
+        Diagnosis(
+            "ok",
+            "default collection",
+            f"{default} is unlocked, {count} {'secret' if count == 1 else 'secrets'} stored by FactoryWager or Bun",
+        )
+    ]

@@ -109,7 +109,7 @@ def locked_collections(conversation: Conversation, collections: Sequence[str]) -
 def _expect_unlocked(conversation: Conversation, collections: Sequence[str]) -> Flow[None]:
     """Raise `LockedError` if the daemon claims to have unlocked what is locked: it would seem empty, or hold hashes."""
     if (yield from locked_collections(conversation, collections)):
-        raise LockedError("the keyring stays locked", hint=UNLOCK_HINT, store=STORE)
+        raise LockedError("the keyring is still locked after the unlock prompt", hint=UNLOCK_HINT, store=STORE)
 
 
 def choose(conversation: Conversation, matches: Matches) -> Flow[list[str]]:
@@ -173,8 +173,8 @@ def read_entry(conversation: Conversation, ref: Ref, paths: Sequence[str], since
         value.wipe()
     if not agree:
         raise AmbiguousError(
-            f"{len(paths)} items match and have different values",
-            hint="store the right value again: `fw set` removes the others in the default collection",
+            f"the keyring has {len(paths)} entries for this secret, with different values",
+            hint="run `fw set` with the correct value; this removes the duplicates in the default collection",
             store=STORE,
         )
     return first
@@ -223,12 +223,12 @@ def _explain(conversation: Conversation, path: str) -> Flow[CorruptError]:
     if _is_locked((yield from conversation.ask(api.collection_locked(api.collection_of(path))))):
         raise LockedError(
             "the keyring was locked while it was being read",
-            hint="unlock it in your desktop's keyring program",
+            hint="unlock it in your keyring app (Passwords and Keys, KWalletManager or KeePassXC) and try again",
             store=STORE,
         )
     return CorruptError(
-        f"the value is lost: {conversation.link.daemon.product} ended before it wrote the value to its file",
-        hint="store the value again with `fw set`, or delete the entry",
+        f"the value was lost: {conversation.link.daemon.product} exited before saving it to disk",
+        hint="store the value again with `fw set`, or remove the secret with `fw delete`",
         store=STORE,
     )
 
@@ -297,7 +297,7 @@ def delete_item(conversation: Conversation, path: str) -> Flow[None]:
         try:
             yield from conversation.run_prompt(prompt)
         except VanishedError:  # the prompt is gone, which proves nothing about the item: the caller looks again
-            raise StaleSessionError("the prompt is gone") from None
+            raise StaleSessionError("the prompt disappeared") from None
 
 
 def decrypt(link: SessionLink, encrypted: api.Sealed) -> Secret:
@@ -307,7 +307,7 @@ def decrypt(link: SessionLink, encrypted: api.Sealed) -> Secret:
     except ValueError:
         # KWallet before 6.25 sometimes derives a different key from ours; and the collector may have wiped ours before
         # a `__del__` that still reads.  A new session is the remedy.
-        raise StaleSessionError("the session's keys differ") from None
+        raise StaleSessionError("session key mismatch") from None
 
 
 def decrypt_all(link: SessionLink, encrypted: Collection[api.Sealed]) -> list[Secret]:
@@ -315,7 +315,7 @@ def decrypt_all(link: SessionLink, encrypted: Collection[api.Sealed]) -> list[Se
     try:
         return link.key.decrypt_many(encrypted)
     except ValueError:
-        raise StaleSessionError("the session's keys differ") from None
+        raise StaleSessionError("session key mismatch") from None
 
 
 def _is_locked(reply: Received) -> bool:

@@ -46,7 +46,7 @@ def save(link: SessionLink, changed: Iterable[str], deadline: Deadline) -> Flow[
         if answer is not None and _SECRET_SERVICE in answer[1]:
             yield from _sync(link, answer[0], wallet, deadline)
         if not link.usable:
-            raise StaleSessionError("the daemon was restarted")
+            raise StaleSessionError("the keyring service was restarted")
 
 
 def _sync(link: SessionLink, path: str, wallet: str, deadline: Deadline) -> Flow[None]:

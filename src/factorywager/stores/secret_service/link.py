@@ -125,10 +125,10 @@ class SessionLinks:
 
     def __init__(self) -> None:
         self._users: WeakSet[object] = WeakSet()
-        self._lock = Lock("the connection to the secret service")
+        self._lock = Lock("the connection to the keyring")
         self._blocking: SessionLink | None = None
         self._by_loop: dict[AbstractEventLoop, SessionLink] = {}
-        self.inside = Inside("the secret service")
+        self.inside = Inside("the keyring")
 
     @classmethod
     def shared(cls, user: object) -> SessionLinks:
@@ -211,7 +211,7 @@ def _connected(deadline: Deadline) -> Flow[SessionLink]:
         except (StaleSessionError, VanishedError) as error:
             reason = str(error)
     unavailable = UnavailableError.for_now(
-        "the secret service went away while this program was connecting to it", hint=NO_DAEMON_HINT, store=STORE
+        "the keyring service stopped while the connection was being set up", hint=NO_DAEMON_HINT, store=STORE
     )
     unavailable.native = reason
     raise unavailable
@@ -251,7 +251,7 @@ def _connect(deadline: Deadline) -> Flow[SessionLink]:
         life.on("failed")
         bus.close()
         if isinstance(error, ValueError):
-            raise PlatformError(str(error), hint="`fw doctor` examines the store", store=STORE) from None
+            raise PlatformError(str(error), hint="run `fw doctor` to check the keyring", store=STORE) from None
         raise
 
 

@@ -231,7 +231,7 @@ def opened(reply: Received) -> tuple[str, bytes]:
     """Session path and the daemon's public key."""
     (kind, public_key), session = dbus.body(reply, "vo")
     if kind != "ay":
-        raise PlatformError("the daemon sent a public key of the wrong type")
+        raise PlatformError("the keyring service sent a public key of the wrong type")
     return session, bytes(public_key)
 
 
@@ -281,7 +281,7 @@ def property_value(reply: Received, signature: str) -> Any:
     """The value of one property, checked to have this type."""
     ((kind, value),) = dbus.body(reply, "v")
     if kind != signature:
-        raise PlatformError(f"the daemon has a property of type {kind!r} where {signature!r} was expected")
+        raise PlatformError(f"the keyring service sent a property of type {kind!r}, expected {signature!r}")
     return value
 
 
@@ -290,7 +290,7 @@ def item(path: str, reply: Received) -> Item:
     (properties,) = dbus.body(reply, "a{sv}")
     kind, own = properties.get("Attributes", ("", {}))
     if kind != "a{ss}":
-        raise PlatformError("the daemon describes an item without attributes")
+        raise PlatformError("the keyring service sent an entry without attributes")
     label = properties.get("Label", ("s", ""))[1]
     return Item(path, own, _time(properties.get("Created")), _time(properties.get("Modified")), str(label))
 

@@ -17,8 +17,8 @@ from .states import COOL_DOWN, PROMPTS, Answer, Dialog
 from .translate import STORE, StaleSessionError, checked
 
 UNLOCK_HINT = (
-    "unlock the keyring (log in to the desktop, or open its keyring program), or use the vault "
-    "(FACTORYWAGER_STORE=vault)"
+    "log in to your desktop or unlock the keyring in its app, then try again; without a desktop, use the "
+    "vault (FACTORYWAGER_STORE=vault)"
 )
 
 
@@ -31,7 +31,7 @@ class DaemonPrompts:
 
     def __init__(self, cool_down: float = COOL_DOWN) -> None:
         self._cool_down = cool_down
-        self._lock = Lock("the keyring's prompt")
+        self._lock = Lock("the keyring prompt")
         self._dialog: Dialog = "ready"
         self._dismissed_at = 0.0
         forks.reset_in_child(self)
@@ -57,11 +57,15 @@ class DaemonPrompts:
             opened, prompt = api.unlocked((yield from link.ask(api.unlock(objects), terms.deadline)))
             if prompt == api.NO_PATH:
                 if not set(objects) <= set(opened):
-                    raise LockedError("the keyring stays locked", hint=UNLOCK_HINT, store=STORE)
+                    raise LockedError(
+                        "the keyring is still locked after the unlock prompt", hint=UNLOCK_HINT, store=STORE
+                    )
                 return
             if not (terms.interactive or (yield from _asks_nobody(link, objects, terms))):
                 raise InteractionNotAllowedError(
-                    "the keyring is locked and this program may not show a prompt", hint=UNLOCK_HINT, store=STORE
+                    "the keyring is locked, and unlock prompts are disabled in non-interactive mode",
+                    hint=UNLOCK_HINT,
+                    store=STORE,
                 )
             yield from self._show(link, prompt, terms)
         finally:
@@ -75,8 +79,8 @@ class DaemonPrompts:
         """
         if not (terms.interactive or silent):
             raise InteractionNotAllowedError(
-                "the keyring may ask for confirmation, and this program may not show a prompt",
-                hint="run it where someone can answer, or use the keyring's own program",
+                "the keyring may ask for confirmation, but prompts are disabled in non-interactive mode",
+                hint="run the command interactively, or make the change in your keyring app",
                 store=STORE,
             )
         yield self._lock.acquire(terms.deadline)
@@ -92,7 +96,7 @@ class DaemonPrompts:
             self._on("cooled")
         if not link.usable:
             # The daemon was replaced since we connected, and this link ignores the new one's signals.
-            raise StaleSessionError("the daemon was restarted")
+            raise StaleSessionError("the keyring service was restarted")
         subscription = link.bus.router.subscribe(
             lambda signal: (
                 (api.is_completed(signal, prompt) and dbus.sender(signal) == link.owner) or api.is_owner_change(signal)
@@ -115,15 +119,15 @@ class DaemonPrompts:
             # The dialog stays on the screen: Prompt.Dismiss on an open prompt aborts GNOME Keyring 42, and it survives
             # a disconnection.  If it is answered later, it still unlocks the keyring.
             raise terms.deadline.error(
-                "the keyring's prompt was not answered",
-                hint="answer the dialog, which may still be on the screen, and try again",
+                "the keyring prompt was not answered",
+                hint="check your desktop for the keyring dialog, answer it and try again",
             ) from None
         finally:
             self._on(answer)
             link.bus.router.unsubscribe(subscription)
             link.bus.post(dbus.remove_match(rule))
         if answer == "daemon replaced":
-            raise UnavailableError("the secret service went away while it was prompting", store=STORE)
+            raise UnavailableError("the keyring service stopped while its prompt was open", store=STORE)
         if answer == "dismissed":
             raise _dismissed()
         return signal
@@ -153,5 +157,5 @@ def _asks_nobody(link: SessionLink, objects: Sequence[str], terms: Terms) -> Flo
 def _dismissed() -> CanceledError:
     # GNOME Keyring reports a dismissal too if it has no prompter (no display, a crashed dialog).
     return CanceledError(
-        "the keyring's prompt was dismissed, or there was no display to show it on", hint=UNLOCK_HINT, store=STORE
+        "the keyring prompt was canceled, or there is no display to show it on", hint=UNLOCK_HINT, store=STORE
     )

@@ -89,7 +89,7 @@ class Handshake:
         """
         public = int.from_bytes(peer, "big")
         if not 1 < public < _PRIME - 1:
-            raise ValueError("the daemon's public key is outside the group")
+            raise ValueError("the keyring service sent an invalid Diffie-Hellman public key")
         try:
             return _derived(public, self._exponent)
         finally:
@@ -111,7 +111,7 @@ def _drawn() -> int:
 def _derived(public: int, exponent: int) -> SessionKey:
     shared = pow(public, exponent, _PRIME).to_bytes(_PUBLIC_KEY_BYTES, "big")
     if not shared[0]:
-        raise DoubtfulKeyError("the daemon agrees on no key that both sides are sure to derive alike")
+        raise DoubtfulKeyError("could not agree on a session key with the keyring service")
     return load_ciphers().derive(shared)
 
 

@@ -70,7 +70,7 @@ class SessionKey:
             BadCiphertextError: wrong lengths or padding: another key, or damage.
         """
         if len(iv) != _BLOCK or not ciphertext or len(ciphertext) % _BLOCK:
-            raise BadCiphertextError("the encrypted value has an impossible length")
+            raise BadCiphertextError("the encrypted value has an invalid length")
         # update_into requires room for one block more than it writes; what the vector decrypts to is dropped
         buffer = LockedBuffer(len(ciphertext) + 2 * _BLOCK)
         view = buffer.view
@@ -78,7 +78,7 @@ class SessionKey:
         padding = view[end - 1]
         if not 1 <= padding <= _BLOCK or view[end - padding : end] != _PADDINGS[padding]:
             buffer.wipe()
-            raise BadCiphertextError("the encrypted value has bad padding")
+            raise BadCiphertextError("the encrypted value has invalid padding")
         buffer.narrow(_BLOCK, end - padding)
         return Secret.adopt(buffer)
 
@@ -88,7 +88,7 @@ class SessionKey:
         One pass over all of them: a vector in the stream decrypts to nonsense, and what follows it to its value.
         """
         if any(len(iv) != _BLOCK or not value or len(value) % _BLOCK for iv, value in encrypted):
-            raise BadCiphertextError("the encrypted value has an impossible length")
+            raise BadCiphertextError("the encrypted value has an invalid length")
         stream = b"".join(chain.from_iterable(encrypted))
         secrets: list[Secret] = []
         clear = LockedBuffer(len(stream) + _BLOCK)
@@ -101,7 +101,7 @@ class SessionKey:
                 end = begin + len(value)
                 padding = view[end - 1]
                 if not 1 <= padding <= _BLOCK or view[end - padding : end] != _PADDINGS[padding]:
-                    raise BadCiphertextError("the encrypted value has bad padding")
+                    raise BadCiphertextError("the encrypted value has invalid padding")
                 buffer = LockedBuffer(end - padding - begin)
                 buffer.view[:] = view[begin : end - padding]
                 secrets.append(Secret.adopt(buffer))

@@ -107,7 +107,7 @@ class SecretServiceStore:
     def reach(self, terms: Terms) -> Flow[str]:
         """Connect, and nothing else; raises `UnavailableError` if there is no secret service."""
         yield from self._links.obtain(terms.deadline)
-        return "a secret service answers on the session bus"
+        return "a Secret Service keyring is running on the session bus"
 
     # --- abilities ----------------------------------------------------------------------------
 

@@ -22,8 +22,8 @@ from ...transports.bus.wire.received import Received
 
 STORE: Final = "secret-service"
 
-_START_HINT: Final = "look in the session's log (`journalctl --user`), or use the vault (FACTORYWAGER_STORE=vault)"
-NO_DAEMON_HINT = "install and start gnome-keyring, KWallet or KeePassXC, or use the vault (FACTORYWAGER_STORE=vault)"
+_START_HINT: Final = "run `journalctl --user` to see why, or use the vault (FACTORYWAGER_STORE=vault)"
+NO_DAEMON_HINT = "install and start GNOME Keyring, KWallet or KeePassXC, or use the vault (FACTORYWAGER_STORE=vault)"
 
 
 class StaleSessionError(Exception):
@@ -93,27 +93,35 @@ def translate(name: str, text: str) -> FactoryWagerError:  # noqa: PLR0911 - a t
         text: the daemon's own words, which contain no secret.
     """
     if name == "org.freedesktop.Secret.Error.IsLocked":
-        return LockedError("the keyring is locked", hint="unlock it in your desktop's keyring program", store=STORE)
+        return LockedError(
+            "the keyring is locked",
+            hint="unlock it in your keyring app (Passwords and Keys, KWalletManager or KeePassXC) and try again",
+            store=STORE,
+        )
     if name in _ABSENT:
-        return UnavailableError("no secret service is running", hint=NO_DAEMON_HINT, store=STORE)
+        return UnavailableError("no keyring service is running", hint=NO_DAEMON_HINT, store=STORE)
     if name in _GONE:
-        return UnavailableError.for_now("the session bus went away", hint=NO_DAEMON_HINT, store=STORE)
+        return UnavailableError.for_now(
+            "lost the connection to the D-Bus session bus", hint=NO_DAEMON_HINT, store=STORE
+        )
     if name.startswith("org.freedesktop.DBus.Error.Spawn."):
         # It is installed, and may hold the user's entries: a reason to repair it, not to write elsewhere.
-        return UnavailableError.for_now("the secret service could not be started", hint=_START_HINT, store=STORE)
+        return UnavailableError.for_now("the keyring service failed to start", hint=_START_HINT, store=STORE)
     if name in _SLOW:
-        return DeadlineError("the daemon did not answer", hint="run `fw doctor` to see whether it hangs", store=STORE)
+        return DeadlineError(
+            "the keyring service did not respond", hint="run `fw doctor` to check whether it is stuck", store=STORE
+        )
     if name in ("org.freedesktop.DBus.Error.AccessDenied", "org.freedesktop.DBus.Error.AuthFailed"):
         return AccessDeniedError(
-            "the session bus does not let this program talk to the secret service",
+            "D-Bus denied access to the keyring service",
             hint="in a Flatpak or Snap, grant access to org.freedesktop.secrets",
             store=STORE,
         )
     if name == "org.freedesktop.DBus.Error.NoMemory":
-        return StorageFullError("the daemon is out of memory", hint="restart the keyring daemon", store=STORE)
+        return StorageFullError("the keyring service is out of memory", hint="restart the keyring service", store=STORE)
     return PlatformError(
-        (text[:1].lower() + text[1:]) or "the daemon reported an error",
-        hint="`fw doctor` examines the store",
+        (text[:1].lower() + text[1:]) or "the keyring service reported an error",
+        hint="run `fw doctor` to check the keyring",
         store=STORE,
         native=name,
     )

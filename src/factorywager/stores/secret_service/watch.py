@@ -90,4 +90,4 @@ class ItemWatch:
 
 
 def _gone() -> UnavailableError:
-    return UnavailableError("the secret service went away", hint="watch it again", store=STORE)
+    return UnavailableError("the keyring service stopped", hint="start watching again once it is running", store=STORE)

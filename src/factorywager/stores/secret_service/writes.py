@@ -25,9 +25,8 @@ from .link import SessionLink
 from .translate import STORE, StaleSessionError, VanishedError, checked
 
 _NO_COLLECTION_HINT = (
-    "create one by logging in to the desktop, or headless with "
-    "`printf %s PASSWORD | gnome-keyring-daemon --unlock --components=secrets`; or use the vault "
-    "(FACTORYWAGER_STORE=vault)"
+    "log in to your desktop to create one, or use the vault (FACTORYWAGER_STORE=vault); on a "
+    "headless machine you can also run `printf %s PASSWORD | gnome-keyring-daemon --unlock --components=secrets`"
 )
 
 _LONGEST_ARRAY: Final = 1 << 26  # bytes (D-Bus Specification, "Marshaling")
@@ -187,7 +186,7 @@ def _finish(conversation: Conversation, ref: Ref, created: Received, matching: R
         yield from conversation.run_prompt(prompt)
         return
     if item == api.NO_PATH:
-        raise PlatformError("the daemon acknowledged the entry without creating it", store=STORE)
+        raise PlatformError("the keyring reported success but did not store the secret", store=STORE)
     if matching is None:
         return
     unlocked, locked = api.found(checked(matching))
@@ -195,7 +194,7 @@ def _finish(conversation: Conversation, ref: Ref, created: Received, matching: R
         # After a kill KWallet may have an item with this label and no attributes (as if it had died between writing its
         # two files).  CreateItem replaces its value and ignores the new attributes, so no search ever finds it.
         yield from delete_item(conversation, item)
-        raise VanishedError("the daemon created an item that cannot be found")
+        raise VanishedError("the keyring created an entry that cannot be found")
     # CreateItem replaces one item.  Others that match in the same collection would make the entry ambiguous.
     own = api.collection_of(item)
     twins = [path for path in unlocked if path != item and api.collection_of(path) == own]
@@ -234,41 +233,43 @@ def encrypted(link: SessionLink, value: Secret) -> api.Ciphertext:
     try:
         vector, ciphertext = link.key.encrypt(value)
     except ValueError:  # the collector has wiped the key before a `__del__` that still writes
-        raise StaleSessionError("the session's key is gone") from None
+        raise StaleSessionError("the session key is no longer available") from None
     secret = api.Ciphertext(link.session, vector, ciphertext, link.daemon.content_type(value))
     if len(secret.value) > _LONGEST_ARRAY:
         raise TooLongError(
-            "the value is longer than D-Bus can carry (64 MiB)", hint="keep it in a file, and its key here", store=STORE
+            "value too long: D-Bus allows at most 64 MiB",
+            hint="keep the data in an encrypted file and store only its key",
+            store=STORE,
         )
     return secret
 
 
 def _unkeepable() -> PlatformError:
     return PlatformError(
-        "the daemon cannot store this name: it begins with a byte order mark or contains control characters",
-        hint="choose a name without them, or use the vault (FACTORYWAGER_STORE=vault)",
+        "the keyring cannot store a name that starts with a byte order mark or contains control characters",
+        hint="remove those characters from the name, or use the vault (FACTORYWAGER_STORE=vault)",
         store=STORE,
     )
 
 
 def _unwritable() -> PlatformError:
     return PlatformError(
-        "GNOME Keyring would lose this value, and perhaps all entries, because the keyring has no password",
-        hint="give the keyring a password in your desktop's program for passwords, or use the vault "
-        "(FACTORYWAGER_STORE=vault)",
+        "cannot store this value safely: in a keyring without a password, GNOME Keyring would lose it and possibly "
+        "every other entry",
+        hint="set a keyring password in Passwords and Keys (Seahorse), or use the vault (FACTORYWAGER_STORE=vault)",
         store=STORE,
     )
 
 
 def _hidden() -> UnavailableError:
     return UnavailableError(
-        "KeePassXC has no open database that it shows to other programs", hint=EXPOSE_HINT, store=STORE
+        "KeePassXC has no open database with Secret Service integration enabled", hint=EXPOSE_HINT, store=STORE
     )
 
 
 def _no_collection(conversation: Conversation) -> Flow[UnavailableError]:
     hint = yield from way_to_default(conversation.link, conversation.deadline)
-    return UnavailableError("the secret service has no default collection to store in", hint=hint, store=STORE)
+    return UnavailableError("the keyring has no default collection to store secrets in", hint=hint, store=STORE)
 
 
 def way_to_default(link: SessionLink, deadline: Deadline) -> Flow[str]:
@@ -278,7 +279,7 @@ def way_to_default(link: SessionLink, deadline: Deadline) -> Flow[str]:
     if other is None:
         return _NO_COLLECTION_HINT
     call = f"{api.BUS_NAME} {api.ROOT} org.freedesktop.Secret.Service SetAlias so default {other}"
-    return f"make another one the default: `busctl --user call {call}`"
+    return f"make another collection the default with `busctl --user call {call}`"
 
 
 def _collection(conversation: Conversation) -> Flow[str]:
@@ -299,5 +300,7 @@ def _collection(conversation: Conversation) -> Flow[str]:
             raise (yield from _no_collection(conversation)) from None
         created = (yield from link.default_collection(conversation.deadline)) or api.NO_PATH
     if created == api.NO_PATH:
-        raise UnavailableError("the default collection was not created", hint=_NO_COLLECTION_HINT, store=STORE)
+        raise UnavailableError(
+            "could not create the keyring's default collection", hint=_NO_COLLECTION_HINT, store=STORE
+        )
     return created

@@ -44,7 +44,7 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-_EARLIER: Final = "is from before a member left"
+_EARLIER: Final = "is an old version from before a member was removed"
 
 
 class TeamAccess:
@@ -105,7 +105,7 @@ class TeamAccess:
                 before = (yield from self._recalled(_before(path), terms)) or ""
                 if next(iter(keys)) not in before.split():
                     raise _strange_key(path)
-                warn(f"{path} {_EARLIER}, who may have changed this version of it", BestPracticeWarning)
+                warn(f"{path} {_EARLIER}; that member could have modified it", BestPracticeWarning)
             self._opened = book.envelopes, keys, identity.public
         return OpenTeam(raw, book, *self._opened[1:])
 
@@ -163,8 +163,9 @@ class TeamAccess:
                     keys = _keys(book, identity)
                 except CorruptError:
                     raise CorruptError(
-                        f"neither {path} nor git's last commit has keys that can be read",
-                        hint=f"`git log -p {FILE}` has the earlier ones, and other members may have the file",
+                        f"no readable keys in {path} or in its last committed version",
+                        hint=f"look for an intact version with `git log -p {FILE}`, or ask another member for their "
+                        f"copy",
                         store=STORE,
                     ) from None
             present = OpenTeam(raw, book, keys, identity.public)
@@ -222,11 +223,11 @@ class TeamAccess:
             key = yield from store.get(IDENTITY, terms)
         if key is None:
             raise NotFoundError(
-                "you have no key for teams yet",
-                hint="`fw team key` makes one; a member then adds it with `fw team add`",
+                "you do not have a team key yet",
+                hint="run `fw team key` to create one, then ask a member to add you with `fw team add`",
                 store=STORE,
             )
-        return identity_of(key, f"the entry {IDENTITY} of the {store.name} store")
+        return identity_of(key, f"the secret {IDENTITY} in the {store.name} store")
 
     def own(self, ref: Ref, terms: Terms) -> Flow[tuple[Store, Ref]]:
         """The store and the entry of the key for records about this team's entries: they are this user's, and so is the
@@ -241,7 +242,7 @@ class TeamAccess:
     def after_fork(self) -> None:
         """Forget the parent's keys, and replace the lock, which a thread of the parent may hold."""
         self.forget()
-        self._writing = Lock("the team's file")
+        self._writing = Lock("the team file")
 
     def forget(self) -> None:
         """Forget the keys; the next operation obtains them again."""
@@ -271,9 +272,9 @@ class TeamAccess:
         opened = yield from self.read(terms)
         if self._is_earlier(opened.keys):
             raise ConflictError(
-                f"{path} {_EARLIER}, who could read what is stored there",
-                hint=f"take the present one from its branch (`git checkout BRANCH -- {FILE}`); or, to go on with this "
-                f"one, run `fw delete --internal {typed(_of_team(path))}`",
+                f"{path} {_EARLIER}; that member could read anything you store in it",
+                hint=f"get the current version with `git checkout BRANCH -- {FILE}`; to keep using this one, run `fw "
+                f"delete --internal {typed(_of_team(path))}`",
                 store=STORE,
             )
         return opened
@@ -327,21 +328,21 @@ def _keys(book: Book, identity: TeamIdentity) -> Mapping[str, LockedBuffer]:
             texts.append(text)
     if not texts:
         if book.damaged or not book.envelopes:
-            where = f"line {min(book.damaged)} of {FILE} is damaged" if book.damaged else f"{FILE} has no keys"
+            where = f"line {min(book.damaged)} of {FILE} is damaged" if book.damaged else f"{FILE} contains no keys"
             error = error or damage(where)
         if error is not None:
             raise error
         raise AccessDeniedError(
             "you are not a member of this team",
-            hint="`fw team key` prints your public key, which a member adds with `fw team add`",
+            hint="run `fw team key` to print your public key, then ask a member to add you with `fw team add`",
             store=STORE,
         )
     found = sorted(map(unenclosed, texts), key=len)
     if any(not each.keys() <= found[-1].keys() for each in found):
         raise CorruptError(
-            f"{FILE} has two keys, neither of which follows from the other",
-            hint="if two branches have each removed a member: take the file of one (`git checkout --ours`), remove the "
-            "other member again, and set what the other branch has changed, which is in that file no more",
+            f"{FILE} contains two conflicting team keys",
+            hint="this happens when two branches each remove a member. Keep one branch's file (`git checkout "
+            "--ours`), remove the other member again, then set any secrets that the other branch changed",
             store=STORE,
         )
     return found[-1]
@@ -359,7 +360,7 @@ def _before(path: str) -> Ref:
 
 def _strange_key(path: str) -> AuthenticationError:
     return AuthenticationError(
-        "the team's key was made without the previous one: this file may have been replaced",
-        hint=f"ask the members; to trust it, run `fw delete --internal {typed(_of_team(path))}`",
+        "the team key is not derived from the one you used before, so the team file may have been replaced",
+        hint=f"check with your teammates; to trust the new file, run `fw delete --internal {typed(_of_team(path))}`",
         store=STORE,
     )

@@ -10,6 +10,7 @@ from ...flow import Flow
 from ...model import Ref, Secret
 from ...model.locked import LockedBuffer
 from ...model.named_tuple import NamedTuple
+from ...model.suggestions import suggest_name
 from ..store import Terms
 from .access import TeamAccess
 from .file import FILE, STORE, Book, Names, TeamLine, name_of, new_key, seal
@@ -80,8 +81,8 @@ class TeamAdmin:
         """
         if self._access.exists:
             raise ConflictError(
-                f"there is a team already: {self._access.path}",
-                hint="a member adds you with `fw team add`; or begin another team elsewhere "
+                f"a team file already exists: {self._access.path}",
+                hint="ask a member to add you with `fw team add`, or create a team at another path "
                 "(FACTORYWAGER_STORE=team://PATH)",
                 store=STORE,
             )
@@ -111,12 +112,14 @@ class TeamAdmin:
             members = opened.members()
             if name in members:
                 raise ConflictError(
-                    f"{name} is a member already", hint="for a new key, remove this member first", store=STORE
+                    f"{name} is already a member",
+                    hint="to change a member's key, remove the member and add them again",
+                    store=STORE,
                 )
             other = next((each for each, line in members.items() if line.public == public), None)
             if other is not None:
                 raise ConflictError(
-                    f"{other} has this key already", hint="`fw team list` shows the members", store=STORE
+                    f"this key already belongs to {other}", hint="run `fw team list` to see the members", store=STORE
                 )
             line = opened.replacing(TeamLine((name,), public=public))
             return enveloped(_recorded(opened.book, line), opened.keys.values(), [*members.values(), line]), None
@@ -134,15 +137,19 @@ class TeamAdmin:
         def change(opened: OpenTeam) -> tuple[Book, None]:
             members = opened.members()
             if members.pop(name, None) is None:
-                raise NotFoundError(f"{name} is not a member", hint="`fw team list` shows who is", store=STORE)
+                near = suggest_name(name, members)
+                hint = f"did you mean `{near}`?" if near else "run `fw team list` to see the members"
+                raise NotFoundError(f"{name} is not a member", hint=hint, store=STORE)
             if not members:
                 raise ArgumentValueError(
-                    "this would leave no member who can read the secrets", hint="add another member first", store=STORE
+                    "cannot remove the last member: nobody would be able to read the secrets",
+                    hint="add another member first",
+                    store=STORE,
                 )
             if name == opened.me():  # who makes the new key could keep it
                 raise ArgumentValueError(
-                    "you cannot remove yourself from a team, because you would create its new key",
-                    hint=f"another member runs `fw team remove {name}`",
+                    "you cannot remove yourself, because you would generate the new team key and so still know it",
+                    hint=f"ask another member to run `fw team remove {name}`",
                     store=STORE,
                 )
             return _rekeyed(opened, name), None
@@ -157,8 +164,8 @@ class TeamAdmin:
         """
         if committed is None and not self._access.exists:
             raise UnavailableError(
-                f"there is no {FILE} in this directory or above, nor in git's last commit",
-                hint="`fw team init NAME` begins a team",
+                f"{FILE} not found in this directory, its parents or the last git commit",
+                hint="run `fw team init NAME` to create a team",
                 store=STORE,
             )
         if self._rehearses:
@@ -180,8 +187,8 @@ class TeamAdmin:
         lines = [line for line in opened.standing(ref) if line.by == name and not line.gone]
         if not lines:
             raise NotFoundError(
-                f"no value of this entry is by {name}",
-                hint="`fw team list` shows whose there are",
+                f"{name} has not written a value for this secret",
+                hint="run `fw team list` to see whose values conflict",
                 store=STORE,
                 service=ref.service,
                 name=ref.name,

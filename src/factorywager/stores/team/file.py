@@ -178,7 +178,7 @@ def decode(raw: bytes) -> Book:
             damaged[number] = row
     if version is None:
         if not (envelopes or lines):
-            raise damage(f"{FILE} is not a team's file")
+            raise damage(f"{FILE} is not a valid team file")
         first = min(damaged, default=1)
         damaged[first] = b""  # what is written has this line anew
     return Book(tuple(envelopes), {names: tuple(each) for names, each in lines.items()}, damaged)
@@ -195,7 +195,10 @@ def names_in(raw: bytes) -> Names | None:
 
 def damage(message: str) -> CorruptError:
     """The error for something in the file that cannot be read."""
-    hint = f"`fw team repair` takes it from git's last commit; `git log -p {FILE}` has the earlier ones"
+    hint = (
+        f"run `fw team repair` to restore it from the last git commit, or look for an older version with `git log "
+        f"-p {FILE}`"
+    )
     return CorruptError(message, hint=hint, store=STORE)
 
 
@@ -304,7 +307,7 @@ def unseal(line: TeamLine, key: LockedBuffer | None) -> LockedBuffer:
         value.shrink(end)
     except (InvalidTag, ValueError, IndexError):
         value.wipe()
-        error = damage("it is damaged, or was not made by a member")
+        error = damage("the line in the team file is damaged or was not written by a member")
         error.service, error.name = line.names if len(line.names) == 2 else (None, line.names[0])
         raise error from None
     return value

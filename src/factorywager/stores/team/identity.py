@@ -67,8 +67,8 @@ def identity_of(key: Secret, where: str) -> TeamIdentity:
         return TeamIdentity(_public_of(raw), age.ssh.Identity.from_buffer(raw))
     except (age.IdentityError, ValueError, TypeError):  # TypeError: what `cryptography` raises for want of a passphrase
         raise AuthenticationError(
-            f"{where} is neither an age key nor an SSH key (Ed25519 or RSA) without a passphrase",
-            hint="`fw team key` makes a key of its own, which your store keeps",
+            f"invalid private key in {where}: expected an age key, or an Ed25519 or RSA SSH key without a passphrase",
+            hint="use `fw team key` to generate a key and keep it in your store",
             store=STORE,
         ) from None
 
@@ -89,8 +89,8 @@ def checked_public(text: str) -> str:
     keys = [line.split() for line in text.splitlines() if line.strip() and not line.lstrip().startswith("#")]
     if len(keys) > 1:
         raise ArgumentValueError(
-            f"these are {len(keys)} public keys, and a member has one",
-            hint="add a member for each of them, such as bob-laptop and bob-desktop",
+            f"expected one public key, found {len(keys)}",
+            hint="add each key as a separate member, such as bob-laptop and bob-desktop",
         )
     public = " ".join(keys[0][:2]) if keys else ""
     _recipient(public)
@@ -110,8 +110,9 @@ def _recipient(public: str) -> Any:
         return kind.Recipient.from_str(public)
     except (age.RecipientError, ValueError):
         raise ArgumentValueError(
-            "this is not the public key of a member",
-            hint="expected age1… (of no plugin), ssh-ed25519 … or ssh-rsa …; `fw team key` prints one",
+            "invalid public key",
+            hint="expected age1…, ssh-ed25519 … or ssh-rsa … (age plugin keys are not supported); the new member can "
+            "get one with `fw team key`",
         ) from None
 
 
@@ -121,7 +122,5 @@ def _age() -> Any:
     except ImportError:
         from ...model.installation import with_extra
 
-        raise UnavailableError(
-            "a team's file needs an implementation of age", hint=with_extra("team"), store=STORE
-        ) from None
+        raise UnavailableError("team sharing requires the `team` extra", hint=with_extra("team"), store=STORE) from None
     return pyrage

@@ -55,8 +55,9 @@ class OpenTeam(NamedTuple):
         """
         if line.key not in self.keys and len(self.book.envelopes) > 1:
             raise AccessDeniedError(
-                "the team has a key that you were not given: a member has removed you, or did not know of you",
-                hint="a member adds you with `fw team add`",
+                "you do not have the current team key: you were removed, or the key was changed on a branch where you "
+                "were not a member",
+                hint="ask a member to add you with `fw team add`",
                 store=STORE,
             )
         return unseal(line, self.keys.get(line.key))
@@ -114,7 +115,7 @@ class OpenTeam(NamedTuple):
         """
         found = self.damage()
         if found:
-            error = damage(f"it is missing, or damaged: {found[0]}")
+            error = damage(f"the secret is missing or damaged: {found[0]}")
             error.service, error.name = ref
             raise error
 

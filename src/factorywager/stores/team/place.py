@@ -19,9 +19,9 @@ from ...transports.files.reading import FileKind, read_owned
 from ...transports.files.writing import append, write_over
 from .file import FILE, LONGEST, STORE
 
-_FAILURES: Final = Failures(STORE, {ConflictError: "try again", NotFoundError: "check the path for a slip"})
-_KIND: Final = FileKind("a team's file", LONGEST, _FAILURES)
-_ATTRIBUTES: Final = FileKind("a file of git's attributes", 1 << 20, _FAILURES)
+_FAILURES: Final = Failures(STORE, {ConflictError: "try again", NotFoundError: "check the path for typos"})
+_KIND: Final = FileKind("a team file", LONGEST, _FAILURES)
+_ATTRIBUTES: Final = FileKind("a .gitattributes file", 1 << 20, _FAILURES)
 _MODE: Final = 0o644
 _LONGEST_KEY: Final = 1 << 16  # bytes
 
@@ -55,9 +55,9 @@ def read(path: str) -> bytes:
     raw = read_owned(path, LONGEST, _FAILURES)
     if raw is None:
         raise UnavailableError(
-            f"there is no {FILE} in this directory or above",
-            hint="`fw team repair` takes a lost one from git's last commit, `fw team init NAME` "
-            "begins a team; or name another place (FACTORYWAGER_STORE=team://PATH)",
+            f"{FILE} not found in this directory or its parents",
+            hint="run `fw team init NAME` to create a team or `fw team repair` to restore the file from git, or "
+            "specify its path (FACTORYWAGER_STORE=team://PATH)",
             store=STORE,
         )
     return raw
@@ -77,8 +77,8 @@ def locked(path: str, deadline: Deadline) -> Flow[ExitStack]:
     acquire = partial(
         lock.acquire,
         deadline=deadline,
-        busy="another process did not finish writing the team's file",
-        hint="try again, or raise the limit (timeout=)",
+        busy="another process did not finish writing the team file",
+        hint="try again, or increase the timeout (timeout=)",
         failures=_FAILURES,
     )
     held = ExitStack()
@@ -147,9 +147,7 @@ def private_key(path: str) -> Secret:
     text = bytearray(_LONGEST_KEY)
     found = read_private(os.path.expanduser(path), memoryview(text), _FAILURES)
     if found is None:
-        raise NotFoundError(
-            f"{path}: there is no such file", hint="FACTORYWAGER_TEAM_IDENTITY_FILE names it", store=STORE
-        )
+        raise NotFoundError(f"file not found: {path}", hint="check FACTORYWAGER_TEAM_IDENTITY_FILE", store=STORE)
     try:
         return Secret(memoryview(text)[: found.st_size])
     finally:

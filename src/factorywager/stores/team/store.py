@@ -220,7 +220,9 @@ class TeamStore:
 def _warn_of(opened: OpenTeam) -> None:
     """Warn that something may be missing from a list."""
     if opened.book.damaged:
-        error = damage(f"line {min(opened.book.damaged)} of {FILE} is damaged: an entry may be missing here")
+        error = damage(
+            f"line {min(opened.book.damaged)} of {FILE} is damaged, so a secret may be missing from the results"
+        )
         warn(f"{error.message}; {error.hint}", UnreadableWarning)
 
 
@@ -241,10 +243,14 @@ def _entry(opened: OpenTeam, ref: Ref) -> TeamLine | None:
     if len(lines) == 1 and opened.is_sure(lines[0]):
         return lines[0]
     by = " and ".join(sorted({line.by for line in lines}))
-    what = "changed at the same time by" if len(lines) > 1 else "written with a key from before a member left, by"
+    what = (
+        "the secret has conflicting values from"
+        if len(lines) > 1
+        else "a removed member still has the key that encrypts this value, which was written by"
+    )
     raise ConflictError(
-        f"this entry was {what} {by}",
-        hint=f"`fw team choose {ref.name} MEMBER` takes one member's value; setting it anew does too",
+        f"{what} {by}",
+        hint=f"run `fw team choose {ref.name} MEMBER` to keep one member's value, or set a new value",
         store=STORE,
         service=ref.service,
         name=ref.name,

@@ -1,8 +1,8 @@
-"""Brings your store and another one in step: pulls the changes there, and pushes the changes here.
+"""Sync your store with a remote: pull its changes and push yours.
 
-An entry that has changed on both sides is a conflict and stays as it is on both.  Deletions are carried over only
-with `--prune`, or if the project's file allows it.  The next run continues an interrupted one, and `fw sync
-undo` reverses the latest.
+A secret that changed on both sides is a conflict, and neither side is modified. Deletions are synced only with
+`--prune`, or if the manifest allows them. An interrupted sync resumes on the next run. Use `fw sync undo` to
+undo the last sync.
 """
 
 from __future__ import annotations
@@ -19,21 +19,21 @@ from ...flow import Deadline
 from ...model.stored_format import StoredFormat
 from ...transports.files.reading import FileKind, read_named
 from ..merging import Consent
-from .parts import ALWAYS, SyncOptions, document_of, needs_person, of_age, syncing, table_of, what
+from .parts import ALWAYS, SyncOptions, count_of, document_of, needs_person, of_age, syncing, table_of, what
 
 if TYPE_CHECKING:
     from ..execution import Plan
     from .documents import SyncPlanned
 
 
-FORMAT: Final = StoredFormat("the plan", 1)
+FORMAT: Final = StoredFormat("the sync plan", 1)
 
 
 class Options(SyncOptions):
     EXCLUSIVE = tuple(("plan", name) for name in ALWAYS._fields)
 
-    plan: str | None = option("--plan", "FILE", "carry out exactly this plan, from `fw sync plan --save`")
-    yes: bool = flag("--yes", "-y", help="do not ask")
+    plan: str | None = option("--plan", "FILE", "apply exactly the plan saved by `fw sync plan --save`")
+    yes: bool = flag("--yes", "-y", help="do not ask for confirmation")
 
 
 def run(session: Session, options: Options) -> Result[SyncPlanned]:
@@ -47,9 +47,8 @@ def run(session: Session, options: Options) -> Result[SyncPlanned]:
             return
         for change in changes:
             session.output.note(f"{what(change)}: {change.name}")
-        what_changes = "this entry" if len(changes) == 1 else f"these {len(changes)} entries"
-        if not session.prompts.confirm(f"Change {what_changes}?"):
-            raise CanceledError("nothing was changed")
+        if not session.prompts.confirm(f"Apply {count_of(len(changes), 'change')}?"):
+            raise CanceledError("canceled; nothing was changed")
 
     with syncing(session, options.pairing) as syncs:
         if options.dry_run:
@@ -59,7 +58,7 @@ def run(session: Session, options: Options) -> Result[SyncPlanned]:
             return Result(
                 lambda: document_of(session, syncs, plan, failed=rejected, consent=consent),
                 table=table_of(plan, rejected),
-                note=(*of_age(plan), f"this would change {count}"),
+                note=(*of_age(plan), f"would apply {count_of(count, 'change')}"),
                 failure=next(iter(rejected.values()), None),
             )
         outcome = session.run(syncs.apply(consent, seal, agree))
@@ -69,7 +68,7 @@ def run(session: Session, options: Options) -> Result[SyncPlanned]:
         return Result(
             lambda: document,
             table=table_of(outcome.plan, outcome.failed),
-            note=f"changed {len(done)}" if document["changes"] else "the stores are in step",
+            note=f"applied {count_of(len(done), 'change')}" if document["changes"] else "already in sync",
             status=PERSON if needs_person(outcome.plan) else 0,
             failure=outcome.failure or first,
         )
@@ -77,10 +76,12 @@ def run(session: Session, options: Options) -> Result[SyncPlanned]:
 
 def _plan(path: str, timeout: float) -> tuple[str, Consent]:
     """The seal of a plan that was saved, and what the user had allowed then."""
-    raw = read_named(path, FileKind("a plan", 1 << 26), Deadline(timeout)).raw
+    raw = read_named(path, FileKind("a sync plan", 1 << 26), Deadline(timeout)).raw
     try:
         said = json.loads(raw)
         FORMAT.checked(said.get("format"))
         return str(said["seal"]), Consent(**said["allowed"])
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError, CorruptError):
-        raise ArgumentValueError(f"{path} is not a plan", hint="`fw sync plan --save FILE` writes one") from None
+        raise ArgumentValueError(
+            f"{path} is not a valid sync plan", hint="create one with `fw sync plan --save FILE`"
+        ) from None

@@ -12,8 +12,8 @@ class SyncChange(TypedDict):
 
     name: str
     action: Literal["none", "pull", "push", "delete-here", "delete-there", "conflict"]
-    held: Annotated[str | None, Schema(description="why it is not done")]
-    renamed: Annotated[str | None, Schema(description="of a deletion: the new entry that has its value")]
+    held: Annotated[str | None, Schema(description="why the change was skipped")]
+    renamed: Annotated[str | None, Schema(description="for a deletion, the new name that now holds the value")]
     done: bool
 
 
@@ -34,13 +34,13 @@ class SyncPlanned(TypedDict):
     pairing: str
     store: str
     other: str
-    in_step: Annotated[int, Schema(description="entries about which nothing is to be done")]
+    in_step: Annotated[int, Schema(description="number of secrets that are already in sync")]
     changes: list[SyncChange]
     allowed: SyncAllowed
-    seal: Annotated[str, Schema(description="another plan has the same only if nothing has changed in between")]
+    seal: Annotated[str, Schema(description="checksum of the plan; it changes whenever either side changes")]
     older: Annotated[
         Literal["here", "there", "both"] | None,
-        Schema(description="the side whose store was restored from an older copy, as far as that shows"),
+        Schema(description="the side that appears to have been restored from an older backup"),
     ]
     dry_run: DryRun
 
@@ -59,12 +59,12 @@ class SyncStatus(TypedDict):
     service: str
     direction: Literal["both", "pull", "push"]
     in_step: int
-    runs: Annotated[list[SyncRun], Schema(description="those that can be undone, the earliest first")]
+    runs: Annotated[list[SyncRun], Schema(description="syncs that can be undone, oldest first")]
 
 
 class SyncUndone(TypedDict):
     pairing: str
-    begun: Annotated[Moment, Schema(description="when the run began that was undone")]
-    restored: Annotated[list[str], Schema(description="entries that have their former value again")]
-    left: Annotated[list[str], Schema(description="entries that were changed since")]
+    begun: Annotated[Moment, Schema(description="start time of the sync that was undone")]
+    restored: Annotated[list[str], Schema(description="secrets restored to their previous value")]
+    left: Annotated[list[str], Schema(description="secrets skipped because they changed after the sync")]
     dry_run: DryRun

@@ -29,28 +29,26 @@ ALWAYS: Final = Consent()  # only the changes that are always made
 
 def _number(text: str) -> int:
     if not (text.isascii() and text.isdecimal() and len(text) < 10):
-        raise ArgumentValueError("expected a number of entries")
+        raise ArgumentValueError("expected the number of deletions as an integer")
     return int(text)
 
 
 class SyncOptions(ProjectOptions, RehearsedOptions):
     """The options of commands that plan: the changes that the user allows."""
 
-    pairing: str | None = optional("PAIRING", "the pairing, if the project's file declares several")
-    prune: bool = flag("--prune", help="also delete entries that were deleted on the other side")
+    pairing: str | None = optional("REMOTE", "name of the remote, if the manifest declares more than one")
+    prune: bool = flag("--prune", help="also delete secrets that were deleted on the other side")
     deletions: int | None = option(
-        "--deletions", "N", "like --prune, for exactly N deletions; required if there are many", read=_number
+        "--deletions", "N", "like --prune, but confirm exactly N deletions; required for bulk deletions", read=_number
     )
     adopt: tuple[str, ...] = repeated(
-        "--adopt", "NAME", "take over an entry that was created by others in the other store (repeatable)"
+        "--adopt", "NAME", "allow changes to a secret that was created on the remote outside this sync (repeatable)"
     )
-    here: tuple[str, ...] = repeated("--here", "NAME", "resolve a conflict: keep the value of your store (repeatable)")
-    there: tuple[str, ...] = repeated(
-        "--there", "NAME", "resolve a conflict: keep the value of the other store (repeatable)"
-    )
+    here: tuple[str, ...] = repeated("--here", "NAME", "resolve a conflict by keeping the local value (repeatable)")
+    there: tuple[str, ...] = repeated("--there", "NAME", "resolve a conflict by keeping the remote value (repeatable)")
 
     newer: tuple[str, ...] = repeated(
-        "--newer", "NAME", "resolve a conflict: keep the newer value, by the clocks of both stores (repeatable)"
+        "--newer", "NAME", "resolve a conflict by keeping the value with the later timestamp (repeatable)"
     )
 
     @property
@@ -73,13 +71,14 @@ def syncing(session: Session, name: str | None) -> Iterator[Syncs]:
         ArgumentValueError: the pairing is one of a service with itself.
     """
     pairing = chosen(of_project(session), name)
-    Trust().require(current.project(session), "its file may not name a store to which values go")
+    Trust().require(current.project(session), "its secrets cannot be synced with a remote")
     session.purpose = f"sync {pairing.name}"
     other = session.another(pairing.store)
     try:
         if pairing.store in (session.settings.store, session.store) and pairing.here == pairing.there:
             raise ArgumentValueError(
-                f"sync.{pairing.name} pairs a service with itself", hint="name another store, or another service"
+                f"sync.{pairing.name} would sync a service with itself",
+                hint="set a different `store` or `service` for this remote",
             )
         syncs = Syncs(session.operations, other, pairing, int(time.time()))
         try:
@@ -93,7 +92,12 @@ def syncing(session: Session, name: str | None) -> Iterator[Syncs]:
 def table_of(plan: Plan, failed: Mapping[str, FactoryWagerError]) -> Table | None:
     """The changes of a plan, planned or made, without the entries that are in step."""
     rows = [(change.name, what(change), _why(change, failed) or "-") for change in _shown(plan)]
-    return Table(("NAME", "CHANGE", "NOT DONE BECAUSE"), rows) if rows else None
+    return Table(("NAME", "CHANGE", "SKIPPED BECAUSE"), rows) if rows else None
+
+
+def count_of(number: int, noun: str) -> str:
+    """``1 change``, ``2 changes``."""
+    return f"{number} {noun}{'' if number == 1 else 's'}"
 
 
 def what(change: EntryChange) -> str:
@@ -137,8 +141,8 @@ def of_age(plan: Plan) -> tuple[str, ...]:
     """A line about a store that was restored from a copy, if one was."""
     if plan.older is None:
         return ()
-    who = {"here": "your store seems", "there": "the other store seems", "both": "both stores seem"}[plan.older]
-    return (f"{who} to be an older copy than at the last sync: nothing older replaces what is newer",)
+    who = {"here": "your store appears", "there": "the remote appears", "both": "both stores appear"}[plan.older]
+    return (f"{who} to have been restored from a backup; older values will not overwrite newer ones",)
 
 
 def needs_person(plan: Plan) -> bool:
@@ -154,5 +158,5 @@ def _why(change: EntryChange, failed: Mapping[str, FactoryWagerError]) -> str | 
     if change.name in failed:
         return failed[change.name].message
     if change.action is Action.CONFLICT and change.held is None:
-        return "both sides have changed it: --here, --there or --newer"
+        return "changed on both sides; resolve with --here, --there or --newer"
     return change.held

@@ -1,8 +1,8 @@
-"""Shows the changes that would bring your store and another one in step, and makes none of them.
+"""Preview the changes that `fw sync apply` would make.
 
-The project's file names the other store, in `[sync.NAME]`.  Only values that have changed since the last run are
-read.  `--save` writes the plan to a file, without values; `fw sync apply --plan` carries it out later, and
-refuses if anything has changed in between.
+Remotes are declared in the manifest as `[sync.NAME]`. Only values that changed since the last sync are read.
+`--save` writes the plan to a file that contains no secret values. `fw sync apply --plan` applies it later, and
+fails if either side has changed since.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 class Options(SyncOptions):
     save: str | None = option("--save", "FILE", "write the plan to FILE", read=file_to_write)
-    check: bool = flag("--check", help="exit with status 20 if the stores are not in step")
+    check: bool = flag("--check", help="exit with status 20 if the stores are out of sync")
 
 
 def run(session: Session, options: Options) -> Result[SyncPlanned]:
@@ -39,7 +39,7 @@ def run(session: Session, options: Options) -> Result[SyncPlanned]:
         if options.save is not None:
             notes.append(f"{options.done('wrote', 'write')} {options.save}")
         elif not document["changes"]:
-            notes.append("the stores are in step")
+            notes.append("already in sync")
         return Result(
             lambda: document,
             table=table_of(plan, {}),

@@ -1,4 +1,7 @@
-"""Shows the pairings in the project's file and their latest runs, without asking the other stores."""
+"""List the project's remotes and when each was last synced.
+
+This command does not contact the remotes. Use `fw sync plan` to see pending changes.
+"""
 
 from __future__ import annotations
 
@@ -52,6 +55,6 @@ def run(session: Session, options: Options) -> Result[list[SyncStatus]]:
     ]
     return Result(
         lambda: found,
-        table=Table(("PAIRING", "STORE", "SERVICE", "IN STEP", "LAST RUN"), rows) if rows else None,
-        note=() if rows else "the project's file declares no pairing with another store",
+        table=Table(("REMOTE", "STORE", "SERVICE", "IN SYNC", "LAST SYNC"), rows) if rows else None,
+        note=() if rows else "no remotes are declared in factorywager.toml",
     )

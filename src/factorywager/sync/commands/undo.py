@@ -1,6 +1,6 @@
-"""Reverses the latest run of `fw sync apply`, on both sides, for up to 30 days.
+"""Undo the last `fw sync apply` on both sides.
 
-It reports when that run began.  An entry that has changed since then stays as it is.
+A sync can be undone for 30 days. Secrets that have changed since then are skipped.
 """
 
 from __future__ import annotations
@@ -12,14 +12,14 @@ from ...cli.results import Result
 from ...cli.session import Session
 from ...cli.spans import iso_of
 from ...cli.statuses import PERSON
-from .parts import syncing
+from .parts import count_of, syncing
 
 if TYPE_CHECKING:
     from .documents import SyncUndone
 
 
 class Options(ProjectOptions, RehearsedOptions):
-    pairing: str | None = optional("PAIRING", "the pairing, if the project's file declares several")
+    pairing: str | None = optional("REMOTE", "name of the remote, if the manifest declares more than one")
 
 
 def run(session: Session, options: Options) -> Result[SyncUndone]:
@@ -30,16 +30,16 @@ def run(session: Session, options: Options) -> Result[SyncUndone]:
             begun, names = iso_of(latest.begun), [item.name for item in latest.items]
             return Result(
                 lambda: {"pairing": name, "begun": begun, "restored": [], "left": [], "dry_run": True},
-                note=f"this would undo the run of {begun}, and give {len(names)} entries their former values: "
+                note=f"would undo the sync from {begun} and restore {count_of(len(names), 'secret')}: "
                 f"{', '.join(names)}",
             )
         undone = session.run(syncs.undo())
         begun = iso_of(undone.begun)
         restored = [item.name for item, was in undone.entries if was]
         left = [item.name for item, was in undone.entries if not was]
-        notes = [f"undid the run of {begun}: {len(restored)} entries are as they were"]
+        notes = [f"undid the sync from {begun}: restored {count_of(len(restored), 'secret')}"]
         if left:
-            notes.append(f"left as they are, because they were changed since: {', '.join(left)}")
+            notes.append(f"skipped because they changed after the sync: {', '.join(left)}")
         return Result(
             lambda: {"pairing": name, "begun": begun, "restored": restored, "left": left, "dry_run": False},
             note=notes,

@@ -1,7 +1,8 @@
-"""Pulls changes from another store until Ctrl-C; with `--push` it also pushes the changes made here.
+"""Keep pulling changes from a remote until you press Ctrl-C.
 
-It treats deletions and conflicts as `fw sync apply` does.  If the other store cannot be reached, it tries
-again.  With `--json` it prints one document a line, each time something has changed.
+With `--push`, local changes are pushed too. Deletions and conflicts are handled as in `fw sync apply`. If the
+remote is unreachable, the command keeps retrying. With `--json`, it prints one line of JSON each time something
+changes.
 """
 
 from __future__ import annotations
@@ -26,9 +27,9 @@ _BEFORE_NEXT_TRY: Final = 5.0  # seconds, when the store here has gone away
 
 
 class Options(ProjectOptions):
-    pairing: str | None = optional("PAIRING", "the pairing, if the project's file declares several")
-    push: bool = flag("--push", help="also push each change made here, at once")
-    every: int = option("--every", "SPAN", "how often to check the other store (default: 5m)", read=span, default=300)
+    pairing: str | None = optional("REMOTE", "name of the remote, if the manifest declares more than one")
+    push: bool = flag("--push", help="also push local changes as soon as they happen")
+    every: int = option("--every", "DURATION", "how often to check the remote (default: 5m)", read=span, default=300)
 
 
 def run(session: Session, options: Options) -> Result[SyncPlanned]:
@@ -71,7 +72,7 @@ def _bring(session: Session, options: Options) -> None:
 
                 session.output.line(dumps(document_of(session, syncs, outcome.plan, done, outcome.failed)))
     except StoreError as error:
-        session.output.warning(f"{error}; it is tried again")
+        session.output.warning(f"{error}; will retry")
         return
     for line in of_age(outcome.plan):
         session.output.note(line)
@@ -82,4 +83,4 @@ def _bring(session: Session, options: Options) -> None:
         if name not in done and action == "conflict":
             session.output.warning(f"{name}: {why}")
     if outcome.failure is not None:
-        session.output.warning(f"{outcome.failure}; it is tried again")
+        session.output.warning(f"{outcome.failure}; will retry")

@@ -1,7 +1,7 @@
-"""Gives a new member access to the team's file, to read and to write.
+"""Add a member to the team, with read and write access.
 
-KEY is the output of `fw team key` on the new member's machine, another age key, or an SSH key (Ed25519 or
-RSA).
+KEY is the output of `fw team key` on the new member's machine. Any other age public key, or an Ed25519 or RSA
+SSH public key, also works.
 """
 
 from __future__ import annotations
@@ -24,8 +24,8 @@ _KEYS: Final = ("age1", "ssh-")
 
 
 class Options(RehearsedOptions):
-    name: str = argument("NAME", "the new member's name in the team")
-    key: str = argument("KEY", "the public key, or a file that contains it")
+    name: str = argument("NAME", "name of the new member")
+    key: str = argument("KEY", "the member's public key, or a file that contains it")
 
 
 def run(session: Session, options: Options) -> Result[TeamShown]:
@@ -33,4 +33,8 @@ def run(session: Session, options: Options) -> Result[TeamShown]:
     if not key.startswith(_KEYS):
         key = text_of(read_named(key, FileKind("a public key", 1 << 16), Deadline(options.timeout)).raw)
     session.run(current.team(session).add(name, key))
-    return shown(session, f"{options.done('added', 'add')} {name}: commit the file")
+    return shown(
+        session,
+        f"{options.done('added', 'add')} {name}"
+        + ("" if options.dry_run else "; commit the team file to give them access"),
+    )

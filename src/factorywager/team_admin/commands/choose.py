@@ -1,6 +1,7 @@
-"""Resolves a conflict between two members' values of an entry: keeps the value of MEMBER.
+"""Resolve a conflict in the team file by keeping one member's value.
 
-Until then, reading the entry is an error.  `fw set` resolves the conflict too, with a new value.
+A secret with conflicting values cannot be read until the conflict is resolved. You can also resolve it by storing a
+new value with `fw set`.
 """
 
 from __future__ import annotations
@@ -18,17 +19,19 @@ if TYPE_CHECKING:
 
 
 class Options(RehearsedOptions):
-    name: str = argument("NAME", "the entry")
-    member: str = argument("MEMBER", "the member whose value is kept")
+    name: str = argument("NAME", "name of the secret")
+    member: str = argument("MEMBER", "the member whose value to keep")
 
 
 def run(session: Session, options: Options) -> Result[Stored]:
     ref, team = session.ref_to_write(options.name), current.team(session)
     exposed = session.run(team.status()).exposed
     session.run(team.choose(ref, options.member))
-    notes = [f"{options.done('kept', 'keep')} the value of {ref} by {options.member}"]
+    notes = [f"{options.done('kept', 'keep')} {options.member}'s value of {ref}"]
     if ref in exposed:
-        notes.append(f"a former member could read it: `fw rotate --store team {typed(ref)} --leaked` replaces it")
+        notes.append(
+            f"a removed member may know this value; replace it with `fw rotate --store team {typed(ref)} --leaked`"
+        )
     return Result(
         lambda: {
             "service": ref.service,

@@ -34,19 +34,19 @@ class TeamConflict(TypedDict):
 
 class TeamShown(TypedDict):
     path: str
-    me: Annotated[str, Schema(description="the member who asks")]
+    me: Annotated[str, Schema(description="your member name")]
     members: list[TeamMember]
     former: list[FormerMember]
     exposed: Annotated[
-        list[TeamEntry], Schema(description="a former member could read them, and they have not been changed since")
+        list[TeamEntry], Schema(description="secrets that a removed member could read and that have not changed since")
     ]
     conflicts: list[TeamConflict]
-    damaged: Annotated[list[str], Schema(description="what of the file cannot be read")]
+    damaged: Annotated[list[str], Schema(description="parts of the team file that cannot be read")]
     dry_run: DryRun
 
 
 class TeamKey(TypedDict):
-    key: Annotated[str | None, Schema(description="null if a dry run would have made one")]
+    key: Annotated[str | None, Schema(description="your public key; null in a dry run if you have no key yet")]
     dry_run: DryRun
 
 
@@ -56,5 +56,5 @@ class TeamBegun(TypedDict):
 
 
 class TeamRepaired(TypedDict):
-    damaged: Annotated[list[str], Schema(description="what is lost; in a dry run, what is damaged")]
+    damaged: Annotated[list[str], Schema(description="what could not be restored; in a dry run, what is damaged")]
     dry_run: DryRun

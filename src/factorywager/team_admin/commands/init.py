@@ -1,7 +1,9 @@
-"""Creates a team's file, `factorywager.team`, in the current directory.  At first only you can read it.
+"""Create a team file with you as its first member.
 
-A project's file beside it gets the lines that let `run`, `check` and `setup` read it.  Commit both.
-`fw team add` gives others access, and `--store team` works with its entries.
+The file is `factorywager.team` in the current directory. If the directory has a manifest, it is updated so that
+`fw run`, `fw check` and `fw setup` read the team file. Commit both files.
+
+Use `fw team add` to give others access, and `--store team` to read and write the shared secrets.
 """
 
 from __future__ import annotations
@@ -23,13 +25,13 @@ if TYPE_CHECKING:
 
 
 class Options(RehearsedOptions):
-    name: str = argument("NAME", "your name in the team")
+    name: str = argument("NAME", "your member name")
 
 
 def run(session: Session, options: Options) -> Result[TeamBegun]:
     name = checked_name(options.name)
     session.run(team_admin.team(session).init(name))
-    notes = [f"{options.done('created', 'create')} a team whose only member is {name}"]
+    notes = [f"{options.done('created', 'create')} a team with {name} as its first member"]
     return Result(lambda: {"name": name, "dry_run": options.dry_run}, note=[*notes, *_connect(session, options)])
 
 
@@ -47,12 +49,12 @@ def _connect(session: Session, options: Options) -> Iterator[str]:
             Trust().allow(current.project_of(session, session.settings.profiles))
     except NotFoundError:
         if os.path.lexists(".env"):
-            yield "`fw import --store team` moves the secrets of .env there"
+            yield "run `fw import --store team` to move the secrets from .env to the team file"
         else:
-            yield "`fw init` makes a project's file that reads it"
+            yield "run `fw init` to create a manifest that uses the team file"
     except FactoryWagerError as error:  # the team is there, and its name must not be given again
-        yield f"the project does not read it yet: {error}{f'; {error.hint}' if error.hint else ''}"
+        yield f"could not add the team file to the manifest: {error}{f'; {error.hint}' if error.hint else ''}"
     else:
-        yield f"{options.done('changed', 'change')} {changed}: the project reads the team's file, too"
+        yield f"{options.done('updated', 'update')} {changed} to use the team file"
         if not options.dry_run:
-            yield "`fw allow` and `fw sync apply` copy the project's values there"
+            yield "run `fw allow`, then `fw sync apply`, to copy the project's secrets to the team file"

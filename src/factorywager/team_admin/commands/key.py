@@ -1,8 +1,7 @@
-"""Prints your public key, which a member needs to add you to a team.
+"""Print your public key, which a member needs to add you to a team.
 
-The first call creates the private key and keeps it in the operating system's store, or in the vault if there is none.
-If FACTORYWAGER_TEAM_IDENTITY_FILE is set, the private key is the one in that file: an age key, or an SSH key without
-a passphrase.
+The first run generates a private key and stores it in your keyring, or in the vault if there is no keyring. To use
+an existing age key or an SSH key without a passphrase instead, set FACTORYWAGER_TEAM_IDENTITY_FILE to its path.
 """
 
 from __future__ import annotations
@@ -27,5 +26,5 @@ def run(session: Session, options: Options) -> Result[TeamKey]:
     return Result(
         lambda: {"key": key, "dry_run": options.dry_run},
         text=key,
-        note="this would make a key" if key is None else (),
+        note="would generate a key" if key is None else (),
     )

@@ -1,6 +1,6 @@
-"""Shows who can read the team's file, and which values must be replaced because a member has left.
+"""List the team's members and the secrets that need attention.
 
-It also shows conflicts: entries that two members have changed on different branches.
+A secret needs attention if a removed member could read it, or if two members changed it on different branches.
 """
 
 from __future__ import annotations
@@ -29,13 +29,13 @@ def shown(session: Session, note: str | None = None) -> Result[TeamShown]:
     """The team as it is now."""
     team = session.run(current.team(session).status())
     rows = [("member", line.names[0], line.at[:10], str(line.public)) for line in team.members]
-    rows += [("left", line.names[0], line.at[:10], "-") for line in team.former]
-    rows += [("to rotate", str(ref), "-", "a former member could read it") for ref in team.exposed]
+    rows += [("removed", line.names[0], line.at[:10], "-") for line in team.former]
+    rows += [("to rotate", str(ref), "-", "a removed member may know this value") for ref in team.exposed]
     rows += [("conflict", str(ref), "-", f"changed by {' and '.join(by)}") for ref, by in team.conflicts]
-    rows += [("damaged", each, "-", "`fw team repair` takes it from git") for each in team.damaged]
+    rows += [("damaged", each, "-", "run `fw team repair` to restore it from git") for each in team.damaged]
     notes = [] if note is None else [note]
     if team.exposed:
-        notes.append("`fw rotate --store team NAME --leaked` puts a new value in the place of such a one")
+        notes.append('replace each secret marked "to rotate" with `fw rotate --store team NAME --leaked`')
     return Result(lambda: _document(session, team), table=Table(("STATE", "NAME", "SINCE", "DETAIL"), rows), note=notes)
 
 

@@ -1,7 +1,7 @@
-"""Removes a member from the team, and encrypts everything again for the others.
+"""Remove a member and re-encrypt the team file for everyone else.
 
-The former member keeps every value that was readable so far, also through git's history.  The command lists these
-values.  Replace each of them at the server that accepts it (`fw rotate`).
+The removed member can still read the old values from git history. The command lists the affected secrets: rotate
+each of them with `fw rotate`, so that the old values stop working.
 """
 
 from __future__ import annotations
@@ -19,9 +19,12 @@ if TYPE_CHECKING:
 
 
 class Options(RehearsedOptions):
-    name: str = argument("NAME", "the member")
+    name: str = argument("NAME", "name of the member")
 
 
 def run(session: Session, options: Options) -> Result[TeamShown]:
     session.run(current.team(session).remove(options.name))
-    return shown(session, f"{options.done('removed', 'remove')} {options.name}: commit the file")
+    return shown(
+        session,
+        f"{options.done('removed', 'remove')} {options.name}" + ("" if options.dry_run else "; commit the team file"),
+    )

@@ -1,6 +1,6 @@
-"""Takes damaged lines of the team's file from git's last commit, and names what is lost.
+"""Restore damaged lines of the team file from the last git commit.
 
-The lines that can be read stay as they are.  If something is lost, the exit status is 14.
+Intact lines are not changed. If anything cannot be restored, the command lists it and exits with status 14.
 """
 
 from __future__ import annotations
@@ -26,10 +26,14 @@ def run(session: Session, options: Options) -> Result[TeamRepaired]:
     found = session.run(current.team(session).repair())
     failure = None
     if found and not options.dry_run:
-        failure = CorruptError("something is lost", hint="set it again; another member may still have it", store="team")
+        failure = CorruptError(
+            "some lines of the team file could not be restored",
+            hint="set the listed secrets again; another member may still have their values",
+            store="team",
+        )
     return Result(
         lambda: {"damaged": list(found), "dry_run": options.dry_run},
         text="\n".join(map(shown, found)) if found else None,
-        note=options.done("repaired the team's file", "repair the team's file"),
+        note=options.done("repaired the team file", "repair the team file"),
         failure=failure,
     )
