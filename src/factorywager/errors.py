@@ -73,7 +73,7 @@ class FactoryWagerError(Exception):
         native: int | str | None = None,
     ) -> None:
         if not self.code:
-            raise TypeError(f"{type(self).__name__} is abstract: raise one of its leaves")
+            raise TypeError(f"{type(self).__name__} is abstract; raise one of its subclasses")
         self.message = message
         self.hint = hint
         self.store = store
@@ -317,7 +317,7 @@ def again(error: E) -> E:
     return copy(error)
 
 
-CLOSE_FILES: Final = "close files that are not needed, or raise the limit (`ulimit -n`)"
+CLOSE_FILES: Final = "close unused files, or raise the limit (`ulimit -n`)"
 
 
 def out_of_files(number: int | None) -> bool:
@@ -336,10 +336,10 @@ def understood(error: BaseException) -> BaseException:
     if isinstance(error, OSError) and out_of_files(error.errno):
         return PlatformError("too many open files", hint=CLOSE_FILES, native=error.errno)
     if isinstance(error, ImportError) and sys.meta_path is None:
-        text = "Python is shutting down, and cannot import what this call needs"
-        return UnavailableError.for_now(text, hint="make the call earlier, for instance in an `atexit` function")
+        text = "cannot import a required module, because Python is shutting down"
+        return UnavailableError.for_now(text, hint="make the call earlier, for example in an `atexit` function")
     if isinstance(error, ImportError) and "interpreter" in error.msg:  # PyO3's text, or Python's
-        text = f"only one interpreter of a process can use this store ({error.msg})"
+        text = f"this store can only be used by one interpreter per process ({error.msg})"
         return UnavailableError.for_now(text, hint="under mod_wsgi, set `WSGIApplicationGroup %{GLOBAL}`")
     return error
 

@@ -28,6 +28,8 @@ if TYPE_CHECKING:
     from ..model.several import Several
     from ..stores.abilities import Watch
 
+NOT_FOUND: Final = "secret not found"  # the start of the message of `missing`
+
 T = TypeVar("T")
 Ts = TypeVarTuple("Ts")
 E = TypeVar("E", bound=FactoryWagerError)
@@ -151,7 +153,7 @@ class ChainedOperations:
 
         .. versionadded:: 1.4
         """
-        return self.error(NotFoundError, f"there is no such entry{consequence}", ref, hint=listing(self.name, ref))
+        return self.error(NotFoundError, f"{NOT_FOUND}{consequence}", ref, hint=listing(self.name, ref))
 
     def text(self, ref: tuple[str, str], secret: Secret) -> str:
         """The value of an entry as text; the secret is wiped.
@@ -330,7 +332,7 @@ class ChainedOperations:
             size = max(len(service), len(name))
             if size > LONGEST_NAME and not (yield from self.exists(Ref(service, name))):
                 raise ArgumentValueError(  # without the name, which may be a value in the wrong place
-                    f"a name or service can have at most {LONGEST_NAME:,} characters, and this one has {size:,}",
+                    f"the name or service is too long: {size:,} characters (the limit is {LONGEST_NAME:,})",
                     hint="choose a shorter name, and check that the name comes before the value",
                 )
 

@@ -40,7 +40,7 @@ def advise(ref: Ref, value: Secret, strict: bool | None) -> None:
     """
     for sentence in advice(ref, value) if strict is not None else ():
         if strict:
-            raise ArgumentValueError(sentence, hint="strict mode is on: nothing was stored")
+            raise ArgumentValueError(sentence, hint="strict mode is on, so nothing was stored")
         warn(sentence, BestPracticeWarning)
 
 
@@ -48,15 +48,15 @@ def advice(ref: Ref, value: Secret) -> Iterator[str]:
     """The breaches of best practices in storing ``value`` under ``ref``, a sentence each."""
     if "." not in ref.service:
         yield (
-            f"the service name {ref.service!r} is too generic and may collide with other programs: "
-            "use a reverse-domain name such as 'com.example.tool'"
+            f"the service name {ref.service!r} is too generic and may collide with other applications; use a "
+            f"reverse-domain name such as 'com.example.tool'"
         )
     with value.bytes as view:
         kind = _configuration(view)
     if kind is not None:
         yield (
-            f"the value of {ref} looks like {kind}, not a credential: "
-            "keep configuration in a file and store only the secrets in it"
+            f"the value of {ref} looks like {kind}, not a credential; keep configuration in a file and store only its "
+            f"secrets"
         )
 
 

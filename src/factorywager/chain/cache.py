@@ -100,7 +100,7 @@ class Cache:
         self._stamp: object = _NEVER
         self._alarm: threading.Timer | None = None
         self._lock = OneAtATime("the cache")
-        self._starting = Lock("the cache, beginning to follow the store,")
+        self._starting = Lock("the cache's change watcher")
 
     def look(self, key: Any) -> str | None:
         """The value of ``(service, name)``, if it is here and still counts; never waits, and never asks the store."""

@@ -158,7 +158,7 @@ class Reserved:
             return onward() if verb.writes else _shown(onward)
         if verb.writes and is_reserved(service):
             raise ArgumentValueError(
-                "this service belongs to factorywager itself",
+                "this service is reserved for FactoryWager's internal use",
                 hint="choose another service",
                 store=context.store,
                 service=service,
@@ -225,7 +225,7 @@ class Guarded:
             if not _is(error, outcome[-1]):
                 report(f"{_name(self._link)} failed after the {operation}", error)
         if not outcome:
-            raise RuntimeError(f"{_name(self._link)} ended without passing on the {operation}")
+            raise RuntimeError(f"{_name(self._link)} returned without forwarding the {operation}")
         return outcome.pop()()
 
 
@@ -248,7 +248,7 @@ def report(what: str, error: Exception) -> None:
     The text of a foreign exception is left out: it could hold a value.
     """
     text = f"{what}: {error}" if isinstance(error, FactoryWagerError) else f"{what} ({type(error).__name__})"
-    warning = ObserverWarning(f"{text}; the operation's own outcome stands")
+    warning = ObserverWarning(f"{text}; the operation's result is not affected")
     warning.__cause__ = error
     try:
         warn(warning, ObserverWarning)

@@ -137,7 +137,7 @@ class Observed:
                 try:
                     observer(event)
                 except Exception as error:  # noqa: BLE001 - an observer cannot fail an operation
-                    report(f"an observer failed at the {operation}", error)
+                    report(f"an observer failed during the {operation}", error)
 
 
 def names_of(operation: Operation, result: Any) -> tuple[str, ...]:

@@ -42,7 +42,7 @@ def full_parser() -> ArgumentParser:
     root = ArgumentParser(prog="factorywager", add_help=False)
     fill(root, CommonOptions, _COMPLETERS)
     commands = root.add_subparsers(metavar="COMMAND")
-    explained = commands.add_parser("help", help="show what a command does", add_help=False)
+    explained = commands.add_parser("help", help="show help for a command", add_help=False)
     explained.add_argument("--all", action="store_true", help="list all commands")
     explained.add_argument("command", nargs="*").completer = _command_words  # type: ignore[attr-defined]
     families = {

@@ -27,11 +27,11 @@ def confirm_disk(session: Session, names: str, reason: PlatformError, *, is_allo
         return
     how = f"--allow-disk, or set {ALLOW_DISK.variable}=1"
     if setting is False or not session.at_terminal:
-        hint = f"to use a private temporary file that may reach the disk, add {how}"
+        hint = f"to allow a private temporary file on disk, add {how}"
         raise PlatformError(
             f"{names}: {reason.message}", hint=f"{hint}; or: {reason.hint}" if reason.hint else hint
         ) from None
-    session.output.note(f"there is no folder in memory here; to skip this question, add {how}")
-    question = f"Write {names} to a private temporary file? It is deleted afterwards, but may reach the disk."
+    session.output.note(f"no in-memory directory is available; to skip this question, add {how}")
+    question = f"Write {names} to a private temporary file? The file is deleted afterwards, but may be written to disk."
     if not session.prompts.confirm(question):
         raise CanceledError("nothing was written") from None

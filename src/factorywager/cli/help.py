@@ -7,45 +7,42 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from ..errors import ArgumentValueError
-from .output import say, write
-from .reader import CommandLine, unknown_command
+from .mistyped import unknown_command
+from .output import name_program, say, write
+from .reader import CommandLine
 from .registry import FAMILIES, FORMER, GROUPS, HIDDEN, NAMES, CommandModule, load
 from .terminal.width import columns, wrapped
 
 _COLUMNS: Final = "   "  # separates two columns in a command's docstring
 
 _ABOUT: Final = """\
-factorywager (short: fw) keeps secrets in your system's keyring, or in an encrypted file, and gives them to your
-programs.
+FactoryWager (fw) keeps your development secrets in the system keyring or an encrypted vault instead of .env files.
 """
 
-_RUN: Final = {"run -- npm start": "start a program with them"}
+_RUN: Final = {"run -- npm start": "run your app with its secrets"}
 
 # The two commands of a folder, by its contents.
 _FIRST: Final = {
-    "a project": {"setup": "ask for the secrets that are missing"} | _RUN,
-    "a .env file": {"import": "move its secrets into the store"} | _RUN,
+    "a project": {"setup": "enter the secrets that are missing"} | _RUN,
+    "a .env file": {"import": "move the secrets out of .env"} | _RUN,
 }
 
 _DAILY: Final = {
     "set, get, list": "store, print and list secrets",
-    "ui": "see all of them on a screen, with a key for each command",
-    "status": "show what is due, leaked or unused",
-    "check, setup": "check what a project needs, and fill it in",
-    "scan, rotate": "find plain-text copies; replace a secret",
-    "doctor": "find out why something does not work",
+    "ui": "browse and manage secrets in a terminal UI",
+    "status": "show leaked, expiring and unused secrets",
+    "check, setup": "check a project's variables; enter missing values",
+    "scan, rotate": "find plaintext copies; replace a secret",
+    "doctor": "diagnose problems with your setup",
 }
 
-_MORE: Final = "`fw help --all` lists all commands.  `fw help COMMAND` explains one."
+_MORE: Final = "Run `fw help --all` for all commands, or `fw help COMMAND` for details."
 
-_USAGE: Final = """\
-usage: factorywager COMMAND [OPTIONS]
-       fw COMMAND [OPTIONS]
-"""
+_USAGE: Final = "usage: fw COMMAND [OPTIONS]\n"
 
 _END: Final = """\
-Every command also takes --service, --store, --json, --timeout, --no-input, --color and --quiet.  `fw help
-COMMAND` explains a command.  To pass a secret, pipe it in or type it at the prompt.
+Common options: --service, --store, --json, --timeout, --no-input, --color and --quiet. Run `fw help COMMAND` for
+details on a command. To enter a secret, pipe it in or type it at the prompt.
 """
 
 
@@ -61,10 +58,10 @@ def answer(line: CommandLine) -> int:
     if line.command == "help":
         return _help([word for word in line.arguments if not word.startswith("-")], line.arguments)
     if not line.arguments and (not line.command or line.command in FAMILIES):
-        say(family(line.command) if line.command else screen(), end="")
+        say(name_program(family(line.command) if line.command else screen()), end="")
         return ArgumentValueError.exit_status
     if not line.command:
-        raise ArgumentValueError("name a command", hint="`fw help --all` lists the commands")
+        raise ArgumentValueError("missing command", hint="run `fw help --all` to list the commands")
     raise unknown_command(line.command)
 
 
@@ -72,10 +69,10 @@ def _help(words: Sequence[str], options: Sequence[str]) -> int:
     """Serve ``factorywager help [--all] [COMMAND]``."""
     name = " ".join(words)
     if name in NAMES or name in FORMER:
-        return explain(f"factorywager {name}", load(name))
+        return explain(f"fw {name}", load(name))
     if name and name not in FAMILIES:
         raise unknown_command(name, explained=True)
-    write((family(name) if name else everything() if "--all" in options else screen()).encode())
+    write(name_program(family(name) if name else everything() if "--all" in options else screen()).encode())
     return 0
 
 
@@ -83,13 +80,13 @@ def screen() -> str:
     """The first screen, for newcomers; it fits a terminal of 80 columns and 24 lines."""
     from ..project.location import here, may_have_project
 
-    title, first = "In a project with a .env file", _FIRST["a .env file"]
+    title, first = "Get started, in a project with a .env file", _FIRST["a .env file"]
     if may_have_project(here()):
         title, first = "In this project", _FIRST["a project"]
     elif os.path.lexists(".env"):
-        title = "In this folder, which has a .env file"
-    commands = {f"factorywager {words}": summary for words, summary in first.items()}
-    return "\n".join([reflowed(_ABOUT), _group(title, commands), _group("Every day", _DAILY), reflowed(_MORE)])
+        title = "Get started with the .env file in this directory"
+    commands = {f"fw {words}": summary for words, summary in first.items()}
+    return "\n".join([reflowed(_ABOUT), _group(title, commands), _group("Common commands", _DAILY), reflowed(_MORE)])
 
 
 def everything() -> str:
@@ -99,7 +96,7 @@ def everything() -> str:
         for title, commands in GROUPS.items()
     }
     parts = [_group(title, commands) for title, commands in groups.items() if commands]
-    parts.insert(-1, _group("Groups of commands, which `fw help GROUP` lists", FAMILIES))
+    parts.insert(-1, _group("Command groups (see `fw help GROUP`)", FAMILIES))
     return "\n".join([_USAGE, *parts, reflowed(_END)])
 
 
@@ -107,8 +104,8 @@ def family(first: str) -> str:
     """The commands whose name begins with this word."""
     commands = {name: summary for group in GROUPS.values() for name, summary in group.items()}
     members = {name: summary for name, summary in commands.items() if name.startswith(f"{first} ")}
-    usage = "\n".join(wrapped(f"usage: factorywager {first} COMMAND [OPTIONS]", columns(), 8))
-    return "\n".join([f"{usage}\n", _group(FAMILIES[first].capitalize(), members), reflowed(_END)])
+    usage = "\n".join(wrapped(f"usage: fw {first} COMMAND [OPTIONS]", columns(), 8))
+    return "\n".join([f"{usage}\n", _group(FAMILIES[first][0].upper() + FAMILIES[first][1:], members), reflowed(_END)])
 
 
 def _group(title: str, rows: Mapping[str, str]) -> str:
@@ -144,5 +141,6 @@ def explain(program: str, command: CommandModule) -> int:
     """Print the help of one command."""
     from .parser import parser
 
-    write(parser(program, command.Options, reflowed(command.__doc__ or "")).format_help().encode())
+    description = reflowed(name_program(command.__doc__ or ""))
+    write(name_program(parser(name_program(program), command.Options, description).format_help()).encode())
     return 0

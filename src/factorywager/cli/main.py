@@ -91,7 +91,7 @@ def _exit_status(argv: Sequence[str], *, alone: bool, run: Run) -> int:
         return error.exit_status
     except Exception as error:  # noqa: BLE001 - a bug is reported like an error, without a traceback's values
         if isinstance(error, FileNotFoundError) and _is_nowhere():
-            output.failure("the current directory no longer exists", "change to another one")
+            output.failure("the current directory no longer exists", "change to another directory")
             return NotFoundError.exit_status
         _report_bug(error, output)
         return BUG
@@ -117,7 +117,7 @@ def run_line(argv: Sequence[str], output: Output, alone: bool, begin: Callable[.
         from .help import answer
 
         return answer(line)
-    program, command = f"factorywager {line.command}", load(line.command)
+    program, command = f"fw {line.command}", load(line.command)
     from .reader import HelpWanted, read
 
     try:
@@ -129,11 +129,11 @@ def run_line(argv: Sequence[str], output: Output, alone: bool, begin: Callable[.
     output.quiet, output.as_json = options.quiet, options.json
     use_colours(options.color)
     if line.command in FORMER:
-        output.warning(f"`{program}` has a new name: use `fw {FORMER[line.command]}`")
+        output.warning(f"`{program}` is deprecated; use `fw {FORMER[line.command]}`")
     for text in options.outdated:
         output.warning(text)
 
-    from ..errors import NotFoundError
+    from ..errors import FactoryWagerError
     from ..model.settings import BROKER
     from .results import show
     from .session import Session
@@ -147,11 +147,12 @@ def run_line(argv: Sequence[str], output: Output, alone: bool, begin: Callable[.
     with output.showing_warnings(mark=not session.dry_run):
         try:
             return show(command.run(session, options), output)
-        except NotFoundError as error:
-            if error.name is not None:
-                from ..project.commands.whereabouts import advise
+        except FactoryWagerError as error:
+            if error.service is not None and error.name is not None:
+                from ..entries.error_wording import reword_error
+                from ..model import Ref
 
-                advise(session, error)
+                reword_error(session, error, Ref(error.service, error.name))
             raise
         finally:
             session.close()
@@ -186,6 +187,6 @@ def _report_bug(error: Exception, output: Output) -> None:
             for row in entry.splitlines():
                 output.note(row)
     output.failure(
-        f"this is a bug in factorywager ({type(error).__name__})",
-        "please report it, with what FACTORYWAGER_DEBUG=1 shows",
+        f"internal error ({type(error).__name__}); this is a bug in FactoryWager",
+        "run the command again with FACTORYWAGER_DEBUG=1 and include the output in a bug report",
     )

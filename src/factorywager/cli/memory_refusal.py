@@ -20,6 +20,6 @@ class MemoryRefusal:
 
     def __call__(self, operation: Operation, context: Context, onward: Onward) -> Flow[Any]:
         raise ArgumentValueError(
-            "what is in the memory store is lost when this command ends: nothing was stored",
-            hint="choose another store with --store, or with FACTORYWAGER_STORE",
+            "nothing was stored, because the memory store is discarded when this command exits",
+            hint="choose another store with --store or FACTORYWAGER_STORE",
         )

@@ -204,7 +204,7 @@ class Declared:
         others = [field.label for field in self.FIELDS if field.name in self._given - shared - set(besides)]
         for other in others:
             if other != label:
-                raise ArgumentValueError(f"{label} and {other} exclude each other")
+                raise ArgumentValueError(f"{label} cannot be used with {other}")
 
     def spelled(self, names: Sequence[str]) -> list[str]:
         """Those of these options that were chosen, for a command line that runs later.
@@ -230,7 +230,7 @@ def file_to_write(text: str) -> str:
         ArgumentValueError: it is ``-``, which is standard input everywhere else.
     """
     if text == "-":
-        raise ArgumentValueError("expected the name of a file (write ./- for a file called -)")
+        raise ArgumentValueError("expected a file name (use ./- for a file called -)")
     return text
 
 
@@ -243,12 +243,14 @@ def name_to_store(text: str) -> str:
     """
     name, _, value = text.partition("=")
     if value and "=" not in value and name.replace("_", "").replace("-", "").isalnum():
-        raise ArgumentValueError("expected a name alone: the value comes from a pipe or a prompt")
+        raise ArgumentValueError("expected a name, not NAME=VALUE; pipe the value in or type it at the prompt")
     if len(text) >= _SHORTEST_TOKEN:  # for a shorter one the shapes need not be loaded
         from ..detection.tokens import known
 
         if known(text) is not None:
-            raise ArgumentValueError("this is a secret, and names are shown: the name comes first, and then the value")
+            raise ArgumentValueError(
+                "this looks like a secret value, and names are not kept secret; put the name before the value"
+            )
     return text
 
 
@@ -259,13 +261,13 @@ def version_number(text: str) -> int:
         ArgumentValueError: it is none.
     """
     if not (text.isascii() and text.isdecimal() and len(text) < 10):
-        raise ArgumentValueError("expected the number of a version")
+        raise ArgumentValueError("expected a version number")
     return int(text)
 
 
 def _said(text: str) -> str:
     if not text:
-        raise ArgumentValueError("it is empty; a variable may not be set")
+        raise ArgumentValueError("the value is empty (is a shell variable unset?)")
     return text
 
 
@@ -275,13 +277,13 @@ def _seconds(text: str) -> float:
     except ValueError:
         seconds = 0.0
     if not 0 < seconds <= LONGEST_TIMEOUT:
-        raise ArgumentValueError(f"expected a number of seconds above zero, at most {LONGEST_TIMEOUT:g}")
+        raise ArgumentValueError(f"expected a number of seconds greater than 0 and at most {LONGEST_TIMEOUT:g}")
     return seconds
 
 
 def _clearing(text: str) -> int:
     if not (text.isascii() and text.isdecimal() and len(text) < 10 and int(text) <= LONGEST_TIMEOUT):
-        raise ArgumentValueError(f"expected a whole number of seconds, at most {LONGEST_TIMEOUT:g}")
+        raise ArgumentValueError(f"expected an integer number of seconds, at most {LONGEST_TIMEOUT:g}")
     return int(text)
 
 
@@ -291,18 +293,27 @@ class CommonOptions(Declared):
     service: str | None = option(
         "--service",
         "NAME",
-        "the service (default: $FACTORYWAGER_SERVICE, else the project's own, else com.factorywager.cli)",
+        "service (group of secrets) to use (default: $FACTORYWAGER_SERVICE, the project's service, or "
+        "com.factorywager.cli)",
     )
     store: str | None = option(
         "--store",
         "NAME",
-        f"{', '.join(STORES)}, or an installed provider's (default: $FACTORYWAGER_STORE, else auto)",
+        f"store to use: {', '.join(STORES)}, or an installed provider (default: $FACTORYWAGER_STORE, or auto)",
     )
-    json: bool = flag("--json", help="print JSON")
-    timeout: float = option("--timeout", "SECONDS", "time limit of each operation", read=_seconds, default=30.0)
+    json: bool = flag("--json", help="print the result as JSON")
+    timeout: float = option(
+        "--timeout", "SECONDS", "timeout for each operation (default: 30)", read=_seconds, default=30.0
+    )
     no_input: bool = flag("--no-input", help="never prompt; fail instead")
-    color: str = option("--color", "WHEN", "auto, always or never", choices=("auto", "always", "never"), default="auto")
-    quiet: bool = flag("--quiet", help="print only errors, no notes and no warnings")
+    color: str = option(
+        "--color",
+        "WHEN",
+        "when to use color: auto, always or never",
+        choices=("auto", "always", "never"),
+        default="auto",
+    )
+    quiet: bool = flag("--quiet", help="hide notes and warnings")
 
 
 class CopyingOptions(CommonOptions):
@@ -310,7 +321,10 @@ class CopyingOptions(CommonOptions):
 
     copy: bool = flag("--copy", "-c", help="copy the value to the clipboard instead of printing it")
     clear: int | None = option(
-        "--clear", "SECONDS", "copy it, and empty the clipboard after this time (default: 45; 0: never)", read=_clearing
+        "--clear",
+        "SECONDS",
+        "copy the value and clear the clipboard after SECONDS (default: 45; 0 means never)",
+        read=_clearing,
     )
 
     @property
@@ -322,11 +336,11 @@ class CopyingOptions(CommonOptions):
 class RehearsedOptions(CommonOptions):
     """The options of commands that change something: the session gives them a `Rehearsal` for a dry run."""
 
-    dry_run: bool = flag("--dry-run", help="show what the command would do, or why it would fail; change nothing")
+    dry_run: bool = flag("--dry-run", help="show what would happen without changing anything")
 
     def done(self, past: str, present: str) -> str:
-        """The past, or in a dry run the conditional: ``stored``, ``this would store``."""
-        return f"this would {present}" if self.dry_run else past
+        """The past, or in a dry run the conditional: ``stored``, ``would store``."""
+        return f"would {present}" if self.dry_run else past
 
 
 class ConfirmedOptions(RehearsedOptions):
@@ -339,7 +353,7 @@ class ProjectOptions(CommonOptions):
     """The options of commands about a project's manifest."""
 
     profile: str | None = option(
-        "--profile", "NAMES", "the project's profiles, separated by commas (default: $FACTORYWAGER_PROFILE)"
+        "--profile", "NAMES", "comma-separated profiles to use (default: $FACTORYWAGER_PROFILE)"
     )
 
 
@@ -347,17 +361,19 @@ class ReadingOptions(ProjectOptions):
     """The options of commands that read a project's values."""
 
     reason: str | None = option(
-        "--reason", "TEXT", "why you read the values, if a profile requires a reason (default: $FACTORYWAGER_REASON)"
+        "--reason",
+        "TEXT",
+        "reason for reading the secrets, if the profile requires one (default: $FACTORYWAGER_REASON)",
     )
 
 
 class ScopedOptions(ReadingOptions):
     """The options of commands that hand a project's values to a program, or report which would be."""
 
-    scope: str | None = option("--scope", "NAME", "only the variables of this scope of the project's file")
+    scope: str | None = option("--scope", "NAME", "use only the variables in this scope of factorywager.toml")
 
 
 class InternalOptions(CommonOptions):
     """The options of commands that can work in the services of this program itself (`model.ref`)."""
 
-    internal: bool = flag("--internal", help="include the services that factorywager uses itself")
+    internal: bool = flag("--internal", help="include FactoryWager's internal services")

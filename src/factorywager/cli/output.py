@@ -227,7 +227,7 @@ class Output:
         self._progress_width = width(line)
 
     def error(self, error: FactoryWagerError) -> None:
-        self.failure(str(error), error.hint)
+        self.failure(describe_error(error), error.hint)
 
     def failure(self, text: str, hint: str | None) -> None:
         # an error about many things has one of them on a line, indented; any other line break is escaped
@@ -235,6 +235,20 @@ class Output:
         say("\n".join([_labelled("error:", RED, first), *(fitted(f"  {each}", 4) for each in rest)]))
         if hint is not None:
             say(_labelled("hint:", CYAN, shown(name_program(in_options(hint)))))
+
+
+def describe_error(error: FactoryWagerError) -> str:
+    """An error's text for people: the secret and the problem first, then the store and the platform's code."""
+    subject = "/".join(filter(None, (error.service, error.name))) if error.service else None
+    first, newline, rest = ": ".join(filter(None, (subject, error.message))).partition("\n  ")
+    details = []
+    if error.store and not any(each in first for each in (f"the {error.store} ", f" {error.store} store")):
+        details.append(f"store: {error.store}")
+    if error.native is not None:
+        details.append(f"code: {error.native}")
+    if details:
+        first = f"{first.removesuffix(':')} ({', '.join(details)}){':' if first.endswith(':') else ''}"
+    return first + newline + rest
 
 
 def _labelled(label: str, colour: str, text: str) -> str:

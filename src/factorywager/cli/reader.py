@@ -12,80 +12,12 @@ import sys
 from collections.abc import Iterator, Sequence
 from itertools import islice
 from operator import length_hint
-from types import MappingProxyType
 from typing import Any, Final, NoReturn, TypeVar
 
 from ..errors import ArgumentValueError
 from ..model.named_tuple import NamedTuple
 from .options import CommonOptions, Declared, Field
-from .registry import FAMILIES, NAMES
-
-# Names of these commands in pass, gopass, chamber, fnox, dotenvx and the shell.  Some resemble the name of a command
-# that does the opposite: `unset` and `set`.
-_ELSEWHERE: Final = MappingProxyType(
-    {
-        "cp": "copy",
-        "decrypt": "get",
-        "del": "delete",
-        "env": "export",
-        "exec": "run",
-        "generate": "set",
-        "insert": "set",
-        "lock": "vault lock",
-        "log": "audit show",
-        "ls": "list",
-        "move": "rename",
-        "mv": "rename",
-        "printenv": "get",
-        "put": "set",
-        "read": "get",
-        "remove": "delete",
-        "rm": "delete",
-        "search": "find",
-        "show": "get",
-        "store": "set",
-        "totp": "otp",
-        "unlock": "vault unlock",
-        "unset": "delete",
-        "write": "set",
-        "x": "run",
-    }
-)
-
-
-# Commands that change no entry, no vault and no other program's files: only these are guessed from a mistyped name.
-_HARMLESS: Final = (
-    "get-token",
-    "get-db",
-    "list",
-    "get",
-    "find",
-    "otp",
-    "history",
-    "diff",
-    "status",
-    "check",
-    "explain",
-    "export",
-    "schema",
-    "lease list",
-    "vault status",
-    "team key",
-    "team list",
-    "sync plan",
-    "sync status",
-    "scan",
-    "prove",
-    "audit show",
-    "audit verify",
-    "audit review",
-    "audit report",
-    "audit export",
-    "doctor",
-    "bench",
-    "completion",
-    "version",
-)
+from .registry import FAMILIES
 
 
 class CommandLine(NamedTuple):
@@ -123,26 +55,6 @@ def split(argv: Sequence[str]) -> CommandLine:
     return CommandLine(" ".join(words), rest, at)
 
 
-def unknown_command(name: str, *, explained: bool = False) -> ArgumentValueError:
-    """The error for a name that the registry does not have.
-
-    Args:
-        explained: only the command's help was asked for, so its name may be guessed whatever it does.
-    """
-    if name in FAMILIES:
-        return ArgumentValueError(f"{name} needs a subcommand", hint=f"`fw {name} --help` lists them")
-    from difflib import get_close_matches
-
-    family, _, last = name.rpartition(" ")
-    begin = f"{family} " if family else ""
-    known = (*(NAMES if explained else _HARMLESS), *FAMILIES)
-    words = [each.removeprefix(begin) for each in known if each.startswith(begin)]
-    near = [_ELSEWHERE[name]] if name in _ELSEWHERE else [begin + each for each in get_close_matches(last, words, n=1)]
-    meant = f"; did you mean `{'help ' if explained else ''}{near[0]}`?" if near else ""
-    lists = f"`fw help {family or '--all'}` lists the commands"
-    return ArgumentValueError(f"there is no such command{meant}", hint=lists)
-
-
 O = TypeVar("O", bound=Declared)  # noqa: E741 - options
 
 HELP: Final = ("--help", "-h")
@@ -156,7 +68,7 @@ def read(kind: type[O], words: Sequence[str], program: str, before: int = 0) -> 
     """The options that ``words`` give.
 
     Args:
-        program: ``factorywager get``, for the hint of errors.
+        program: ``fw get``, for the hint of errors.
         before: how many of the words stand before the command's name.
 
     Raises:
@@ -167,7 +79,7 @@ def read(kind: type[O], words: Sequence[str], program: str, before: int = 0) -> 
     return _Reader(kind, program, before).read(kind, words)
 
 
-_NAMES: Final = "; -- before a name that begins with - makes it an argument"
+_NAMES: Final = "; if an argument starts with -, put -- before it"
 
 _SECRETS: Final = frozenset({"value", "token", "password"})  # arguments that a word with a dash may have been meant for
 _LONGEST_NAME: Final = 24  # of an option that is repeated
@@ -221,7 +133,7 @@ class _Reader:
             self._refuse(word, len(self._words) - length_hint(line))
         if field.metavar is None:
             if has_value:
-                self._fail(f"{name} takes no value")
+                self._fail(f"{name} does not take a value")
             self._values[field.name] = True
             return
         if field.implied is not None and not has_value:
@@ -230,18 +142,18 @@ class _Reader:
                 value, has_value = field.implied, "="
         text: str | None = value if has_value else next(line, None)
         if text is None:
-            self._fail(f"{name} needs a value: {field.metavar}")
+            self._fail(f"{name} requires a value: {field.metavar}")
         self._take(field, text)
 
     def _take_former(self, name: str, word: str, line: Iterator[str]) -> None:
         now = self._former[name]
         if now in self._by_flag:
-            self._outdated += (f"{name} has a new name: use {now}",)
+            self._outdated += (f"{name} is deprecated; use {now}",)
             self._option(now + word.removeprefix(name), line)
         elif word != name:
-            self._fail(f"{name} takes no value")
+            self._fail(f"{name} does not take a value")
         else:
-            self._outdated += (f"{name} can be left out: {now}",)
+            self._outdated += (f"{name} is no longer needed: {now}",)
 
     def _place(self, arguments: list[str]) -> None:
         """Give the arguments to the fields that take them, in order."""
@@ -254,10 +166,12 @@ class _Reader:
             if field.required and not given:
                 missing.append(str(field.metavar))
         if missing:
-            self._fail(f"{' and '.join(missing)} {'is' if len(missing) == 1 else 'are'} missing", self._advise_quotes())
+            self._fail(
+                f"missing argument{'' if len(missing) == 1 else 's'}: {', '.join(missing)}", self._advise_quotes()
+            )
         if list(left):
             takes = f"at most {_count(len(self._places))}" if self._places else "no arguments"
-            self._fail(f"this command takes {takes}, not {len(arguments)}")
+            self._fail(f"expected {takes}, but got {len(arguments)}")
 
     def _take(self, field: Field, text: str) -> None:
         if sys.platform == "win32":
@@ -270,7 +184,11 @@ class _Reader:
 
     def _take_value(self, field: Field, text: str) -> None:
         if field.choices and text not in field.choices:
-            self._fail(f"{field.label}: expected one of {', '.join(field.choices)}")
+            from ..model.suggestions import suggest_name
+
+            near = suggest_name(text, field.choices)
+            meant = "" if near is None else f"; did you mean {near}?"
+            self._fail(f"{field.label}: expected one of {', '.join(field.choices)}{meant}")
         value: Any = text
         if field.read is not None:
             try:
@@ -286,29 +204,29 @@ class _Reader:
         labels = {field.name: field.label for field in (*self._by_flag.values(), *self._places)}
         for other in others:
             if self._values.pop(other, None) is not None:
-                self._outdated += (f"{labels[other]} has no effect beside {labels[name]}",)
+                self._outdated += (f"{labels[other]} has no effect with {labels[name]}",)
 
     def _check_exclusive(self, names: Sequence[str]) -> None:
         fields = dict.fromkeys([*self._by_flag.values(), *self._places])
         given = [field.label for field in fields if field.name in names and self._values.get(field.name)]
         if len(given) > 1:
-            self._fail(f"{given[0]} and {given[1]} exclude each other")
+            self._fail(f"{given[0]} cannot be used with {given[1]}")
 
     def _refuse(self, word: str, number: int) -> NoReturn:
         """Fail because of an option that does not exist: the ``number``th of the words."""
-        from difflib import get_close_matches
+        from ..model.suggestions import suggest_name
 
         name = word.partition("=")[0].lstrip("-")
         flags = [flag.lstrip("-") for flag in self._by_flag if len(flag) > 2]
-        near = [flag for flag in flags if len(name) > 2 and flag.startswith(name)]
-        if near := near or get_close_matches(name, flags, n=1, cutoff=_NEAR):
-            self._fail(f"there is no such option; did you mean --{near[0]}?")
+        longer = (flag for flag in flags if len(name) > 2 and flag.startswith(name))
+        if near := next(longer, None) or suggest_name(name, flags, cutoff=_NEAR):
+            self._fail(f"unknown option; did you mean --{near}?")
         if self._is_harmless(word):
-            self._fail(f"there is no such option: {word}", self._advise_quotes())
-        place = f"word {number}"
+            self._fail(f"unknown option: {word}", self._advise_quotes())
+        place = f"argument {number}"
         if number > self._before:
-            place = f"word {number - self._before} after `{self._program.partition(' ')[2] or self._program}`"
-        self._fail(f"there is no such option: {place}", _NAMES if self._places else "")
+            place = f"argument {number - self._before} after `{self._program.partition(' ')[2] or self._program}`"
+        self._fail(f"unknown option in {place} (not shown, in case it is a secret)", _NAMES if self._places else "")
 
     def _is_harmless(self, word: str) -> bool:
         """Whether the word cannot be a secret: a letter, or lower-case words where the command takes no secret."""
@@ -327,7 +245,7 @@ class _Reader:
         return "; in PowerShell, quote @NAME: `run '@dev'`" if takes_command and may_be_powershell() else ""
 
     def _fail(self, message: str, advice: str = "") -> NoReturn:
-        raise ArgumentValueError(message, hint=f"`{self._program} --help` shows what it takes{advice}")
+        raise ArgumentValueError(message, hint=f"run `{self._program} --help` for usage{advice}")
 
 
 def _count(number: int) -> str:

@@ -32,7 +32,7 @@ class Schema:
         self.words = words
 
 
-DryRun = Annotated[bool, Schema(description="nothing was changed")]
+DryRun = Annotated[bool, Schema(description="true if this was a dry run and nothing was changed")]
 Moment = Annotated[str, Schema(format="date-time")]
 
 _SCALARS: Final = {str: "string", int: "integer", float: "number", bool: "boolean", NoneType: "null"}

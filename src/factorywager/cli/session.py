@@ -242,13 +242,16 @@ class Session:
         """
         if isinstance(self.options, ConfirmedOptions) and self.options.yes:
             return
-        key = "It may be all that opens a sealed vault. " if ref.service == VAULT else ""
+        key = "This may be the only key to an encrypted vault. " if ref.service == VAULT else ""
         if self.at_terminal:
             if not self.dry_run and not self.prompts.confirm(f"{key}{question}"):
                 raise self.operations.error(CanceledError, "nothing was changed", ref)
         elif key:
             raise self.operations.error(
-                ArgumentValueError, "this entry may be all that opens a sealed vault", ref, hint="--yes changes it"
+                ArgumentValueError,
+                "this secret may be the only key to an encrypted vault",
+                ref,
+                hint="add --yes to change it anyway",
             )
 
     def may_confirm(self, ref: Ref) -> bool:
@@ -259,8 +262,10 @@ class Session:
         """Ask once, as `confirm` does, if any of these entries has a different value now."""
         other = [ref for ref, value in values.items() if self.may_confirm(ref) and self._has_another(ref, value)]
         if other:
-            have = "has another value" if len(other) == 1 else "have other values"
-            names = shown(", ".join(map(str, other)))
+            have = "already has a different value" if len(other) == 1 else "already have different values"
+            from ..entries.labels import label_secret
+
+            names = shown(", ".join(label_secret(self, ref) for ref in other))
             self.confirm(other[0], f"{names} {have} in the {self.store} store. Replace?")
 
     def _has_another(self, ref: Ref, value: Secret) -> bool:
@@ -285,9 +290,9 @@ class Session:
         if isinstance(self.options, InternalOptions) and not self.options.internal and is_reserved(ref.service):
             raise self.operations.error(
                 ArgumentValueError,
-                "this service belongs to factorywager itself",
+                "this service is reserved for FactoryWager's internal use",
                 ref.service,
-                hint="choose another service; --internal changes this one all the same",
+                hint="choose another service, or add --internal to change it anyway",
             )
         return ref
 
@@ -329,8 +334,8 @@ class Session:
         reference = parse(name)
         if reference not in (Reference(reference.ref), Reference(reference.ref, self.store)):
             raise ArgumentValueError(
-                "expected a reference to a whole entry of this store",
-                hint="name another store with --store, and leave out what stands behind the name",
+                "expected a plain reference to a secret in this store: fw://SERVICE/NAME",
+                hint="use --store to select another store, and remove any ?version= or ?field= from the reference",
             )
         return reference.ref
 

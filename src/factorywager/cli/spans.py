@@ -20,7 +20,7 @@ def span(text: str) -> int:
     """
     seconds = seconds_of(text)
     if not seconds:
-        raise ArgumentValueError("expected a span such as 90s, 15m, 8h, 2d or 6w")
+        raise ArgumentValueError("expected a duration such as 90s, 15m, 8h, 2d or 6w")
     return seconds
 
 
@@ -36,7 +36,7 @@ def after_now(text: str) -> datetime:
 
     moment = _moment(text, 1)
     if moment <= datetime.now(UTC):
-        raise ArgumentValueError("expected a moment in the future")
+        raise ArgumentValueError("expected a time in the future")
     return moment
 
 
@@ -50,7 +50,7 @@ def before_now(text: str) -> float:
 
     moment = _moment(text, -1)
     if moment > datetime.now(UTC):
-        raise ArgumentValueError("expected a moment in the past")
+        raise ArgumentValueError("expected a time in the past")
     return moment.timestamp()
 
 
@@ -98,4 +98,4 @@ def _moment(text: str, sign: int) -> datetime:
             return datetime.now(UTC) + sign * timedelta(seconds=seconds)
         return datetime.fromisoformat(text).astimezone(UTC)
     except (ValueError, OverflowError):
-        raise ArgumentValueError("expected a date such as 2027-01-31, or a span such as 12h, 90d or 6w") from None
+        raise ArgumentValueError("expected a date such as 2027-01-31, or a duration such as 12h, 90d or 6w") from None

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from .session import Session
 
 _NATIVE: Final = ("task-scheduler", "launchd", "systemd", "cron")  # the first that a system has is its own
-_NO_SCHEDULER: Final = "start systemd, or install cron; `--install-timer cron` prints a crontab line"
+_NO_SCHEDULER: Final = "start systemd or install cron, or use `--install-timer cron` to print a crontab line"
 
 
 def choose_scheduler(kind: str) -> str:
@@ -32,13 +32,13 @@ def choose_scheduler(kind: str) -> str:
     if kind == AUTO:
         if native is None:
             raise UnavailableError(
-                "found no scheduler: systemd is not running, and cron is not installed", hint=_NO_SCHEDULER
+                "no scheduler found: systemd is not running and cron is not installed", hint=_NO_SCHEDULER
             )
         return native
     # Where systemd is installed but not running, this may be an image that is being built.
     if kind == "systemd" and native != kind and not (sys.platform == "linux" and is_installed("systemctl")):
         hint = f"run `--install-timer` without a value to use {native}" if native else _NO_SCHEDULER
-        raise UnavailableError("this system does not have systemd", hint=hint)
+        raise UnavailableError("systemd is not available on this system", hint=hint)
     return kind
 
 
@@ -55,23 +55,23 @@ def install(
     text = None
     if kind == "systemd":
         path = timer.install_units(dry_run=options.dry_run)
-        step = f"`systemctl --user enable --now {timer.name}.timer` starts it"
+        step = f"run `systemctl --user enable --now {timer.name}.timer` to start the timer"
     elif kind == "launchd" and requested == AUTO:  # scripts that specify launchd save the output themselves
         path = timer.install_agent(dry_run=options.dry_run)
-        step = f"{_load_agent(shlex.quote(str(path)))} starts it, and so does your next login"
+        step = f"the timer starts at your next login; to start it now, run {_load_agent(shlex.quote(str(path)))}"
     elif kind == "task-scheduler" and is_here:
         path = timer.install_task(dry_run=options.dry_run)
         text = f'schtasks /create /tn {timer.name} /xml "{path}" /f'
-        step = "the `schtasks` command above starts it"
+        step = "run the `schtasks` command above to start the timer"
     else:
         definition = timer.text_for(kind)
         if not is_here:
-            session.output.warning(f"this system does not have {kind}, so this timer cannot run here")
+            session.output.warning(f"{kind} is not available on this system, so the timer cannot run here")
         note = f"nothing was installed; {_explain_activation(kind, timer.name)}" if is_here else "nothing was installed"
         return Result(lambda: document(definition), text=definition, note=note)
     note = f"{options.done('wrote', 'write')} {path} without activating it"
     if not is_here:
-        note += ", and the timer cannot run here while systemd is not running"
+        note += "; the timer cannot run until systemd is running"
     note += "" if options.dry_run else f"; {step}"
     return Result(lambda: document(text or str(path)), text=text, note=note)
 
@@ -93,6 +93,6 @@ def warn_of_passphrase(session: Session) -> None:
         return
     if session.run(vault_admin.vault(session).status()).mode == "passphrase":
         session.output.warning(
-            "the vault has a passphrase, which a timer cannot type: set FACTORYWAGER_VAULT_PASSPHRASE_FILE, then "
-            "install it again"
+            "a timer cannot enter the vault's passphrase; set FACTORYWAGER_VAULT_PASSPHRASE_FILE and install the "
+            "timer again"
         )

@@ -64,7 +64,7 @@ class Editor:
         try:
             self._words = (_split_on_windows(line) or ["notepad"]) if os.name == "nt" else (shlex.split(line) or ["vi"])
         except ValueError:
-            raise ArgumentValueError("EDITOR has a quote that does not end") from None
+            raise ArgumentValueError("EDITOR contains an unclosed quote") from None
         self._environment = environment
         self._name = re.sub(r"[^\w.]+", "-", name)[-100:].lstrip("-.") or "value"
         if sys.platform == "win32":
@@ -90,16 +90,16 @@ class Editor:
         try:
             status = _run_editor([*self._words, *self._options(folder), path], self._environment, folder)
         except NotStartedError as error:
-            raise PlatformError(str(error), hint="name your editor in VISUAL or EDITOR") from None
+            raise PlatformError(str(error), hint="set VISUAL or EDITOR to your editor's command") from None
         if status:
-            raise PlatformError(f"{self._words[0]} ended with an error: nothing was changed")
+            raise PlatformError(f"{self._words[0]} exited with an error; nothing was changed")
         try:
             text = read_found(path, _LONGEST + _MOST_AROUND + 1)
         except OSError:
-            raise PlatformError(f"{self._words[0]} has not left the file where it was: nothing was changed") from None
+            raise PlatformError(f"{self._words[0]} moved or deleted the temporary file; nothing was changed") from None
         is_cut, text = len(text) > _LONGEST + _MOST_AROUND, _extract_value(text, value)
         if is_cut or len(text) > _LONGEST:
-            raise TooLongError(f"the text has more than {_LONGEST:,} bytes: nothing was changed")
+            raise TooLongError(f"the text is longer than {_LONGEST:,} bytes; nothing was changed")
         return text
 
     def _options(self, folder: str) -> Sequence[str]:

@@ -97,7 +97,7 @@ def fitted(there: Original, operations: Operations) -> Flow[tuple[Original, list
     store, lost = (yield from operations.serving(operations.terms())), []
     gone = len(there.former) - (VERSIONS_KEPT - 1 if _takes_history(store) else 0)
     if gone > 0:
-        lost.append(f"{gone} former value{'' if gone == 1 else 's'}")
+        lost.append(f"{gone} previous version{'' if gone == 1 else 's'}")
         there = there._replace(former=there.former[gone:])
     if there.expires is not None and not (is_native(store.name) or getattr(store, "keeps_expiry", False)):
         lost.append("the expiry date")
@@ -127,7 +127,7 @@ def bring(there: Original, place: EntryLocation) -> Flow[None]:
 
     yield from operations.administer(Verb.SET, inherit, *ref)
     if there.former and not (yield from _has(place, there.former)):
-        raise operations.error(PlatformError, "the store did not keep the former values: nothing was deleted", ref)
+        raise operations.error(PlatformError, "the store did not save the previous versions; nothing was deleted", ref)
 
 
 def bring_leak(place: EntryLocation, copy: EntryLocation) -> Flow[None]:
@@ -146,7 +146,9 @@ def remove(place: EntryLocation, there: Original, copy: EntryLocation) -> Flow[N
     operations, ref = place
     now = yield from operations.require(ref)
     if now != there.value:
-        raise operations.error(ConflictError, f"its value has just changed: it stays, and so does {copy}", ref)
+        raise operations.error(
+            ConflictError, f"the value changed during the move, so both this secret and {copy} were kept", ref
+        )
     now.wipe()
     yield from operations.delete(ref)
     yield from leaks.move(operations, ref, copy.operations, copy.ref)

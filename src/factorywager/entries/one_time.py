@@ -57,20 +57,20 @@ class OneTimeCodes(NamedTuple):
         except ValueError:  # it may repeat a part of the value, so it must not be the next one's context
             parts = urlsplit("")
         if not parts.netloc:
-            raise CorruptError("this otpauth:// URL cannot be read", hint="store the URL that the QR code holds")
+            raise CorruptError("invalid otpauth:// URL", hint="store the URL from the QR code")
         if parts.netloc.lower() != "totp":
             raise CorruptError(
-                "these codes do not follow the clock but count the logins (HOTP), which is not supported",
-                hint="use an authenticator app for them, or ask the service for codes by time (TOTP)",
+                "counter-based codes (HOTP) are not supported",
+                hint="use an authenticator app, or switch the account to time-based codes (TOTP)",
             )
         said = {key.lower(): texts[0] for key, texts in parse_qs(parts.query).items()}
         name = said.get("algorithm", "SHA1").upper().replace("-", "")
         digits, period = said.get("digits", "6"), said.get("period", "30")
         steam = said.get("encoder") == "steam"
         if name not in _HASHES or not (digits in _DIGITS or steam):
-            raise CorruptError("this otpauth:// URL asks for codes that RFC 6238 does not have")
+            raise CorruptError("the otpauth:// URL has an algorithm or number of digits that RFC 6238 does not define")
         if not (period.isdecimal() and len(period) <= _LONGEST_PERIOD and int(period)):
-            raise CorruptError("the period of this otpauth:// URL is not a number of seconds")
+            raise CorruptError("invalid period in the otpauth:// URL: expected a number of seconds")
         return cls(_decoded(said.get("secret", "")), 0 if steam else int(digits), int(period), _HASHES[name], steam)
 
     def at(self, seconds: float) -> str:
@@ -97,7 +97,7 @@ def _decoded(text: str) -> bytes:
         secret = b""
     if not secret or len({len(group) for group in groups[:-1]}) > 1:  # several words, such as a passphrase
         raise CorruptError(
-            "this is neither an otpauth:// URL nor a secret in base32",
-            hint="store what the service shows beside its QR code",
+            "the value is not an otpauth:// URL or a base32 setup key",
+            hint="store the setup key shown next to the site's QR code",
         )
     return secret

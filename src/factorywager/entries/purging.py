@@ -28,12 +28,12 @@ ROOMS: Final[tuple[Room[Any], ...]] = (MIGRATIONS, ROTATIONS, SYNCS, INTEGRATION
 _SHORTEST: Final = 6  # bytes; a shorter value stands in many files that have nothing to do with it
 
 UNREACHED: Final = (
-    "the system that issued the value accepts it until it is revoked there",
-    "programs that have read it still have it",
-    "other stores that it was kept in step with, or copied to, have it",
-    "backups of this machine have it as it was kept then",
-    "copies in plain text, which `scan` finds only as long as the value is in the store",
-    "the audit log has the entry's name, and no value",
+    "the issuer still accepts the value until you revoke it",
+    "processes that have already read the value still have it",
+    "stores that you synced or copied the secret to still have it",
+    "existing backups of this machine still contain it",
+    "plaintext copies remain, and `fw scan` can no longer find them",
+    "the audit log keeps the secret's name, but never its value",
 )
 """The places from which this program cannot remove a value."""
 
@@ -103,7 +103,9 @@ def purge(operations: Operations, ref: Ref, *, rehearsing: bool = False) -> Flow
             # last: as long as the entry is there, the next call finds what has kept its values
             yield from operations.delete(ref, for_good=True)
             if (yield from _has_one(operations, ref, values)):  # a deletion only warns of what its history has kept
-                raise operations.error(PlatformError, "former values of it are still there", ref, hint="try again")
+                raise operations.error(
+                    PlatformError, "some previous versions could not be removed", ref, hint="try again"
+                )
             yield from _renew_history(operations)
     finally:
         for value in values:
@@ -139,9 +141,9 @@ def _demand_finished(operations: Operations, room: Room[Any], journal: Journal[A
     if journal.unfinished:
         raise operations.error(
             ConflictError,
-            f"a {room.one} that has kept a value of this entry is not finished",
+            f"an unfinished {room.one} still holds a value of this secret",
             ref,
-            hint="resume it, or undo it",
+            hint=f"resume or undo the {room.one} first",
         )
 
 
@@ -211,7 +213,9 @@ def _stands_in(value: Secret, held: bytes) -> bool:
 
 def _renew_history(operations: Operations) -> Flow[None]:
     """A new key for the former values of other entries, if there are any."""
-    sealed = SealedVault(records_home(ROOM, operations.name), KeyStore(operations), "former values", "they are lost")
+    sealed = SealedVault(
+        records_home(ROOM, operations.name), KeyStore(operations), "previous versions", "they are lost"
+    )
     try:
         yield from sealed.renew(operations.terms())
     finally:

@@ -26,7 +26,7 @@ async def run(flow: Flow[T]) -> T:
     except RuntimeError:
         flow.close()
         raise UnavailableError(
-            "asyncio is not running here",
+            "no asyncio event loop is running",
             hint="use factorywager.blocking on a worker thread: trio.to_thread.run_sync(secrets.get, SERVICE, NAME)",
         ) from None
     try:

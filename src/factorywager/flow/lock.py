@@ -136,8 +136,9 @@ class OneAtATime(RLock):
 def waits_for_itself(what: str) -> ConflictError:
     """The error for a call that could only wait for the call that it interrupted."""
     return ConflictError(
-        f"this thread is using {what} already",
-        hint="a signal handler interrupted a call: let it set a flag, and use the store when the call has returned",
+        f"this thread is already using {what}",
+        hint="if a signal handler made this call, set a flag in the handler and use the store after the interrupted "
+        "call returns",
     )
 
 
@@ -206,7 +207,7 @@ class _Entry(Request[None]):
         self._owner._inside.once().acquire()
         try:
             if not self._owner._lock.acquire(timeout=-1 if remaining is None else remaining):
-                raise self._deadline.error(f"{self._owner.what} was not free", unsent=True)
+                raise self._deadline.error(f"{self._owner.what} did not become available", unsent=True)
         except BaseException:
             self._owner._inside.leave()
             raise
@@ -233,5 +234,5 @@ class _Entry(Request[None]):
                 if future.done() and not future.cancelled():  # it was this task's turn, which another one may use
                     _wake_first(waiting)
                 if isinstance(error, TimeoutError):
-                    raise self._deadline.error(f"{lock.what} was not free", unsent=True) from None
+                    raise self._deadline.error(f"{lock.what} did not become available", unsent=True) from None
                 raise

@@ -47,7 +47,7 @@ class Deadline:
         """
         error = DeadlineError(
             f"{what} within {self.seconds:g} s",
-            hint=hint or "raise the limit (timeout=), or run `fw doctor`",
+            hint=hint or "increase the timeout (timeout=), or run `fw doctor`",
         )
         error.unsent = unsent
         return error
@@ -87,7 +87,7 @@ class Work(Request[T]):
 
     __slots__ = ("_deadline", "_function", "_what")
 
-    def __init__(self, function: Callable[[], T], deadline: Deadline, what: str = "the store did not answer") -> None:
+    def __init__(self, function: Callable[[], T], deadline: Deadline, what: str = "the store did not respond") -> None:
         self._function = function
         self._deadline = deadline
         self._what = what

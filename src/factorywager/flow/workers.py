@@ -62,7 +62,7 @@ def _reset() -> None:
 forks.call_in_child(_reset)
 
 
-async def in_worker(function: Callable[[], T], deadline: Deadline, what: str = "the store did not answer") -> T:
+async def in_worker(function: Callable[[], T], deadline: Deadline, what: str = "the store did not respond") -> T:
     """Run a function on a worker thread.
 
     The thread cannot be stopped: after the deadline it finishes its call, and its result, or its error, is dropped.

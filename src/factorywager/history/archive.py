@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-FORMAT: Final = StoredFormat("former values and expiry dates", 1)  # of how the entries of the vault are used
+FORMAT: Final = StoredFormat("previous versions and expiry dates", 1)  # of how the entries of the vault are used
 NUMBER: Final = Ref(HISTORY, "format")  # no expiry date has such a name: see `_key`
 
 DATES: Final = "dates"  # see `history.dates_file`
@@ -80,7 +80,7 @@ class Archive:
 
     def __init__(self, directory: str, store: Store) -> None:
         self.directory = directory
-        self._sealed = SealedVault(directory, store, "former values", "they are lost")
+        self._sealed = SealedVault(directory, store, "previous versions", "they are lost")
 
     def past(self, ref: Ref, terms: Terms) -> Flow[Past]:
         """The former values of an entry."""

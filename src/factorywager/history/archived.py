@@ -222,8 +222,8 @@ class Archived:
             if other:
                 yield from self._archive.keep(service, other, terms)
         except (StoreError, ImportError, OSError) as error:
-            what = Ref(service, next(iter(other))) if len(other) == 1 else f"{len(other)} entries of {service}"
-            warn(f"the previous value of {what} was not kept: {understood(error)}", HistoryWarning)
+            what = Ref(service, next(iter(other))) if len(other) == 1 else f"{len(other)} secrets in {service}"
+            warn(f"could not save the previous version of {what}: {understood(error)}", HistoryWarning)
         finally:
             for value in former.values():
                 value.wipe()
@@ -249,8 +249,8 @@ class Archived:
         try:
             yield from self._archive.forget(service, names, terms)
         except (StoreError, ImportError, OSError) as error:
-            what = Ref(service, names[0]) if len(names) == 1 else f"{len(names)} entries of {service}"
-            warn(f"the former values of {what} were not removed: {understood(error)}", HistoryWarning)
+            what = Ref(service, names[0]) if len(names) == 1 else f"{len(names)} secrets in {service}"
+            warn(f"could not remove the previous versions of {what}: {understood(error)}", HistoryWarning)
 
     def _redate(self, service: str, names: Sequence[str], expires: datetime | None, terms: Terms) -> Flow[None]:
         """Update the dates of entries that were just written."""
@@ -267,7 +267,7 @@ class Archived:
         try:
             return (yield from self._archive.read_backdates(terms))
         except (StoreError, ImportError, OSError) as error:
-            warn(f"the original dates of restored secrets cannot be read: {understood(error)}", HistoryWarning)
+            warn(f"cannot read the original dates of restored secrets: {understood(error)}", HistoryWarning)
             return {}
 
     def _expire(self, service: str, names: Sequence[str], expires: datetime | None, terms: Terms) -> Flow[None]:
@@ -282,10 +282,11 @@ class Archived:
             reason = understood(error)
             if expires is not None:
                 raise PlatformError(
-                    f"the value is stored, but its expiry date is not: {reason}", hint=getattr(reason, "hint", None)
+                    f"the value was stored, but its expiry date could not be saved: {reason}",
+                    hint=getattr(reason, "hint", None),
                 ) from None
-            what = Ref(service, names[0]) if len(names) == 1 else f"{len(names)} entries of {service}"
-            warn(f"the former expiry date of {what} was not removed: {reason}", HistoryWarning)
+            what = Ref(service, names[0]) if len(names) == 1 else f"{len(names)} secrets in {service}"
+            warn(f"could not remove the old expiry date of {what}: {reason}", HistoryWarning)
 
     def _date(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
         """Give values that were read the dates on which they expired."""
@@ -304,7 +305,7 @@ class Archived:
         try:
             return (yield from self._archive.dates(terms))
         except (StoreError, ImportError, OSError) as error:
-            warn(f"the expiry dates of the {self.name} store cannot be read: {understood(error)}", HistoryWarning)
+            warn(f"cannot read the expiry dates for the {self.name} store: {understood(error)}", HistoryWarning)
             return {}
 
     def _is_kept(self) -> bool:

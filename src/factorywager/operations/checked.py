@@ -23,7 +23,10 @@ def create(operations: Operations, ref: Ref, value: Secret) -> Flow[None]:
     stored = yield from operations.get_or_create(ref, lambda: Secret(value.bytes))
     if not _is_same(stored, value):
         raise operations.error(
-            ConflictError, "another program has just stored a different value", ref, hint="look at it, then try again"
+            ConflictError,
+            "another process just stored a different value",
+            ref,
+            hint="check the current value, then try again",
         )
 
 
@@ -41,7 +44,9 @@ def made(operations: Operations, ref: Ref, make: Callable[[], Secret]) -> Flow[S
     again = yield from operations.require(ref)
     if not _is_same(again, stored):
         stored.wipe()
-        raise operations.error(PlatformError, "the store did not return what was written", ref)
+        raise operations.error(
+            PlatformError, "verification failed: the store returned a different value from the one written", ref
+        )
     return stored
 
 
@@ -56,7 +61,9 @@ def overwrite(operations: Operations, ref: Ref, value: Secret, options: Options 
     yield from operations.set(ref, Secret(value.bytes), options)  # set wipes what it stores
     stored = yield from operations.require(ref)
     if not _is_same(stored, value):
-        raise operations.error(PlatformError, "the store did not return what was written", ref)
+        raise operations.error(
+            PlatformError, "verification failed: the store returned a different value from the one written", ref
+        )
 
 
 def _is_same(stored: Secret, value: Secret) -> bool:

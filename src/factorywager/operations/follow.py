@@ -45,7 +45,7 @@ def _read(operations: Operations, reference: Reference) -> Flow[Secret]:
     else:
         kept = yield from operations.get_version(ref, version)
         if kept is None:
-            raise operations.missing(ref, f", or not in version {version}")
+            raise operations.missing(ref, f", or it has no version {version}")
         value = kept
     return value if field is None else part(operations, ref, value, field)
 
@@ -90,18 +90,18 @@ def follow(operations: Operations, value: Secret, within: Collection[str] | None
         if reference in seen:
             raise operations.error(
                 ConflictError,
-                "the references lead in a circle",
+                "circular reference",
                 reference.ref,
-                hint="store the value itself in one of these entries: " + ", ".join(str(one.ref) for one in seen),
+                hint="store the actual value in one of these secrets: " + ", ".join(str(one.ref) for one in seen),
             )
         seen.append(reference)
         check_reachable(operations, reference.ref.service)
         if within is not None and reference.ref.service not in within:
             raise operations.error(
                 AccessDeniedError,
-                "a reference that is not in the store leads to another service",
+                "a reference from outside the store points to a service that is not allowed",
                 reference.ref,
-                hint="if you trust the variable, name the service in `HybridConfig(services=…)`",
+                hint="if you trust the variable, add the service to `HybridConfig(services=…)`",
             )
         within = None
         value = yield from read(operations, reference)
@@ -138,7 +138,10 @@ def check_reachable(operations: Operations, service: str) -> None:
     """
     if is_reserved(service):
         raise operations.error(
-            AccessDeniedError, "this service belongs to factorywager: no reference and no project reads it", service
+            AccessDeniedError,
+            "this service is reserved for FactoryWager's internal use and cannot be read through a reference or a "
+            "project",
+            service,
         )
 
 

@@ -47,13 +47,13 @@ def exists(store: Store, terms: Terms, ref: Ref) -> Flow[bool]:
 
 def list_entries(store: Store, terms: Terms, service: str | None) -> Flow[list[Info]]:
     if not isinstance(store, ability.Lists):
-        raise ArgumentValueError(f"the {store.name} store cannot list its entries")
+        raise ArgumentValueError(f"the {store.name} store does not support listing secrets")
     return (yield from store.list(service, terms))
 
 
 def watch(store: Store, terms: Terms, service: str | None) -> Flow[Watch]:
     if not isinstance(store, ability.Watches):
-        raise ArgumentValueError(f"the {store.name} store cannot report changes")
+        raise ArgumentValueError(f"the {store.name} store does not support watching for changes")
     return (yield from store.watch(service, terms))
 
 
@@ -90,7 +90,7 @@ def create_many(
     from ..best_practices import advise
 
     if not isinstance(store, ability.CreatesMany):
-        raise ArgumentValueError(f"the {store.name} store cannot create several entries as one change")
+        raise ArgumentValueError(f"the {store.name} store cannot create several secrets atomically")
     for name, value in values.items():
         check_value(store, value)
         advise(Ref(service, name), value, strict)
@@ -135,7 +135,7 @@ def _complete(error: StoreError, service: str, name: str, stored: tuple[str, ...
     """Name the entry that failed, and those that are stored nevertheless."""
     error.service, error.name, error.stored = service, name, stored
     if stored:
-        error.message += f"; stored were: {', '.join(stored)}"
+        error.message += f"; already stored: {', '.join(stored)}"
 
 
 # --- earlier values of an entry ---------------------------------------------------------------
@@ -156,7 +156,7 @@ def restore(store: Store, terms: Terms, ref: Ref, number: int) -> Flow[None]:
 def _with_versions(store: Store) -> ability.KeepsVersions:
     if not isinstance(store, ability.KeepsVersions):
         raise ArgumentValueError(
-            f"the {store.name} store cannot keep versions", hint="use the vault (FACTORYWAGER_STORE=vault)"
+            f"the {store.name} store does not keep previous versions", hint="use the vault (FACTORYWAGER_STORE=vault)"
         )
     return store
 
@@ -180,5 +180,5 @@ def delete_foreign(store: Store, terms: Terms, entry: Foreign) -> Flow[bool]:
 
 def _with_foreign(store: Store) -> ability.KnowsWriters:
     if not isinstance(store, ability.KnowsWriters):
-        raise ArgumentValueError(f"the {store.name} store has no entries of other programs")
+        raise ArgumentValueError(f"the {store.name} store does not contain entries from other applications")
     return store

@@ -83,7 +83,7 @@ def _made(
     finally:
         value.wipe()
     raise PlatformError(
-        f"the entry was created {_TRIES} times, and vanished each time", hint="stop the program that deletes it"
+        f"the secret was created {_TRIES} times, but disappeared each time", hint="stop the process that is deleting it"
     )
 
 
@@ -98,7 +98,7 @@ class _Turn:
     """
 
     def __init__(self) -> None:
-        self.lock = Lock("the turn to make this value")
+        self.lock = Lock("the lock for creating this secret")
         self.thread: int | None = None
         self.task: Any = None
 
@@ -169,7 +169,7 @@ def _locked(terms: Terms) -> Flow[FileLock | None]:
         yield from lock.acquire(
             f"{directory}{os.sep}creating",
             terms.deadline,
-            busy="another process that creates an entry did not end",
-            hint="a prompt of the keyring may wait for an answer",
+            busy="another process did not finish creating a secret",
+            hint="check whether a keyring prompt is waiting for input",
         )
     )

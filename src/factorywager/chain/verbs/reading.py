@@ -55,4 +55,4 @@ def warn_if_expired(ref: Ref, expires: datetime) -> None:
 
     if expires <= datetime.now(UTC):
         when = expires.isoformat(" ", "minutes").partition("+")[0]
-        warn(f"{ref} expired on {when} UTC: renew it with `fw set`", ExpiredWarning)
+        warn(f"{ref} expired on {when} UTC; store a new value with `fw set`", ExpiredWarning)

@@ -1,9 +1,9 @@
-"""Prints the script that lets a shell complete commands, options and entry names.
+"""Print a shell completion script for commands, options and secret names.
 
 eval "$(fw completion bash)"                                          in ~/.bashrc
 eval "$(fw completion zsh)"                                           in ~/.zshrc, after compinit
-factorywager completion fish | source                                           in ~/.config/fish/config.fish
-factorywager completion powershell | Out-String | Invoke-Expression             in $PROFILE
+fw completion fish | source                                           in ~/.config/fish/config.fish
+factorywager completion powershell | Out-String | Invoke-Expression   in $PROFILE
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Prints the version."""
+"""Print the version."""
 
 from __future__ import annotations
 

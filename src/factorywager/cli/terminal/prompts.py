@@ -46,8 +46,8 @@ class Prompts:
             finally:
                 first.wipe()
                 second.wipe()
-            self._tell("The two differ.\n")
-        raise CanceledError("the two answers differed three times")
+            self._tell("The values do not match. Try again.\n")
+        raise CanceledError("the values did not match after three attempts")
 
     def line(self, question: str, default: str | None = None) -> str:
         """A visible answer; Enter takes the default, and end-of-file takes nothing."""
@@ -70,7 +70,7 @@ class Prompts:
         with self._terminal(question) as terminal:
             answer = terminal.ask(f"{fitted(f'{shown(question)}:', 2)} ", Deadline(_PATIENCE), hidden=hidden)
             if answer is None or not (may_be_empty or len(answer.view)):
-                raise CanceledError("nothing was typed")
+                raise CanceledError("no value was entered")
             return answer
 
     def _tell(self, text: str) -> None:
@@ -82,8 +82,8 @@ class Prompts:
         terminal = _open() if self._allowed else None
         if terminal is None:
             raise InteractionNotAllowedError(
-                f"input is needed ({question.partition(' [')[0]}), but prompts are not allowed",
-                hint="pipe it in, or run this in a terminal without --no-input",
+                f"input is required ({question.partition(' [')[0]}), but prompting is not possible",
+                hint="pipe the value in, or run the command in a terminal without --no-input",
             )
         with closing(terminal):
             yield terminal

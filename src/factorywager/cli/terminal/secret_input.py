@@ -21,9 +21,8 @@ _STDIN = 0
 _NEWLINE: Final = ord("\n")
 
 _UNWISE = (
-    "a secret in the argument list stays in the shell's history and can be seen "
-    f"{'in Task Manager' if os.name == 'nt' else 'with `ps`'}: "
-    "pipe it in, or leave it out and type it at the prompt"
+    f"a secret passed as an argument is saved in your shell history and visible "
+    f"{'in Task Manager' if os.name == 'nt' else 'in `ps`'}; pipe it in, or omit it and type it at the prompt"
 )
 
 
@@ -58,7 +57,7 @@ def read_password(session: Session, file: str) -> Secret:
         piped = Secret.adopt(read_stdin(Deadline(session.options.timeout)))  # empty if it was read as the file
         if piped:
             return piped
-    return session.prompts.secret(f"The password of {file}")
+    return session.prompts.secret(f"Password for {file}")
 
 
 def read_stdin(deadline: Deadline, *, line: bool = False) -> LockedBuffer:
@@ -84,7 +83,7 @@ def read_stdin(deadline: Deadline, *, line: bool = False) -> LockedBuffer:
         if begin:
             buffer.view[:size] = buffer.view[begin:end]
         if size > LONGEST:
-            raise TooLongError(f"more than {LONGEST:,} bytes came in on standard input: nothing was stored")
+            raise TooLongError(f"standard input is longer than {LONGEST:,} bytes; nothing was stored")
         buffer.shrink(size)
         return buffer
     except BaseException:
@@ -99,5 +98,7 @@ def _read_some(into: memoryview, deadline: Deadline) -> int:
         except OSError as error:
             raise ArgumentValueError(f"cannot read standard input: {error.strerror}") from None
     if size is None:
-        raise deadline.error("standard input did not end", hint="close it, or raise the limit (--timeout)")
+        raise deadline.error(
+            "standard input was not closed", hint="close standard input, or increase the timeout (--timeout)"
+        )
     return size

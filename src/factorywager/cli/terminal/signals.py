@@ -155,4 +155,4 @@ class Silence:
             os.kill(os.getpid(), signal.SIGTTOU)
             if main:
                 signal.signal(signal.SIGTTOU, before)
-        raise CanceledError("the terminal belongs to another program: nothing was read")
+        raise CanceledError("cannot prompt, because another process is using the terminal")

@@ -26,7 +26,7 @@ _PEM_ENDS: Final = memoryview(b"-----END ")
 _DASHES: Final = memoryview(b"-----")
 _FIRST_SIZE: Final = 4096
 
-_PIPE: Final = f"pipe a value of several lines in: `{redirect_input('factorywager set NAME')}`"
+_PIPE: Final = f"to enter a multi-line value, pipe it in: `{redirect_input('fw set NAME')}`"
 
 
 class Typed:
@@ -88,9 +88,9 @@ class Typed:
             ArgumentValueError: where it ends is not known, or it begins a PEM block and does not end it.
         """
         if more:
-            raise ArgumentValueError("several lines arrived at once: nothing was read", hint=_PIPE)
+            raise ArgumentValueError("received several lines at once; the input was discarded", hint=_PIPE)
         if self._in_pem():
-            raise ArgumentValueError("the PEM block has no end: nothing was read", hint=_PIPE)
+            raise ArgumentValueError("the PEM block has no END line; the input was discarded", hint=_PIPE)
         if self.size and self._buffer.view[self.size - 1] == ord("\n"):
             self.size -= 1
         self._buffer.shrink(self.size)
@@ -146,7 +146,7 @@ class Typed:
 
     def _append(self, byte: int) -> None:
         if self.size == LONGEST:
-            raise TooLongError(f"more than {LONGEST:,} bytes were typed: nothing was read")
+            raise TooLongError(f"the input is longer than {LONGEST:,} bytes and was discarded")
         if self.size == len(self._buffer.view):
             self._buffer = self._buffer.doubled()
         self._buffer.view[self.size] = byte

@@ -69,9 +69,9 @@ class Terminal:
                 while not ended:
                     size = self._read(chunk, deadline)
                     if size is None:
-                        raise deadline.error("there was no answer")
+                        raise deadline.error("the prompt was not answered")
                     if not size:  # what has been typed may be half of it
-                        raise CanceledError("the terminal was closed: nothing was read")
+                        raise CanceledError("the terminal was closed before the input was complete")
                     if silence.resumed:  # asked anew
                         silence.resumed = False
                         typed.clear()
@@ -93,10 +93,11 @@ class Terminal:
         try:
             size = self._read(buffer, deadline)
             if size is None:
-                raise deadline.error("there was no answer")
+                raise deadline.error("the prompt was not answered")
             if size == _LONGEST_LINE:
                 raise TooLongError(
-                    f"a terminal cannot take a line of {_LONGEST_LINE - 1:,} bytes or more", hint="pipe the value in"
+                    f"a line typed at a terminal must be shorter than {_LONGEST_LINE - 1:,} bytes",
+                    hint="pipe the value in",
                 )
             if not size or buffer.view[size - 1] != ord("\n"):  # Ctrl-D, also after a half of an answer
                 buffer.wipe()

@@ -50,7 +50,9 @@ class Console:
             with enable_raw_input(self._input), Typed() as typed:
                 self.say(question)
                 # Only by looking again and again can a key be waited for with a limit, which Wine does not notice.
-                ended = Abandonable(lambda: self._read(typed, hidden), deadline, "there was no answer").perform()
+                ended = Abandonable(
+                    lambda: self._read(typed, hidden), deadline, "the prompt was not answered"
+                ).perform()
                 return typed.finished(more=self._drain() and hidden) if ended else None
         finally:
             self.say("\n")

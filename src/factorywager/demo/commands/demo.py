@@ -1,7 +1,7 @@
-"""Moves a made-up project's secrets out of its `.env` file, starts its program with them, and takes everything back.
+"""Take a short tour: import an example project's `.env` file, run its app, and undo the import.
 
-Each command is the real one, in a folder of its own.  None of your projects and entries is read or changed, and nothing
-is left at the end.
+The demo runs the real commands in a temporary directory and cleans up afterwards. It does not read or change your own
+projects or secrets.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ... import __version__
 from ...cli.options import RehearsedOptions
-from ...cli.output import BOLD, CYAN, painted
+from ...cli.output import BOLD, CYAN, name_program, painted
 from ...cli.results import Result
 from ...cli.session import Session
 from ...cli.terminal.interrupts import cleaning_up
@@ -24,10 +24,10 @@ if TYPE_CHECKING:
 _INDENT: Final = "  "
 
 _NEXT: Final = """
-Nothing is left of it. In your own project, two commands are enough:
-  factorywager import                moves the secrets of .env into your store
-  factorywager run -- npm start      starts your program with them
-Read on in docs/start/ of the clone, or with `fw --help`."""
+The example project has been deleted. To get started in your own project:
+  fw import              move the secrets out of .env
+  fw run -- npm start    run your app with its secrets
+For more, run `fw help` or read docs/start/ in the repository."""
 
 
 class Options(RehearsedOptions):
@@ -48,24 +48,24 @@ class Scene(NamedTuple):
 
 
 _SCENES: Final = (
-    Scene("A project has its secrets in a file, where every program can read them", "cat .env"),
-    Scene("One command moves them into the store", "factorywager import"),
-    Scene("The file keeps their names", "cat .env"),
-    Scene("The program gets them when it starts", "factorywager run -- python3 app.py", "load()"),
-    Scene("You can read one", "factorywager get api-token", 'await secrets.get(service, "api-token")'),
-    Scene("And you can take everything back", "factorywager import --undo"),
+    Scene("This project keeps its secrets in .env, where any process can read them", "cat .env"),
+    Scene("Move the secrets into the store", "fw import"),
+    Scene("The secret values are gone from .env", "cat .env"),
+    Scene("Run the app with its secrets as environment variables", "fw run -- python3 app.py", "load()"),
+    Scene("Read one secret, using its name from the reference above", "fw get api-token", 'await secrets.get(service, "api-token")'),
+    Scene("Changed your mind? Undo the import", "fw import --undo"),
 )
 
 
 def run(session: Session, options: Options) -> Result[Demonstrated]:
     sandbox = Sandbox(session)
     output = session.output
-    output.stream(painted(f"FactoryWager {__version__} on a made-up project, in the {sandbox.store} store", BOLD))
+    output.stream(painted(f"FactoryWager {__version__} demo with an example project (store: {sandbox.store})", BOLD))
     scenes: list[SceneShown] = []
 
     def play() -> None:
         for scene in _SCENES:
-            output.stream(f"\n{scene.title}:\n{_INDENT}$ {painted(scene.command, CYAN)}")
+            output.stream(f"\n{scene.title}:\n{_INDENT}$ {painted(name_program(scene.command), CYAN)}")
             said = [] if options.dry_run else sandbox.run(scene.command)
             for line in said:
                 output.stream("\n".join(_wrapped(line)))
@@ -86,8 +86,8 @@ def run(session: Session, options: Options) -> Result[Demonstrated]:
             "deleted": 0 if options.dry_run else len(ENTRIES),
             "dry_run": options.dry_run,
         },
-        text=None if options.dry_run else _NEXT,
-        note="nothing was run and nothing was stored" if options.dry_run else (),
+        text=None if options.dry_run else name_program(_NEXT),
+        note="dry run: no commands were run and nothing was stored" if options.dry_run else (),
     )
 
 

@@ -112,11 +112,11 @@ class Sandbox:
         if program == "cat":
             return (self._project / words[0]).read_text("utf-8").splitlines()
         words = [sys.executable if word == "python3" else word for word in words]
-        argv = [sys.executable, "-m", program, "--timeout", str(self._session.options.timeout), *words]
+        argv = [sys.executable, "-m", "factorywager", "--timeout", str(self._session.options.timeout), *words]
         status, lines = self._finish(Command(argv, self._environment(), str(self._project)))
         if status:
             said = {label: text for label, _, text in (each.partition(": ") for each in lines)}
-            why = said.get("error", f"it ended with status {status}")
+            why = said.get("error", f"exit status {status}")
             raise PlatformError(f"`{line}` failed: {why}", hint=said.get("hint", "run `fw doctor`"))
         return lines
 
@@ -164,15 +164,15 @@ class Sandbox:
         left = [] if self._has_vault else [*self._refs, *self._keys()]
         rmtree(self._folder, ignore_errors=True)
         if self._folder.exists():
-            self._session.output.warning(f"{self._folder} could not be removed")
+            self._session.output.warning(f"cannot remove {self._folder}")
         try:
             while left:
                 self._session.run(self._operations.delete(left[0]))
                 del left[0]
         except StoreError:
-            delete = f"factorywager delete --store {self._chosen} --internal --yes"
+            delete = f"fw delete --store {self._chosen} --internal --yes"
             for ref in left:
-                self._session.output.warning(f"{ref} may be left over: `{delete} {Reference(ref)}` deletes it")
+                self._session.output.warning(f"{ref} may not have been deleted; run `{delete} {Reference(ref)}`")
             raise
 
     def _keys(self) -> Iterator[Ref]:

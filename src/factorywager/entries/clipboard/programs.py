@@ -104,7 +104,7 @@ class ProgramClipboard:
     def _run(self, line: Sequence[str], given: memoryview) -> None:
         status = hand_over(self._command(line), given, Deadline(_PATIENCE))
         if status:
-            raise PlatformError(f"{line[0]} cannot reach the clipboard (it ended with status {status})")
+            raise PlatformError(f"cannot access the clipboard: {line[0]} exited with status {status}")
 
     def _command(self, line: Sequence[str]) -> Command:
         return Command([find(line[0], self._environment), *line[1:]], self._environment)

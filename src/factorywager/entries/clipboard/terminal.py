@@ -64,7 +64,7 @@ class TerminalClipboard:
             PlatformError: the terminal cannot be written to.
         """
         if len(value) > _LONGEST:
-            raise TooLongError(f"the value is too long for a terminal's clipboard: {_LONGEST:,} bytes are the most")
+            raise TooLongError(f"the value is too long for the terminal's clipboard (the limit is {_LONGEST:,} bytes)")
         with value.bytes as view:
             self._send(view)
 
@@ -98,7 +98,7 @@ class TerminalClipboard:
         try:
             write_all(self._terminal, sequence)
         except OSError as error:
-            raise PlatformError(f"the terminal cannot be written to: {(error.strerror or '').lower()}") from None
+            raise PlatformError(f"cannot write to the terminal: {(error.strerror or '').lower()}") from None
 
 
 class TmuxClipboard(TerminalClipboard):
@@ -114,8 +114,11 @@ class TmuxClipboard(TerminalClipboard):
         tmux, deadline = find("tmux", self._environment), Deadline(_PATIENCE)
         if _HAS_ONE not in Run(Command([tmux, *_TERMINALS], self._environment), deadline).perform().output:
             raise PlatformError(
-                "the terminal that shows tmux has no clipboard, as far as tmux knows",
-                hint="if it has one: `tmux set -as terminal-features ',*:clipboard'`, then detach and attach again",
+                "tmux reports that your terminal has no clipboard support",
+                hint="if your terminal supports OSC 52, run `tmux set -as terminal-features ',*:clipboard'`, then "
+                "detach and reattach",
             )
         if hand_over(Command([tmux, *_COPY], self._environment), value, deadline):
-            raise PlatformError("this tmux does not reach its terminal's clipboard", hint="version 3.2 or later does")
+            raise PlatformError(
+                "this version of tmux cannot access the terminal's clipboard", hint="upgrade to tmux 3.2 or later"
+            )

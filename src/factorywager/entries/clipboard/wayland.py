@@ -74,7 +74,7 @@ class WaylandClipboard:
         except OSError as error:
             self.close()
             raise PlatformError(
-                f"Wayland's clipboard cannot be reached: {(error.strerror or 'no answer').lower()}"
+                f"cannot access the Wayland clipboard: {(error.strerror or 'no response').lower()}"
             ) from None
 
     @property
@@ -93,7 +93,9 @@ class WaylandClipboard:
             self._request(self._device, 0, source)
             self._round_trip()
         except OSError as error:
-            raise PlatformError(f"the compositor refuses the value: {error.strerror or 'no answer'}") from None
+            raise PlatformError(
+                f"the Wayland compositor rejected the value: {error.strerror or 'no response'}"
+            ) from None
 
     def wait(self, seconds: float) -> bool:
         """Let time pass, and hand out the value meanwhile."""
@@ -136,7 +138,7 @@ class WaylandClipboard:
         self._round_trip()
         control = next((name for name in _CONTROLS if name in self._globals), None)
         if control is None or "wl_seat" not in self._globals:
-            raise OSError(None, "it is for programs with a window only")
+            raise OSError(None, "the compositor only allows access from applications with a window")
         seat, self._control, self._device = self._bound("wl_seat"), self._bound(control), self._new()
         self._request(self._control, 1, struct.pack("=II", self._device, seat))
         self._round_trip()
@@ -158,7 +160,7 @@ class WaylandClipboard:
         deadline = Deadline(_PATIENCE)
         while self._answered:
             if deadline.passed:
-                raise OSError(None, "it does not answer")
+                raise OSError(None, "timed out waiting for the compositor")
             self._dispatch(deadline)
 
     # --- messages -----------------------------------------------------------------------------
@@ -176,7 +178,7 @@ class WaylandClipboard:
             return
         data, descriptors, _, _ = socket.recv_fds(self._socket, 4096, 28)  # descriptors: libwayland's MAX_FDS_OUT
         if not data:
-            raise OSError(None, "it has gone")
+            raise OSError(None, "the compositor closed the connection")
         self._received += data
         self._descriptors += descriptors
         for sender, number, arguments in self._messages():
@@ -187,7 +189,7 @@ class WaylandClipboard:
             sender, head = struct.unpack_from("=II", self._received)
             size = head >> 16
             if size < 8:
-                raise OSError(None, "it sends no messages of the protocol")
+                raise OSError(None, "the compositor sent an invalid message")
             if len(self._received) < size:
                 return
             arguments, self._received = self._received[8:size], self._received[size:]
@@ -195,7 +197,7 @@ class WaylandClipboard:
 
     def _hear(self, sender: int, number: int, arguments: bytes) -> None:
         if sender == _DISPLAY and number == 0:
-            raise OSError(None, "it reports an error")
+            raise OSError(None, "the compositor reported an error")
         first = struct.unpack_from("=I", arguments)[0] if arguments else _NOTHING
         if sender == self._registry and number == 0:
             self._globals.setdefault(_read_text(arguments[4:]), first)

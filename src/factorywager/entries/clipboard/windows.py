@@ -71,7 +71,7 @@ class WindowsClipboard:
         deadline = Deadline(_PATIENCE)
         while not self._user.OpenClipboard(self._window):
             if deadline.passed:
-                raise PlatformError("another program does not let go of the clipboard", hint="try again")
+                raise PlatformError("the clipboard is locked by another application", hint="try again")
             time.sleep(_PAUSE)
         try:
             yield
@@ -85,7 +85,7 @@ class WindowsClipboard:
             ctypes.memmove(place, data, len(data))
             self._kernel.GlobalUnlock(memory)
         if not (place and self._user.SetClipboardData(kind, memory)):  # which owns the memory from then on
-            raise PlatformError("the clipboard does not take the value")
+            raise PlatformError("the clipboard rejected the value")
 
 
 def _library(name: str) -> Any:

@@ -1,8 +1,10 @@
-"""Copies an entry to another name, with its history and its expiry date if the other store can keep them.
+"""Copy a secret to another name, service or store.
 
-TARGET is a name, or a reference such as `fw://SERVICE/NAME`.  `--to-service` and `--to-store` name another service or
-store; the entry then keeps its name if TARGET is left out.  Another value that is there already is replaced only if you
-agree, or with `--yes`.
+The secret's history and expiry date are copied too, if the target store supports them.
+
+TARGET is a name or a reference such as `fw://SERVICE/NAME`. With `--to-service` or `--to-store`, omit TARGET to keep
+the same name. If the target already has a different value, you are asked before it is replaced; `--yes` skips the
+question.
 """
 
 from __future__ import annotations

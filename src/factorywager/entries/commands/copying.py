@@ -13,6 +13,7 @@ from ...errors import PlatformError
 from ...stores.surroundings import here
 from ...transports.detached import leave_running
 from ...transports.processes import IMPORT_PATH, Command, find, python
+from ..labels import label_secret
 
 if TYPE_CHECKING:
     from ...cli.options import CopyingOptions
@@ -44,7 +45,7 @@ def copied(session: Session, ref: Ref, value: Secret, options: CopyingOptions, w
     def document() -> Copied:
         return {"service": ref.service, "name": ref.name, "store": session.store, "cleared": seconds or None}
 
-    return Result(document, note=f"{what}{ref} is {done}")
+    return Result(document, note=f"{what}{label_secret(session, ref)} was {done}")
 
 
 def copy(value: Secret, seconds: int) -> str:
@@ -76,13 +77,16 @@ def copy(value: Secret, seconds: int) -> str:
             os.close(terminal)
     if answer != _DONE:
         message, _, hint = answer.decode(errors="replace").partition("\n")
-        raise PlatformError(message or "the process that keeps the clipboard has failed", hint=hint or None)
+        raise PlatformError(message or "the clipboard helper process failed", hint=hint or None)
     if kind == "terminal":
-        then = "it stays there"
+        then = "it will not be cleared"
         if seconds:
-            then = f"in {seconds} seconds it is emptied, whatever it holds then, unless you have logged out"
-        return f"sent to the clipboard of your terminal, which may not accept it (OSC 52); {then}"
-    then = f"which is emptied in {seconds} seconds" if seconds else "where it stays"
+            then = (
+                f"the clipboard will be cleared in {seconds} seconds, even if you copy something else, unless you "
+                f"log out first"
+            )
+        return f"sent to your terminal's clipboard (OSC 52, which some terminals ignore); {then}"
+    then = f"which will be cleared in {seconds} seconds" if seconds else "which will not be cleared"
     return f"copied to the clipboard, {then}"
 
 
@@ -113,10 +117,10 @@ def choose(environment: Mapping[str, str]) -> str:
     if found is not None:
         return found
     if shown:
-        raise PlatformError("no program here reaches the clipboard", hint="install xclip")
+        raise PlatformError("no clipboard tool found", hint="install xclip")
     raise PlatformError(
-        "there is no clipboard here: neither a desktop nor a terminal that has one",
-        hint="leave --copy out, and the value is printed",
+        "no clipboard is available: found no desktop session or terminal with clipboard support",
+        hint="omit --copy to print the value instead",
     )
 
 

@@ -48,7 +48,7 @@ class Declaring(NamedTuple):
             return None
         wanted = is_variable(name)
         if session.at_terminal and not session.dry_run:
-            question = f"Pass it to this project's programs as {variable}? [Y/n]"
+            question = f"Add {variable} to the manifest, so that `fw run` passes it to your app? [Y/n]"
             wanted = session.prompts.line(question, "").strip().lower() in ("", "y", "yes")
             if not wanted:
                 return None
@@ -57,7 +57,7 @@ class Declaring(NamedTuple):
 
     def done(self, *, dry_run: bool) -> str:
         """Declare the variable; returns a note.  The value is stored, so a file that cannot be changed is no error."""
-        by_hand = f"`fw add {self.variable}` lets `fw run` pass it to programs"
+        by_hand = f"run `fw add {self.variable}` so that `fw run` passes it to your app"
         if self.root is None:
             return by_hand
         keys = {} if self.entry is None else {"name": self.entry}
@@ -66,5 +66,5 @@ class Declaring(NamedTuple):
             with keep_permission(self.variable, self.profiles):
                 file.declaring({self.variable: keys}).write(rehearse=dry_run)
         except FactoryWagerError as error:
-            return f"{self.variable} is not declared: {error}; {error.hint or by_hand}"
-        return f"{'this would declare' if dry_run else 'declared'} {self.variable} in {file.shown}"
+            return f"could not add {self.variable} to the manifest: {error}; {error.hint or by_hand}"
+        return f"{'would declare' if dry_run else 'declared'} {self.variable} in {file.shown}"

@@ -1,11 +1,11 @@
-"""Deletes an entry, and fails if there is no such entry.
+"""Delete a secret.
 
-In a project, only the project's own entries are deleted; `--service` names another service.  At a terminal the command
-asks first, unless `--yes` is given; scripts are not asked.  A warning names the files in which `migrate --replace` has
-put a reference to the entry.
+At a terminal you are asked to confirm, unless you pass `--yes`. Scripts are never asked. The command fails if the
+secret does not exist, and warns about files in which `fw migrate --replace` wrote a reference to the secret.
 
-If `get NAME` would still find a stored value, for example in the service that all projects share, a warning says where.
-If nothing was deleted in that case, the command fails, even with `--missing-ok`.
+In a project, only the project's own secrets are deleted; use `--service` for any other service. If `fw get NAME` would
+still find a value, for example in the service shared by all projects, a warning says where. If such a value exists and
+nothing was deleted, the command fails even with `--missing-ok`.
 """
 
 from __future__ import annotations
@@ -17,14 +17,15 @@ from ...cli.output import shown
 from ...cli.results import Result
 from ...cli.session import Session
 from ...migration.reference_warnings import warn_of_files
+from ..labels import label_secret
 
 if TYPE_CHECKING:
     from .documents import Deleted
 
 
 class Options(ConfirmedOptions, InternalOptions):
-    name: str = argument("NAME", "the entry")
-    missing_ok: bool = flag("--missing-ok", help="succeed even if there is no such entry")
+    name: str = argument("NAME", "name of the secret")
+    missing_ok: bool = flag("--missing-ok", help="do not fail if the secret does not exist")
 
 
 def run(session: Session, options: Options) -> Result[Deleted]:
@@ -37,11 +38,12 @@ def run(session: Session, options: Options) -> Result[Deleted]:
     else:
         ref = session.ref_to_write(options.name)
     warn_of_files(session, ref)
+    label = label_secret(session, ref)
     if session.may_confirm(ref) and session.run(session.operations.exists(ref)):
-        session.confirm(ref, f"Delete {shown(str(ref))} from the {session.store} store?")
+        session.confirm(ref, f"Delete {shown(label)} from the {session.store} store?")
     deleted = session.run(session.operations.delete(ref))
     if not deleted and not options.missing_ok:
-        raise session.operations.missing(ref, ": nothing was deleted")
+        raise session.operations.missing(ref, "; nothing was deleted")
     if not (deleted and session.has_named_service):
         from ...project.leftovers import require_absent, warn_of_leftover
 
@@ -54,7 +56,7 @@ def run(session: Session, options: Options) -> Result[Deleted]:
             "deleted": deleted and not options.dry_run,
             "dry_run": options.dry_run,
         },
-        note=f"{options.done('deleted', 'delete')} {ref} from the {session.store} store"
+        note=f"{options.done('deleted', 'delete')} {label} from the {session.store} store"
         if deleted
-        else f"{ref} is not in the {session.store} store",
+        else f"{label} is not in the {session.store} store; nothing to delete",
     )

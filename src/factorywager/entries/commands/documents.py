@@ -17,7 +17,7 @@ class Stored(TypedDict):
     store: str
     stored: bool
     dry_run: DryRun
-    value: NotRequired[Annotated[str, Schema(description="of a value that `set --generate --show` has made")]]
+    value: NotRequired[Annotated[str, Schema(description="the generated value, with `set --generate --show`")]]
 
 
 class StoredMany(TypedDict):
@@ -36,7 +36,7 @@ class Value(TypedDict):
     name: str
     store: str
     value: str
-    source: NotRequired[Annotated[str, Schema(description="of a project's variable: where the value comes from")]]
+    source: NotRequired[Annotated[str, Schema(description="for a project's variable, where the value came from")]]
 
 
 class Copied(TypedDict):
@@ -45,7 +45,7 @@ class Copied(TypedDict):
     service: str
     name: str
     store: str
-    cleared: Annotated[int | None, Schema(description="seconds until the clipboard is emptied; null for never")]
+    cleared: Annotated[int | None, Schema(description="seconds until the clipboard is cleared, or null for never")]
 
 
 class OneTimeCode(TypedDict):
@@ -55,7 +55,7 @@ class OneTimeCode(TypedDict):
     name: str
     store: str
     code: str
-    valid: Annotated[int, Schema(description="seconds for which it is")]
+    valid: Annotated[int, Schema(description="seconds until the code expires")]
 
 
 class EntryPlace(TypedDict):
@@ -71,7 +71,7 @@ class Brought(TypedDict):
 
     source: EntryPlace
     target: EntryPlace
-    lost: Annotated[list[str], Schema(description="what the target's store cannot keep")]
+    lost: Annotated[list[str], Schema(description="data that the target store does not support")]
     dry_run: DryRun
 
 
@@ -114,7 +114,7 @@ class SigningKey(TypedDict):
     store: str
     replaced: bool
     dry_run: DryRun
-    value: NotRequired[Annotated[str, Schema(pattern="^[0-9a-f]{64}$", description="with --show")]]
+    value: NotRequired[Annotated[str, Schema(pattern="^[0-9a-f]{64}$", description="the key, with --show")]]
 
 
 class FoundEntry(TypedDict):
@@ -138,15 +138,18 @@ class Listed(TypedDict):
     created: Moment | None
     modified: Moment | None
     expires: Moment | None
-    due: Annotated[Moment | None, Schema(description="when the project's file wants it replaced")]
-    rotation: Annotated[str | None, Schema(description="the state of a rotation that is under way")]
+    due: Annotated[Moment | None, Schema(description="when the manifest's rotation policy requires a new value")]
+    rotation: Annotated[str | None, Schema(description="the state of a rotation in progress")]
     writer: NotRequired[
         Annotated[
             str,
-            Schema(enum=["bun", *get_args(Writer)], description="with --all-writers; bun: Bun, or this program"),
+            Schema(
+                enum=["bun", *get_args(Writer)],
+                description="with --all-writers, the application that wrote the entry; bun means Bun or FactoryWager",
+            ),
         ]
     ]
-    value: NotRequired[Annotated[str | None, Schema(description="with --show; null if it is not text")]]
+    value: NotRequired[Annotated[str | None, Schema(description="the value, with --show; null if it is not text")]]
 
 
 class Adopted(TypedDict):
@@ -158,12 +161,12 @@ class Adopted(TypedDict):
     outcome: Annotated[
         Literal["new", "conflict", "adopted", "unchanged", "empty", "not-written"],
         Schema(
-            description="unchanged: the entry has this value already; empty: skipped; conflict: the entry, or a third "
-            "program's of the same name, has another value, and nothing was written; not-written: it failed before; "
-            "new: with --dry-run"
+            description="unchanged: the secret already has this value; empty: skipped; conflict: the secret, or "
+            "another application's entry with the same name, has a different value, so nothing was written; "
+            "not-written: an earlier step failed; new: would be copied (--dry-run)"
         ),
     ]
-    removed: Annotated[bool, Schema(description="the other program's entry")]
+    removed: Annotated[bool, Schema(description="whether the other application's entry was removed")]
 
 
 class NotAdopted(TypedDict):

@@ -1,9 +1,11 @@
-"""Opens an entry's value in your editor (`$VISUAL`, else `$EDITOR`), and stores it when the editor ends.
+"""Edit a secret in your editor (`$VISUAL` or `$EDITOR`).
 
-The text is in a folder in memory that only you can read.  Where there is none, as on Windows, `edit` asks before it
-uses a private temporary file, which may reach the disk.  vim, nano, emacs and VS Code are started so that they keep no
-copy elsewhere.  A text that was not changed is not stored again.  An emptied one deletes the entry if you agree.  A new
-NAME makes a new entry.
+The value is saved when the editor exits, if you changed it. If NAME does not exist, it is created. If you leave the
+file empty, you are asked whether to delete the secret.
+
+The temporary file is in an in-memory directory that only you can read. If none is available, as on Windows, you are
+asked before a private file on disk is used. vim, nano, emacs and VS Code are started with options that stop them from
+keeping their own copies.
 """
 
 from __future__ import annotations
@@ -25,6 +27,7 @@ from ...project.demands import warn_of_rules
 from ...project.naming import to_store
 from ...stores.store import Options as StoreOptions
 from ..editor import Editor
+from ..labels import label_secret
 from ..moving import EntryLocation, info_of
 
 if TYPE_CHECKING:
@@ -32,15 +35,16 @@ if TYPE_CHECKING:
 
 
 class Options(ConfirmedOptions, InternalOptions):
-    name: str = argument("NAME", "the entry", read=name_to_store)
+    name: str = argument("NAME", "name of the secret", read=name_to_store)
     allow_disk: bool = flag(
-        "--allow-disk", help="without a folder in memory, as on Windows: use a private temporary file on disk"
+        "--allow-disk",
+        help="use a private temporary file on disk if no in-memory directory is available, as on Windows",
     )
 
 
 def run(session: Session, options: Options) -> Result[Edited]:
     if session.settings.interactive is False:
-        raise InteractionNotAllowedError("an editor is needed, but nothing may be asked")
+        raise InteractionNotAllowedError("cannot open an editor, because interactive input is disabled")
     if session.in_project and team_manifest(session) is not None:
         from ...project.team_changes import choose_session
 
@@ -48,7 +52,7 @@ def run(session: Session, options: Options) -> Result[Edited]:
     ref = to_store(session, options.name)
 
     def confirm(reason: PlatformError) -> None:
-        reason.hint = "`fw set NAME` takes a new value at a prompt, also several pasted lines"
+        reason.hint = "run `fw set NAME` to enter a new value at a prompt; you can paste several lines"
         confirm_disk(session, shown(options.name), reason, is_allowed=options.allow_disk)
 
     with closing(Editor(ref.name, os.environ, confirm)) as editor:  # it forks, so before a value is here
@@ -67,7 +71,7 @@ def run(session: Session, options: Options) -> Result[Edited]:
                 if not session.at_terminal:
                     raise
                 session.output.error(error)
-                if not session.prompts.confirm("Edit the text again?"):
+                if not session.prompts.confirm("Edit again?"):
                     raise CanceledError("nothing was changed") from None
     past = {"stored": options.done("stored", "store"), "deleted": options.done("deleted", "delete")}
     return Result(
@@ -78,7 +82,9 @@ def run(session: Session, options: Options) -> Result[Edited]:
             "outcome": "unchanged" if options.dry_run else outcome,
             "dry_run": options.dry_run,
         },
-        note=f"{past[outcome]} {ref} in the {session.store} store" if outcome in past else f"{ref} is as it was",
+        note=f"{past[outcome]} {label_secret(session, ref)} in the {session.store} store"
+        if outcome in past
+        else f"{label_secret(session, ref)} is unchanged",
     )
 
 
@@ -94,15 +100,22 @@ def _store(session: Session, options: Options, ref: Ref, before: Secret | None, 
     if after == (before or Secret("")):
         return "unchanged"
     if not text and (session.at_terminal or options.yes):
-        session.confirm(ref, f"The text is empty. Delete {shown(str(ref))} from the {session.store} store?")
+        session.confirm(
+            ref, f"The file is empty. Delete {shown(label_secret(session, ref))} from the {session.store} store?"
+        )
         session.run(operations.delete(ref))
         return "deleted"
     after = require_storable(after)
     warn_of_rules(session, ref, after)
     if session.run(operations.get(ref)) != before:
         if not (session.at_terminal or options.yes):
-            raise operations.error(ConflictError, "another program has changed it meanwhile: nothing was changed", ref)
-        session.confirm(ref, f"Another program has changed {shown(str(ref))} meanwhile. Replace its value?")
+            raise operations.error(
+                ConflictError, "another process changed the secret while you were editing; your edit was not saved", ref
+            )
+        session.confirm(
+            ref,
+            f"Another process changed {shown(label_secret(session, ref))} while you were editing. Overwrite its value?",
+        )
     info = session.run(info_of(EntryLocation(operations, ref)))
     session.run(operations.set(ref, after, StoreOptions(expires=info and info.expires)))
     return "stored"

@@ -1,8 +1,7 @@
-"""Finds entries by a part of their name or service, in every service of the store, and prints references to them.
+"""Search all services for secrets whose name or service contains TEXT, and print references to them.
 
-Every command that takes a name takes such a reference: `fw get "$(fw find stripe)"`.  Capital and
-small letters are the same, and so are `_` and `-`.  In a project, TEXT can also be a part of a variable's name or
-description.
+You can use a reference wherever a name is expected, for example `fw get "$(fw find stripe)"`. The search ignores case
+and treats `_` and `-` as equal. In a project, it also matches variable names and descriptions.
 """
 
 from __future__ import annotations
@@ -26,7 +25,7 @@ if TYPE_CHECKING:
 
 
 class Options(InternalOptions):
-    text: str = argument("TEXT", "a part of the name, of the service, or of the project's description")
+    text: str = argument("TEXT", "text to look for in names, services and variable descriptions")
 
 
 def run(session: Session, options: Options) -> Result[list[FoundEntry]]:
@@ -38,8 +37,8 @@ def run(session: Session, options: Options) -> Result[list[FoundEntry]]:
     ]
     if not found:
         raise NotFoundError(
-            "no entry has this text in its name or service",
-            hint="`fw list --all` shows every entry",
+            "no secret's name or service contains that text",
+            hint="run `fw list --all` to see all secrets",
             store=session.store,
         )
     return Result(
@@ -57,7 +56,7 @@ def _described(session: Session) -> Mapping[Ref, str]:
     try:
         manifest = current.manifest(session)
     except FactoryWagerError as error:
-        session.output.warning(f"the project's descriptions are not searched: {error}")
+        session.output.warning(f"cannot search the project's variable descriptions: {error}")
         return {}
     if manifest is None:
         return {}

@@ -1,6 +1,6 @@
-"""Generates a signing key (32 random bytes, as 64 hexadecimal digits) and stores it as `jwt-signing-key`.
+"""Generate a JWT signing key (32 random bytes, as 64 hex digits) and store it as `jwt-signing-key`.
 
-An existing key is kept, because every token it signed would become invalid.  `--force` replaces it.
+An existing key is only replaced with `--force`, because replacing it invalidates every token that it signed.
 """
 
 from __future__ import annotations
@@ -54,8 +54,8 @@ def run(session: Session, options: Options) -> Result[SigningKey]:
     return Result(
         document,
         value=key,
-        note=f"{options.done('stored', 'store')} a new key of {8 * _KEY_BYTES} bits as {ref} in the {session.store} "
-        f"store{', in place of the present one' if replaced else ''}",
+        note=f"{options.done('stored', 'store')} a new {8 * _KEY_BYTES}-bit key as {ref} in the {session.store} "
+        f"store{', replacing the existing key' if replaced else ''}",
     )
 
 
@@ -76,9 +76,9 @@ def _generate(operations: Operations, ref: Ref, *, force: bool) -> Flow[bool]:
         if stored != made:
             raise operations.error(
                 ConflictError,
-                "there is a signing key already; nothing was changed",
+                "a signing key already exists; nothing was changed",
                 ref,
-                hint="replace it (--force); every token it signed becomes invalid then",
+                hint="replace the key (--force), which invalidates every token that it signed",
             )
     finally:
         stored.wipe()

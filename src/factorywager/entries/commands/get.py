@@ -1,13 +1,14 @@
-"""Prints the value of an entry and nothing else, so `T=$(fw get NAME)` is exactly the value.
+"""Print a secret's value.
 
-With `--copy` the value goes to the clipboard instead.  The clipboard is emptied after 45 seconds if it still holds it.
+Nothing else is written to standard output, so `TOKEN=$(fw get NAME)` captures exactly the value. With `--copy`, the
+value is copied to the clipboard instead, and cleared after 45 seconds unless you have copied something else.
 
-NAME can be a reference (`fw://[PROVIDER@]SERVICE/NAME[?version=NUMBER&field=/POINTER]`).  If the value is itself a
-reference, the command prints the value that it leads to.
+NAME can be a reference (`fw://[PROVIDER@]SERVICE/NAME[?version=NUMBER&field=/POINTER]`). If the stored value is itself
+a reference, it is followed.
 
-In a project, its own entries count first.  NAME can also be a variable that the project declares: the command then
-prints the value that a program would get, from whatever source it comes.  If the project has neither, the command
-prints the entry that all projects share, and a note says so.
+In a project, NAME can be any variable in the manifest, and you get the value that `fw run` would pass to your app. The
+project's own secrets take precedence. If the project has no value, the service shared by all projects is used, and a
+note tells you so.
 """
 
 from __future__ import annotations
@@ -33,13 +34,13 @@ class ValueOptions(CopyingOptions):
 
     IGNORED = (("copy", "no_newline"), ("clear", "no_newline"))
 
-    no_newline: bool = flag("--no-newline", "-n", help="print the value without a newline after it")
+    no_newline: bool = flag("--no-newline", "-n", help="do not print a trailing newline")
 
 
 class Options(ValueOptions):
-    name: str = argument("NAME", "the entry, a reference to one, or a variable of the project")
+    name: str = argument("NAME", "name of a secret or project variable, or an fw:// reference")
     version: int | None = option(
-        "--version", "VERSION", "an earlier value, by its number in `history`", read=version_number
+        "--version", "VERSION", "print a previous version, as numbered by `fw history`", read=version_number
     )
 
 
@@ -152,8 +153,8 @@ def _delivered(session: Session, declaration: Declaration) -> ReadValue:
     outcome = outcomes[declaration.variable]
     if outcome.value is None:
         raise NotFoundError(
-            f"{declaration.variable} is not required, and has no value",
-            hint=f"`fw set {declaration.variable}` stores one",
+            f"the optional variable {declaration.variable} is not set",
+            hint=f"run `fw set {declaration.variable}` to store a value",
         )
     ref = Ref(current.project(session).manifest.service, declaration.entry)
     return ReadValue(ref, outcome.value, outcome.source or "")

@@ -1,4 +1,4 @@
-"""Prints a database's credentials: a table with the password masked, five JSON fields, or a URL."""
+"""Print the stored database credentials as a table (with the password masked), as JSON or as a URL."""
 
 from __future__ import annotations
 
@@ -19,8 +19,8 @@ if TYPE_CHECKING:
 class Options(CommonOptions):
     IGNORED = (("url", "show"),)
 
-    show: bool = flag("--show", help="show the password too")
-    url: bool = flag("--url", help="print a postgresql:// URL, password included")
+    show: bool = flag("--show", help="show the password")
+    url: bool = flag("--url", help="print a postgresql:// URL, including the password")
 
 
 def run(session: Session, options: Options) -> Result[Database | DatabaseUrl]:

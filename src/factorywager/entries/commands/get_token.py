@@ -1,4 +1,4 @@
-"""Prints the API token (the entry `tier-api-token`), and nothing else: `T=$(fw get-token)`."""
+"""Print the API token (the secret `tier-api-token`), for example for `TOKEN=$(fw get-token)`."""
 
 from __future__ import annotations
 
@@ -26,6 +26,6 @@ def run(session: Session, options: Options) -> Result[Value | Copied]:
         found = read_own(session, name, Ref(service_of(session, (name,)), name))
     except NotFoundError as error:
         if error.name == name:
-            error.hint = "`fw store-token` stores one"
+            error.hint = "run `fw store-token` to store a token"
         raise
     return printed(session, found, options)

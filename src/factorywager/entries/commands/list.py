@@ -1,9 +1,9 @@
-"""Lists the entries of the service, or of all services with `--all`: names and dates, and values with `--show`.
+"""List secrets with their dates. Values are only shown with `--show`.
 
-In a project, its own entries come first, and then those that all projects share.
+In a project, the project's secrets are listed first, followed by those shared by all projects. At a terminal, they
+appear under their variable names; piped output, `--names` and `--json` use the stored names.
 
-It also shows rotations that are under way, and the date on which the project's file wants a value replaced.
-`--all-writers` adds the entries that other programs wrote, and names the program.
+The table also shows rotations in progress and the date when each secret is due for rotation.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from ...cli.options import InternalOptions, flag, optional
-from ...cli.output import shown
+from ...cli.output import STDOUT, shown
 from ...cli.results import Result, Table
 from ...cli.session import Session
 from ...cli.spans import age, iso, local
@@ -22,6 +22,7 @@ from ...model import Foreign, Info, Ref, Secret
 from ...model.home import records_home
 from ...model.named_tuple import NamedTuple
 from ...project.location import here, may_have_project
+from ..labels import find_variable
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -42,12 +43,14 @@ class Options(InternalOptions):
     )
     IGNORED = (("all", "service"),)
 
-    pattern: str | None = optional("PATTERN", "only entries with this name; * and ? are wildcards")
-    all: bool = flag("--all", help="list the entries of every service")
-    all_writers: bool = flag("--all-writers", help="also list what other programs wrote, with the writer of each entry")
+    pattern: str | None = optional("PATTERN", "list only matching names; * and ? are wildcards")
+    all: bool = flag("--all", help="list the secrets of all services")
+    all_writers: bool = flag(
+        "--all-writers", help="include entries written by other applications, and show which application wrote each"
+    )
     names: bool = flag("--names", help="print only the names, one per line (with --all: SERVICE/NAME)")
-    count: bool = flag("--count", help="print only the number of entries")
-    show: bool = flag("--show", help="show the values too")
+    count: bool = flag("--count", help="print only the number of secrets")
+    show: bool = flag("--show", help="show the values")
 
 
 class _Row(NamedTuple):
@@ -81,21 +84,24 @@ def run(session: Session, options: Options) -> Result[list[Listed]]:
         return Result(text="\n".join(_name(row, options) for row in rows) if rows else None)
     statuses = _statuses(session, [row.entry for row in rows if isinstance(row.entry, Info)])
     rows = [row._replace(status=statuses.get(Ref(row.entry.service, row.entry.name))) for row in rows]
-    like = f" like {options.pattern}" if options.pattern else ""
-    whose = "the store" if options.all else f"service {' or '.join(filter(None, services))}"
-    notes = [] if rows else [f"there are no entries{like} in {whose} ({session.store})"]
+    like = f" matching {options.pattern}" if options.pattern else ""
+    whose = "any service" if options.all else f"service {' or '.join(filter(None, services))}"
+    notes = [] if rows else [f"no secrets{like} in {whose} (store: {session.store})"]
     if not (rows or options.all):
         from ...project.commands.whereabouts import elsewhere, others, own_service, said_of
 
         if (own := own_service(session)) is not None:
             notes.append(said_of(own))
         elif not options.all_writers and others(session):
-            notes.append("other programs have entries in it: --all-writers lists them, and `fw adopt` copies them")
+            notes.append(
+                "other applications have entries in this service; list them with --all-writers, or copy them with `fw "
+                "adopt`"
+            )
         elif elsewhere(session):
-            notes.append("other services have entries: `fw list --all` lists them")
+            notes.append("run `fw list --all` to see the secrets in other services")
     return Result(
         lambda: [_document(options, row) for row in rows],
-        table=_table(options, rows, session.service) if rows else None,
+        table=_table(session, options, rows) if rows else None,
         note=notes,
     )
 
@@ -106,13 +112,13 @@ def _rows(session: Session, options: Options, services: Sequence[str | None]) ->
     for service in services:
         there = {info.name for info in infos}
         found = session.run(session.operations.list(service))
-        infos += [info for info in found if _wanted(info.name, options) and info.name not in there]
+        infos += [info for info in found if _wanted(session, info, options) and info.name not in there]
     values = _values(session, infos) if options.show else {}
     rows = [_Row(info, values.get((info.service, info.name))) for info in infos]
     if options.all_writers:
         operations = session.operations
         for entry in (each for name in services for each in session.run(operations.list_foreign(name, nameless=True))):
-            if not _wanted(entry.name, options):
+            if not _wanted(session, entry, options):
                 continue
             rows.append(_Row(entry, _foreign_value(session, entry) if options.show else None))
         rows.sort(key=lambda row: (row.entry.service, row.entry.name, row.writer))
@@ -140,16 +146,16 @@ def _statuses(session: Session, infos: list[Info]) -> Mapping[Ref, RotationStatu
             resolver = None
         return session.run(statuses(operations, infos, resolver))
     except FactoryWagerError as error:
-        session.output.warning(f"rotations are not shown: {error}")
+        session.output.warning(f"cannot show rotation status: {error}")
         return {}
 
 
-def _wanted(name: str, options: Options) -> bool:
+def _wanted(session: Session, entry: Info | Foreign, options: Options) -> bool:
     if options.pattern is None:
         return True
     from fnmatch import fnmatchcase
 
-    return fnmatchcase(name, options.pattern)
+    return any(fnmatchcase(name, options.pattern) for name in (entry.name, _label_entry(session, options, entry)))
 
 
 def _name(row: _Row, options: Options) -> str:
@@ -205,9 +211,16 @@ def _document(options: Options, row: _Row) -> Listed:
     return document
 
 
-def _table(options: Options, rows: list[_Row], usual: str) -> Table:
-    columns = {"NAME": [row.entry.name for row in rows]}
-    if options.all or {row.entry.service for row in rows} != {usual}:
+def _label_entry(session: Session, options: Options, entry: Info | Foreign) -> str:
+    """The variable's name in a table at a terminal; scripts get the stored name."""
+    if options.json or isinstance(entry, Foreign) or not os.isatty(STDOUT):
+        return entry.name
+    return find_variable(session, Ref(entry.service, entry.name)) or entry.name
+
+
+def _table(session: Session, options: Options, rows: list[_Row]) -> Table:
+    columns = {"NAME": [_label_entry(session, options, row.entry) for row in rows]}
+    if options.all or {row.entry.service for row in rows} != {session.service}:
         columns = {"SERVICE": [row.entry.service for row in rows]} | columns
     if options.all_writers:
         columns["WRITER"] = [row.writer for row in rows]

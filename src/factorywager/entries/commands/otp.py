@@ -1,7 +1,7 @@
-"""Prints the current one-time code of an account, as an authenticator app does.
+"""Print the current one-time code (TOTP) for two-factor authentication, like an authenticator app.
 
-The entry has the `otpauth://` URL that the service's QR code holds, or the secret (base32) that stands beside the code.
-At a terminal, a note shows for how long the code is valid.
+The secret must contain the `otpauth://` URL from the site's QR code, or the base32 setup key shown next to the code.
+At a terminal, a note shows how long the code remains valid.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 
 class Options(CopyingOptions):
-    name: str = argument("NAME", "the entry, a reference to one, or a variable of the project")
+    name: str = argument("NAME", "name of a secret or project variable, or an fw:// reference")
 
 
 def run(session: Session, options: Options) -> Result[OneTimeCode | Copied]:
@@ -40,7 +40,7 @@ def run(session: Session, options: Options) -> Result[OneTimeCode | Copied]:
     if options.copies:
         from .copying import copied
 
-        return copied(session, ref, Secret(code), options, "the one-time code of ")
+        return copied(session, ref, Secret(code), options, "the one-time code for ")
     return Result(
         lambda: {"service": ref.service, "name": ref.name, "store": session.store, "code": code, "valid": left},
         text=code,

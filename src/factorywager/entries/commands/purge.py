@@ -1,8 +1,10 @@
-"""Removes an entry with everything that FactoryWager keeps of it, and lists the copies that it cannot reach.
+"""Permanently delete a secret and its history, and list the places where the value may still exist.
 
-What `delete` removes can be brought back on some servers (AWS, Azure, OpenBao); what `purge` removes cannot.  `purge`
-also removes the copies that migrations, rotations, syncs and integrations keep for undoing; they can no longer be
-undone.  Run `scan` first if you want to find copies in plain text: once the value is gone, nothing can search for it.
+Some remote stores (AWS, Azure, OpenBao) can recover a secret after `fw delete`, but not after `fw purge`. Purging also
+removes the undo data that imports, rotations, syncs and integrations keep for the secret, so they can no longer be
+undone.
+
+To find plaintext copies, run `fw scan` first: it cannot search for a value that has been purged.
 """
 
 from __future__ import annotations
@@ -17,6 +19,7 @@ from ...migration.reference_warnings import warn_of_files
 from ...project.demands import warn_of_need
 from ...project.leftovers import warn_of_leftover
 from ...project.naming import to_change
+from ..labels import label_secret
 from ..purging import UNREACHED, purge
 
 if TYPE_CHECKING:
@@ -24,20 +27,21 @@ if TYPE_CHECKING:
 
 
 class Options(ConfirmedOptions):
-    name: str = argument("NAME", "the entry")
+    name: str = argument("NAME", "name of the secret")
 
 
 def run(session: Session, options: Options) -> Result[Purged]:
     ref = to_change(session, options.name)
     warn_of_need(session, ref)
     warn_of_files(session, ref, purging=True)
+    label = label_secret(session, ref)
     if session.may_confirm(ref):
         session.confirm(
-            ref, f"Remove {shown(str(ref))} with its history? After that, nothing can search for copies of it."
+            ref, f"Permanently delete {shown(label)} and its history? `fw scan` will no longer find copies of it."
         )
     purged = session.run(purge(session.operations, ref, rehearsing=options.dry_run))
     warn_of_leftover(session, options.name, ref)
-    runs = "".join(f", {number} of its {name}" for name, number in purged.runs.items())
+    runs = "".join(f", undo data for {number} of its {name}" for name, number in purged.runs.items())
     versions = f"{purged.versions} version{'' if purged.versions == 1 else 's'}"
     return Result(
         lambda: {
@@ -49,6 +53,6 @@ def run(session: Session, options: Options) -> Result[Purged]:
             "unreached": list(UNREACHED),
             "dry_run": options.dry_run,
         },
-        text="\n".join(["Not reached:", *(f"  {each}" for each in UNREACHED)]),
-        note=f"{options.done('removed', 'remove')} {ref} from the {session.store} store: {versions}{runs}",
+        text="\n".join(["Not removed:", *(f"  {each}" for each in UNREACHED)]),
+        note=f"{options.done('removed', 'remove')} {label} from the {session.store} store: {versions}{runs}",
     )

@@ -16,6 +16,7 @@ from ...operations.limits import PlannedEntry, require_fit
 from ...project.demands import declarations_of
 from ...project.leftovers import create_named_set
 from ...project.naming import is_variable
+from ..labels import label_secret
 from ..moving import EntryLocation, Original, bring, bring_leak, fitted, original, remove
 
 if TYPE_CHECKING:
@@ -28,10 +29,10 @@ if TYPE_CHECKING:
 class RelocationOptions(ConfirmedOptions):
     """The options of `copy` and `rename`."""
 
-    name: str = argument("NAME", "the entry")
-    target: str | None = optional("TARGET", "its new name, or a reference", read=name_to_store)
-    to_service: str | None = option("--to-service", "SERVICE", "the service to put it in")
-    to_store: str | None = option("--to-store", "STORE", "the store to put it in")
+    name: str = argument("NAME", "name of the secret")
+    target: str | None = optional("TARGET", "new name, or an fw:// reference", read=name_to_store)
+    to_service: str | None = option("--to-service", "SERVICE", "destination service")
+    to_store: str | None = option("--to-store", "STORE", "destination store")
 
 
 def relocated(session: Session, options: RelocationOptions, source: Ref, *, removes: bool = False) -> Result[Brought]:
@@ -47,13 +48,15 @@ def relocated(session: Session, options: RelocationOptions, source: Ref, *, remo
     """
     old = EntryLocation(session.operations.declared() if session.in_project else session.operations, source)
     if is_reserved(source.service):
-        raise old.operations.error(ArgumentValueError, "this service belongs to factorywager itself", source.service)
+        raise old.operations.error(
+            ArgumentValueError, "this service is reserved for FactoryWager's internal use", source.service
+        )
     new = _target(session, options, old, removes=removes)
     there: Original | None = None
     try:
         session.run(new.operations.exists(new.ref))  # which also gives the store its name
         if new.ref == old.ref and new.operations.name == old.operations.name:
-            raise ArgumentValueError("this is the entry itself: nothing was changed")
+            raise ArgumentValueError("the source and the target are the same secret; nothing was changed")
         if removes:
             _require_lasting(session, new)
         there = session.run(original(old))
@@ -80,20 +83,29 @@ def relocated(session: Session, options: RelocationOptions, source: Ref, *, remo
     without = f", without {' and '.join(lost)}" if lost else ""
     return Result(
         lambda: {"source": _entry(old), "target": _entry(new), "lost": lost, "dry_run": options.dry_run},
-        note=[f"{options.done(*verb)} {old} to {new}{without}", *runs],
+        note=[f"{options.done(*verb)} {_describe_move(session, old, new)}{without}", *runs],
     )
+
+
+def _describe_move(session: Session, old: EntryLocation, new: EntryLocation) -> str:
+    if old.operations.name != new.operations.name:
+        return f"{old} to {new}"
+    return f"{label_secret(session, old.ref)} to {label_secret(session, new.ref)} in the {new.operations.name} store"
 
 
 def _target(session: Session, options: RelocationOptions, old: EntryLocation, *, removes: bool) -> EntryLocation:
     """The entry's new place.  A plain name is one of the same service if it is renamed, else one as `set` stores it."""
     text, provider = options.target, None
     if text is None and options.to_service is None and options.to_store is None:
-        raise ArgumentValueError("say where the entry goes: a name, --to-service or --to-store")
+        raise ArgumentValueError("missing destination: specify TARGET, --to-service or --to-store")
     if text is not None and is_reference(text):
         reference = parse(text)
         ref, provider = reference.ref, reference.provider
         if reference != Reference(ref, provider) or options.to_service or (provider and options.to_store):
-            raise ArgumentValueError("expected a reference to a whole entry, which names the whole place")
+            raise ArgumentValueError(
+                "a TARGET reference cannot have ?version= or ?field=, or be combined with an option that also sets "
+                "its service or store"
+            )
     else:
         service = old.ref.service if removes or text is None else session.service
         is_usual = text is not None and session.in_project and options.to_service is None and is_variable(text)
@@ -110,7 +122,7 @@ def _require_lasting(session: Session, new: EntryLocation) -> None:
     """Reject a provider that says it forgets its entries.  The session itself rejects the memory store."""
     if not getattr(session.run(new.operations.serving(new.operations.terms())), "lasting", True):
         raise ArgumentValueError(
-            f"the {new.operations.name} store loses its entries when this command ends: nothing was changed",
+            f"the {new.operations.name} store is discarded when this command exits; nothing was changed",
             hint="choose another store with --to-store",
         )
 
@@ -135,7 +147,7 @@ def _demand_leave(
     reasons = []
     if present is not None:
         if present != there.value:
-            reasons.append(f"{shown(str(new))} has another value")
+            reasons.append(f"{shown(str(new))} already has a different value")
         present.wipe()
     if lost:
         reasons.append(f"the {new.operations.name} store cannot keep {' and '.join(lost)}")
@@ -143,9 +155,9 @@ def _demand_leave(
         return
     if not session.at_terminal:
         raise new.operations.error(
-            ConflictError, f"{'; '.join(reasons)}: nothing was changed", hint="--yes does it all the same"
+            ConflictError, f"{'; '.join(reasons)}; nothing was changed", hint="add --yes to continue anyway"
         )
-    if not options.dry_run and not session.prompts.confirm(f"{'; '.join(reasons)}. Go on?"):
+    if not options.dry_run and not session.prompts.confirm(f"{'; '.join(reasons)}. Continue?"):
         raise new.operations.error(CanceledError, "nothing was changed", new.ref)
 
 
@@ -165,7 +177,9 @@ def _warn_of_references(session: Session, old: EntryLocation, new: EntryLocation
         places = manifest.services_of(declaration.variable)
         near = new.ref.service in places and new.operations.name == old.operations.name
         key = f'name = "{new.ref.name}"' if near else f'from = "{reference}"'
-        session.output.warning(f"the project's file looks for {declaration.variable} at the old place: add {key} to it")
+        session.output.warning(
+            f"the manifest still reads {declaration.variable} from the old location; add {key} to its declaration"
+        )
 
 
 def _entry(place: EntryLocation) -> EntryPlace:

@@ -1,10 +1,9 @@
-"""Renames an entry, or moves it to another service or store, with its history and its expiry date.
+"""Rename a secret, or move it to another service or store, with its history and expiry date.
 
-The new entry is written, read back and compared before the old one is deleted.  After an interruption both are there,
-and the same command ends the work.  Warnings name what still refers to the old name: files in which `migrate` has put
-references, and the project's file.
+TARGET is a name or a reference such as `fw://SERVICE/NAME`. You can omit it with `--to-service` or `--to-store`.
 
-TARGET is a name, or a reference such as `fw://SERVICE/NAME`.  With `--to-service` or `--to-store` it can be left out.
+The new secret is written and verified before the old one is deleted. If the command is interrupted, both may exist;
+run it again to finish. You get a warning if the manifest, or a file edited by `fw migrate`, still uses the old name.
 """
 
 from __future__ import annotations

@@ -1,15 +1,14 @@
-"""Stores a value under a name.
+"""Store a secret.
 
-Without VALUE, or with `-`, the value is read from standard input if that is a pipe or a file; one trailing newline is
-dropped.  At a terminal a hidden prompt asks for the value; you can paste several lines.  At a terminal the command
-asks before it replaces another value, unless `--yes` is given.
+Omit VALUE to type or paste the value at a hidden prompt, or to pipe it in (one trailing newline is removed). At a
+terminal you are asked before a different value is replaced, unless you pass `--yes`.
 
-With `--generate`, the value is random, and VALUE can be its length: `fw set NAME --generate 24`.  A project's
-file can define its form.  `--show` prints it, and `--copy` copies it to the clipboard.
+`--generate` creates a random value, and VALUE is then its length, for example `fw set NAME --generate 24`. The
+manifest can define the format. Add `--show` to print the new value, or `--copy` to copy it to the clipboard.
 
-In a project the value goes where the project looks for it, and NAME can be a variable: `run` then passes it to your
-programs.  A variable that the project does not declare yet is declared, after a question at a terminal.
-`--service` names another service, such as the one that all projects share (`com.factorywager.cli`).
+In a project, NAME can be a variable such as API_TOKEN, which `fw run` then passes to your app. A new variable is added
+to factorywager.toml; at a terminal you are asked first. Use `--service` to store the secret elsewhere, for example in
+the service shared by all projects (`com.factorywager.cli`).
 """
 
 from __future__ import annotations
@@ -32,6 +31,7 @@ from ...cli.spans import after_now
 from ...cli.terminal.secret_input import read_secret
 from ...model import Secret
 from ...stores.store import Options as StoreOptions
+from ..labels import find_variable, label_secret
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -43,16 +43,18 @@ if TYPE_CHECKING:
 class Options(ConfirmedOptions, InternalOptions, CopyingOptions):
     EXCLUSIVE = (("symbols", "words"), ("show", "copy"), ("show", "clear"), ("show", "dry_run"))
 
-    name: str = argument("NAME", "the entry", read=name_to_store)
-    value: str | None = optional("VALUE", "the value, or with --generate its length; - reads standard input")
+    name: str = argument("NAME", "name of the secret", read=name_to_store)
+    value: str | None = optional("VALUE", "the value (- reads standard input), or its length with --generate")
     generate: bool = flag("--generate", help="generate a random value (default: 32 letters and digits)")
-    symbols: str | None = option("--symbols", "WHICH", "generate one with symbols too: all, or these characters")
-    words: str | None = option("--words", "NUMBER", "generate one of so many English words")
+    symbols: str | None = option(
+        "--symbols", "WHICH", "generate a value that includes symbols: all, or the characters to use"
+    )
+    words: str | None = option("--words", "NUMBER", "generate a passphrase of NUMBER English words")
     show: bool = flag("--show", help="print the generated value")
     expires: datetime | None = option(
         "--expires",
         "WHEN",
-        "warn when the value is read after this date, or after a span such as 90d or 12h",
+        "expiry date, or a duration such as 90d or 12h; reading an expired secret prints a warning",
         read=after_now,
     )
 
@@ -91,7 +93,7 @@ def _stored(session: Session, options: Options, ref: Ref, value: str | Secret | 
 
 
 def _read(session: Session, given: str | None, ref: Ref) -> Secret:
-    return read_secret(session, given, f"Value of {ref.name}")
+    return read_secret(session, given, f"Value for {find_variable(session, ref) or ref.name}")
 
 
 def store(
@@ -114,5 +116,5 @@ def store(
             "stored": not options.dry_run,
             "dry_run": options.dry_run,
         },
-        note=f"{options.done('stored', 'store')} {ref} in the {session.store} store",
+        note=f"{options.done('stored', 'store')} {label_secret(session, ref)} in the {session.store} store",
     )

@@ -1,8 +1,10 @@
-"""Stores a database's five credentials, in one transaction if the store supports it.
+"""Store database credentials (host, port, user, password and database), atomically if the store supports it.
 
-HOST can be a URL with all five (`postgresql://USER:PASSWORD@HOST:PORT/DATABASE`), as `get-db --url` prints it.  At a
-terminal, a prompt asks for each argument that you leave out.  If HOST or PASSWORD is `-`, the URL or the password is
-read from standard input.  At a terminal the command asks before it replaces other values, unless `--yes` is given.
+Instead of five arguments you can pass one URL, `postgresql://USER:PASSWORD@HOST:PORT/DATABASE`, as printed by
+`fw get-db --url`. Use `-` as HOST to read the URL from standard input, or as PASSWORD to read the password.
+
+At a terminal you are prompted for missing arguments, and asked before different values are replaced unless you pass
+`--yes`.
 """
 
 from __future__ import annotations
@@ -23,11 +25,13 @@ if TYPE_CHECKING:
 
 
 class Options(ConfirmedOptions):
-    host: str | None = optional("HOST", "host name, IP address, directory of a Unix socket, or a URL; - reads a URL")
+    host: str | None = optional(
+        "HOST", "host name, IP address, Unix socket directory or URL; - reads a URL from standard input"
+    )
     port: str | None = optional("PORT", "port number")
     user: str | None = optional("USER", "user name")
     password: str | None = optional("PASSWORD", "password; - reads standard input")
-    database: str | None = optional("DATABASE", "name of the database")
+    database: str | None = optional("DATABASE", "database name")
 
 
 def _given(session: Session, options: Options) -> database.Database:
@@ -42,7 +46,7 @@ def _given(session: Session, options: Options) -> database.Database:
     if not (is_url := host == "-" or "://" in host):
         said["host"] = host
     elif len(said) > 1:
-        raise ArgumentValueError("a URL has all five: give no other argument")
+        raise ArgumentValueError("a URL cannot be combined with other arguments")
     else:
         url = Secret(host) if options.host is None else read_secret(session, host, "URL")
         said = {"port": "5432"} | database.from_url(url)
@@ -67,5 +71,5 @@ def run(session: Session, options: Options) -> Result[StoredMany]:
             "stored": [] if options.dry_run else names,
             "dry_run": options.dry_run,
         },
-        note=f"{options.done('stored', 'store')} {', '.join(names)} of {service} in the {session.store} store",
+        note=f"{options.done('stored', 'store')} {', '.join(names)} for service {service} in the {session.store} store",
     )

@@ -1,7 +1,7 @@
-"""Stores the API token (the entry `tier-api-token`).
+"""Store the API token (the secret `tier-api-token`).
 
-Without TOKEN, the token is read from standard input if that is a pipe or a file; at a terminal a hidden prompt asks
-for it.  At a terminal the command asks before it replaces another token, unless `--yes` is given.
+Omit TOKEN to type it at a hidden prompt or to pipe it in. At a terminal you are asked before a different token is
+replaced, unless you pass `--yes`.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""Compares two versions of an entry without showing them: values by fingerprint, JSON and URLs part by part.
+"""Compare two versions of a secret without showing their values.
 
-Without VERSION, it compares the current version with the previous one.  Equal values have equal fingerprints, also in
-the output of `scan`.
+By default, the current version is compared with the previous one. Values are compared by fingerprint, and JSON
+documents and URLs field by field. Equal values have the same fingerprint, here and in the output of `fw scan`.
 """
 
 from __future__ import annotations
@@ -24,9 +24,13 @@ if TYPE_CHECKING:
 
 
 class Options(CommonOptions):
-    name: str = argument("NAME", "the entry")
-    version: int | None = optional("VERSION", "a number from `history`", read=version_number)
-    other: int | None = optional("OTHER", "another number (default: the current version)", read=version_number)
+    name: str = argument("NAME", "name of the secret")
+    version: int | None = optional(
+        "VERSION", "version number from `fw history` (default: the previous version)", read=version_number
+    )
+    other: int | None = optional(
+        "OTHER", "version to compare it with (default: the current version)", read=version_number
+    )
 
 
 def run(session: Session, options: Options) -> Result[Compared]:
@@ -56,7 +60,7 @@ def run(session: Session, options: Options) -> Result[Compared]:
             ],
         },
         table=Table(("PART", "OUTCOME", f"VERSION {one}", f"VERSION {other}"), rows),
-        note=() if key else "the fingerprints are valid for this run only: the store has no key for them yet",
+        note=() if key else "these fingerprints will differ next time, because the store has no fingerprint key yet",
     )
 
 
@@ -88,7 +92,7 @@ def latest_two(session: Session, ref: Ref) -> tuple[int, int]:
     """
     numbers = _every(session, ref)
     if len(numbers) == 1:
-        raise session.operations.error(NotFoundError, "there is no earlier version", ref)
+        raise session.operations.error(NotFoundError, "this secret has no previous version", ref)
     return numbers[-2], numbers[-1]
 
 

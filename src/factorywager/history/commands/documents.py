@@ -16,9 +16,12 @@ class Version(TypedDict):
 class PartCompared(TypedDict):
     """One part of two versions; the only one is called ``value``."""
 
-    part: Annotated[str, Schema(description="a JSON pointer, or the name of a URL's part")]
+    part: Annotated[str, Schema(description="a JSON pointer, or the name of a URL component")]
     outcome: Literal["same", "changed", "added", "removed"]
-    fingerprints: Annotated[list[str | None], Schema(description="of both versions; null where the part is not there")]
+    fingerprints: Annotated[
+        list[str | None],
+        Schema(description="the fingerprint in each version; null if the version does not have this part"),
+    ]
 
 
 class Compared(TypedDict):
@@ -47,7 +50,7 @@ class Standing(TypedDict):
     store: str
     entries: int
     found: list[Needing]
-    unknown: Annotated[list[str], Schema(description="what could not be found out, and why")]
+    unknown: Annotated[list[str], Schema(description="checks that could not be completed, with the reason")]
     backup: Annotated[Moment | None, Schema(description="when this store was last backed up on this computer")]
 
 
@@ -57,11 +60,11 @@ class Purged(TypedDict):
     service: str
     name: str
     store: str
-    versions: Annotated[int, Schema(description="values that it had")]
+    versions: Annotated[int, Schema(description="number of versions removed")]
     runs: Annotated[
         dict[str, int], Schema(description="migrations, rotations, syncs and integrations that can no longer be undone")
     ]
-    unreached: Annotated[list[str], Schema(description="where the value may still be")]
+    unreached: Annotated[list[str], Schema(description="places where the value may still exist")]
     dry_run: DryRun
 
 
@@ -69,5 +72,5 @@ class Restored(TypedDict):
     service: str
     name: str
     store: str
-    restored: Annotated[int | None, Schema(description="the version; null after a dry run")]
+    restored: Annotated[int | None, Schema(description="the restored version; null in a dry run")]
     dry_run: DryRun

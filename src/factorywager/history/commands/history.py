@@ -1,7 +1,7 @@
-"""Lists the versions of an entry, without their values: the current one and up to nine earlier ones.
+"""List a secret's current version and up to nine previous versions, without their values.
 
-`get NAME --version VERSION` prints a version, `diff` compares two, and `restore` makes one current again.  In the
-vault, every change makes a version.  In an OS store, only changes that FactoryWager makes do.
+Use `fw get NAME --version VERSION` to print a version, `fw diff` to compare two, and `fw restore` to roll back. The
+vault records every change. In the system keyring, only changes made by FactoryWager are recorded.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 class Options(CommonOptions):
-    name: str = argument("NAME", "the entry")
+    name: str = argument("NAME", "name of the secret")
 
 
 def run(session: Session, options: Options) -> Result[list[Version]]:

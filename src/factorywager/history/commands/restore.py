@@ -1,6 +1,7 @@
-"""Makes an earlier value of an entry the current one again, as a new version.
+"""Restore a previous version of a secret.
 
-Without VERSION, it is the previous value, so a second `restore` takes back the first.
+The restored value is saved as a new version, so running `fw restore NAME` again undoes the restore. To restore a backup
+file, use `fw vault restore`.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ from typing import TYPE_CHECKING
 from ...cli.options import RehearsedOptions, argument, optional, version_number
 from ...cli.results import Result
 from ...cli.session import Session
+from ...entries.labels import label_secret
 from ...project.naming import to_change
 from .diff import latest_two
 
@@ -18,9 +20,9 @@ if TYPE_CHECKING:
 
 
 class Options(RehearsedOptions):
-    name: str = argument("NAME", "the entry")
+    name: str = argument("NAME", "name of the secret")
     version: int | None = optional(
-        "VERSION", "a number from `history` (default: the previous version)", read=version_number
+        "VERSION", "version number from `fw history` (default: the previous version)", read=version_number
     )
 
 
@@ -36,5 +38,5 @@ def run(session: Session, options: Options) -> Result[Restored]:
             "restored": None if options.dry_run else number,
             "dry_run": options.dry_run,
         },
-        note=f"{options.done('made', 'make')} version {number} of {ref} the current one again",
+        note=f"{options.done('restored', 'restore')} version {number} of {label_secret(session, ref)}",
     )

@@ -1,0 +1,115 @@
+"""Rewords the library's errors about one secret for the command line: the user's name for it, and a useful hint."""
+
+from __future__ import annotations
+
+import os
+from contextlib import suppress
+from typing import TYPE_CHECKING, Final
+
+from ..chain import NOT_FOUND
+from ..detection.tokens import known
+from ..errors import FactoryWagerError, NotFoundError
+from ..model import Ref
+from ..model.ref import entry_name, listing
+from ..model.shell import quote_argument
+from ..model.suggestions import suggest_name
+from ..project.commands.whereabouts import advise
+from ..project.naming import QUICK, words
+from .labels import find_manifest, find_variable, label_secret
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ..cli.session import Session
+
+_OR_IT: Final = ", or it "  # continues NOT_FOUND if a version was requested
+_CLOSE: Final = 0.75  # names often share a suffix such as _TOKEN, which is not enough for a suggestion
+
+
+def reword_error(session: Session, error: FactoryWagerError, ref: Ref) -> None:
+    """Change the error's text and hint.  This never prompts or raises, so the exit status stays the same."""
+    with suppress(FactoryWagerError):
+        if isinstance(error, NotFoundError) and error.message.startswith(NOT_FOUND):
+            _reword_not_found(session, error, ref)
+            return
+        if isinstance(error, NotFoundError):
+            advise(session, error)
+        if hasattr(session.options, "name"):  # other commands may not have loaded the manifest
+            _replace_message(error, f"{label_secret(session, ref)}: {error.message}")
+
+
+def _reword_not_found(session: Session, error: NotFoundError, ref: Ref) -> None:
+    rest = error.message.removeprefix(NOT_FOUND)
+    stored = _list_quietly(session) if error.store == session.store else None
+    if stored is not None and ref in stored and rest.startswith(_OR_IT):
+        error.hint = f"run `fw history {words(session, ref)}` to see its versions"
+        _replace_message(error, f"{label_secret(session, ref)} {rest.removeprefix(_OR_IT)}")
+        return
+    name = find_variable(session, ref) or ref.name
+    manifest = find_manifest(session)
+    is_own = manifest is not None and ref.service in manifest.services
+    place = f"project {manifest.project}" if manifest is not None and is_own else f"service {ref.service}"
+    if is_own and (profiles := session.settings.profiles):
+        place += f" with profile {','.join(profiles)}"
+    with suppress(FactoryWagerError):  # an invalid manifest, which the command did not need
+        _improve_hint(session, error, ref, stored)
+    subject = f"named {name}" if known(ref.name) is None else "with that name (which looks like a secret value)"
+    _replace_message(error, f"no secret {subject} in {place}{rest}")
+
+
+def _improve_hint(session: Session, error: NotFoundError, ref: Ref, stored: Sequence[Ref] | None) -> None:
+    if session.command == "restore" and known(ref.name) is None and _may_be_backup(ref.name):
+        error.hint = f"to restore a backup file, run `fw vault restore {quote_argument(ref.name)}`"
+        return
+    if ref.service not in session.own or error.store != session.store:
+        return
+    own = None if stored is None else [each for each in stored if each.service in session.own]
+    if error.hint == listing(session.store, ref):  # and not a command's own hint
+        error.hint = _advise_listing(session, own)
+    is_elsewhere = any(each.name in (ref.name, entry_name(ref.name)) for each in stored or ())
+    if not is_elsewhere and (variable := _suggest_variable(session, ref, own or ())) is not None:
+        error.hint = f"did you mean {variable}?"
+    else:
+        advise(session, error)
+
+
+def _may_be_backup(name: str) -> bool:
+    return name.endswith(".age") or os.path.isfile(name)
+
+
+def _advise_listing(session: Session, own: Sequence[Ref] | None) -> str:
+    service = session.options.service
+    options = ("" if service is None else f" --service {quote_argument(service)}") + session.store_option
+    if own is None:
+        return f"run `fw list{options}` to see the stored secrets"
+    count = len({each.name for each in own})
+    if not count:
+        return f"it has no secrets yet; run `fw set NAME{options}` to store one"
+    return f"run `fw list{options}` to see its {count} secret{'' if count == 1 else 's'}"
+
+
+def _suggest_variable(session: Session, ref: Ref, own: Sequence[Ref]) -> str | None:
+    """The project's variable that the name is a misspelling of."""
+    manifest = find_manifest(session)
+    if manifest is None or any(ref.name in (each.variable, each.entry) for each in manifest.declarations.values()):
+        return None
+    names = [*manifest.declarations, *(each.name for each in own)]
+    by_entry_name = {entry_name(name): name for name in reversed(names)}
+    near = suggest_name(entry_name(ref.name), by_entry_name, cutoff=_CLOSE)
+    return None if near is None else by_entry_name[near]
+
+
+def _list_quietly(session: Session) -> Sequence[Ref] | None:
+    """All secrets of a local store; None if listing them would be slow, need a prompt, or fail."""
+    if session.store not in QUICK:
+        return None
+    operations = session.operations.internally("hint")
+    operations.interactive = False
+    with suppress(FactoryWagerError):
+        return [Ref(info.service, info.name) for info in session.run(operations.list())]
+    return None
+
+
+def _replace_message(error: FactoryWagerError, message: str) -> None:
+    """Set a message that identifies the secret itself, so that it needs no prefix."""
+    error.message, error.service, error.name = message, None, None
