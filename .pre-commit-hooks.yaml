@@ -1,6 +1,7 @@
-# For pre-commit (https://pre-commit.com); docs/guides/scan.md shows how.
+# Hooks for pre-commit (https://pre-commit.com). See docs/guides/scan.md for the setup.
 - id: factorywager
-  name: values of your store in what is staged
+  name: check staged changes for secrets
+  description: Block the commit if the staged changes contain a secret from your FactoryWager store.
   entry: factorywager scan --hook pre-commit
   language: python
   additional_dependencies: [".[scan]"]
@@ -8,14 +9,16 @@
   pass_filenames: false
   always_run: true
 - id: factorywager-message
-  name: values of your store in the message
+  name: check commit message for secrets
+  description: Block the commit if its message contains a secret from your FactoryWager store.
   entry: factorywager scan --hook commit-msg
   language: python
   additional_dependencies: [".[scan]"]
   stages: [commit-msg]
   always_run: true
 - id: factorywager-push
-  name: values of your store in what is pushed
+  name: check pushed commits for secrets
+  description: Block the push if a commit contains a secret from your FactoryWager store.
   entry: factorywager scan --hook pre-push
   language: python
   additional_dependencies: [".[scan]"]

@@ -64,7 +64,9 @@ class Audited:
             return onward()
         if self._recorder is None:
             self._until = 0.0
-            raise UnrecordedError("this program requires an audit log, but there is none", hint="run `fw audit on`")
+            raise UnrecordedError(
+                "an audit log is required, but audit logging is not enabled", hint="run `fw audit on`"
+            )
         return self._recorder.round(operation, context, onward)
 
     def close(self) -> None:

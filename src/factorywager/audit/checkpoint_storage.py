@@ -45,7 +45,7 @@ def in_git(directory: str, note: str) -> Flow[str]:
     commit = yield from _git(directory, *_AUTHOR, "commit-tree", tree, *parents, "-m", f"{size} records")
     moved = yield from _run(directory, "update-ref", REF, commit, before or _NOTHING)
     if moved.status:
-        raise ConflictError(f"{directory}: {REF} could not be moved: {moved.complaint}", hint="try again")
+        raise ConflictError(f"{directory}: cannot update {REF}: {moved.complaint}", hint="try again")
     return commit
 
 
@@ -63,11 +63,16 @@ def in_openbao(server: ChainedOperations, keeper: ChainedOperations, path: str, 
     """
     ref = ref_of(path)
     if ref is None:
-        raise ArgumentValueError(f"no entry of OpenBao can have the path {path}")
+        raise ArgumentValueError(f"invalid OpenBao path: {path}")
     origin = note.partition("\n")[0]
     earlier = yield from server.get(ref)
     if earlier is not None and earlier.reveal().partition("\n")[0] != origin:
-        raise server.error(ConflictError, "this entry holds no checkpoint of this log", ref, hint="name another path")
+        raise server.error(
+            ConflictError,
+            "this path already holds something other than a checkpoint of this log",
+            ref,
+            hint="choose a different path",
+        )
     yield from server.set(ref, Secret(note))
     yield from keeper.internally("the audit log").set(_path_at(origin.rpartition("/")[2]), Secret(path))
 
@@ -119,14 +124,16 @@ def stamped(url: str, data: bytes) -> Flow[bytes]:
     reply: Reply = yield Http(Client(), "POST", url, Deadline(_PATIENCE), headers=headers, body=request)
     answer = bytes(reply.body)
     if reply.status != 200 or not stamp.is_granted(answer, digest, nonce):
-        raise PlatformError(f"{url} gives no time stamp", native=reply.status)
+        raise PlatformError(f"{url} did not return a valid timestamp", native=reply.status)
     return answer
 
 
 def _git(directory: str, *words: str, given: bytes | None = None) -> Flow[str]:
     finished = yield from _run(directory, *words, given=given)
     if finished.status:
-        raise PlatformError(f"{directory}: git refused: {finished.complaint or 'no reason'}", native=finished.status)
+        raise PlatformError(
+            f"{directory}: git failed: {finished.complaint or 'no error message'}", native=finished.status
+        )
     return finished.output.decode().strip()
 
 

@@ -60,7 +60,7 @@ def understood(text: str, where: str) -> Signed:
     try:
         return note.read(text)
     except CorruptError:
-        raise CorruptError(f"{where}: this is not a checkpoint of an audit log") from None
+        raise CorruptError(f"{where}: not an audit log checkpoint") from None
 
 
 def compare(signed: Signed, key: PublicKey, log: str, tree: MerkleTree) -> None:
@@ -77,17 +77,17 @@ def compare(signed: Signed, key: PublicKey, log: str, tree: MerkleTree) -> None:
     """
     checkpoint, key_id, signature = signed
     if key_id != note.key_id(checkpoint.origin, key.raw) or not key.verifies(checkpoint.text.encode(), signature.hex()):
-        raise AuthenticationError(f"the key {key.id} has not signed this checkpoint, or the checkpoint was changed")
+        raise AuthenticationError(f"the checkpoint was modified, or was not signed with key {key.id}")
     if checkpoint.origin != _name(log):
         raise CorruptError(f"the checkpoint belongs to a different log: {checkpoint.origin}", store=STORE)
     if tree.size > checkpoint.size:
         raise NotFoundError(
-            f"the log's first {tree.size:,} records have been pruned, and the checkpoint is of {checkpoint.size:,}",
-            hint="compare the log with a later checkpoint",
+            f"the checkpoint covers {checkpoint.size:,} records, but the log's first {tree.size:,} have been pruned",
+            hint="use a more recent checkpoint",
             store=STORE,
         )
     if (tree.size, tree.root) != (checkpoint.size, checkpoint.root):
-        raise CorruptError(f"the log's first {checkpoint.size:,} records are not those of the checkpoint", store=STORE)
+        raise CorruptError(f"the log's first {checkpoint.size:,} records do not match the checkpoint", store=STORE)
 
 
 def _name(log: str) -> str:

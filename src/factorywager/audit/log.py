@@ -170,10 +170,10 @@ class Log:
             while writer is None:
                 if deadline.passed:
                     self._impatient_until = monotonic() + _IMPATIENT
-                    where = "in Task Manager" if os.name == "nt" else "`ps` shows state T"
+                    where = "check Task Manager" if os.name == "nt" else "`ps` shows state T"
                     raise DeadlineError(
-                        "timed out while another process held the audit log",
-                        hint=f"look for a stopped process ({where}), and end it or let it go on",
+                        "timed out waiting for another process to unlock the audit log",
+                        hint=f"look for a suspended process ({where}), and resume or kill it",
                         store=STORE,
                     )
                 yield Pause(_PAUSE)

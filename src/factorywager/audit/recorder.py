@@ -115,15 +115,17 @@ class Recorder:
         try:
             state = yield from self.log.write([self._draft(operation, names, context.store, end, seconds)])
             if state is None and or_refuse:
-                raise UnrecordedError("the audit log was turned off", hint="run `fw audit on`")
+                raise UnrecordedError(
+                    "an audit log is required, but audit logging was turned off", hint="run `fw audit on`"
+                )
             return state
         except StoreError as error:
             if isinstance(error, UnrecordedError):
                 raise
             if or_refuse:
-                raise UnrecordedError(f"every operation must be recorded, but {error}", hint=error.hint) from None
+                raise UnrecordedError(f"audit logging is required, but it failed: {error}", hint=error.hint) from None
             if self.log.miss():
-                report(f"the audit log has no record of the {operation}", error)
+                report(f"the {operation} operation was not recorded in the audit log", error)
             return None
 
     def _canceled(self, operation: Operation, context: Context, seconds: float) -> None:

@@ -112,7 +112,9 @@ def _begun(operations: ChainedOperations, path: str) -> Flow[LogState]:
     store = yield from operations.serving(operations.terms())
     if store.name == "memory":
         raise operations.error(
-            ArgumentValueError, "this store loses the log's key when the program ends", hint="choose another store"
+            ArgumentValueError,
+            "the memory store cannot hold the audit log's key, because it is lost when the process exits",
+            hint="choose a different store",
         )
     seed, name = os.urandom(SEED_BYTES), os.urandom(_IDENTITY_BYTES).hex()
     ref = Ref(AUDIT, name)
@@ -145,7 +147,10 @@ def _recovered(operations: ChainedOperations, path: str) -> Flow[LogState]:
     parts = segments(path)
     head = read(parts[-1].data().partition(b"\n")[0], None) if parts else None
     if head is None or head.op != "head":
-        raise NotFoundError(f"there are no records in {path} to make its state from", hint=f"move {path} away")
+        raise NotFoundError(
+            f"cannot rebuild the audit log's state: no records found in {path}",
+            hint=f"move {path} elsewhere to start a new log",
+        )
     format_of_log().checked(head.members.get("format"))
     store = yield from operations.serving(operations.terms())
     state = LogState(head.members["log"], first(bytes(SEED_BYTES)), NO_CODE, len(parts), 0, 0, 0, 0, store.name)
@@ -171,9 +176,10 @@ def seed_of(operations: ChainedOperations, state: LogState) -> Flow[bytes]:
     if secret is None:
         raise operations.error(
             NotFoundError,
-            "the key of the audit log is not in this store, so the log can be neither checked nor continued",
+            "the audit log's key is not in this store, so the log cannot be verified or resumed",
             ref,
-            hint=f"it was in {state.store}: name that (FACTORYWAGER_STORE), or move {directory()} away to begin anew",
+            hint=f"set FACTORYWAGER_STORE to {state.store}, where the key was saved, or move {directory()} elsewhere "
+            f"to start a new log",
         )
     with secret.lease() as view:
         return bytes.fromhex(bytes(view).decode())

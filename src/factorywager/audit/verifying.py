@@ -46,10 +46,19 @@ class Fault(NamedTuple):
         last = self.first + self.missing - 1
         which = f"record {last:,} is" if self.missing == 1 else f"records {self.first:,} to {last:,} are"
         if not self.line:
-            return f"{self.where} remembers other records: {which} missing, or not the ones that were written"
+            return f"the log does not match {describe_witness(self.where)}: {which} missing or replaced"
         if not self.missing:
-            return f"{self.where}:{self.line}: {self.lines} lines are not records of this log"
-        return f"{self.where}:{self.line}: {which} {'changed or missing' if self.lines else 'missing'}"
+            return (
+                f"{self.where}:{self.line}: {self.lines} {'line does' if self.lines == 1 else 'lines do'} not "
+                f"belong to this log"
+            )
+        return f"{self.where}:{self.line}: {which} {'modified or missing' if self.lines else 'missing'}"
+
+
+def describe_witness(by: str) -> str:
+    """`Remembered.by`, which is also a value in JSON, as a message shows it."""
+    names = {"the kernel": "the kernel keyring", "the log's state": "its state file", "OpenBao": "OpenBao"}
+    return names.get(by, f"the {by} store")
 
 
 class Remembered(NamedTuple):
@@ -102,7 +111,7 @@ def verify(operations: ChainedOperations, directory: str, state: LogState) -> Fl
             unasked[by] = error.message
         else:
             if anchor is None:
-                unasked[by] = "it remembers nothing of this log yet"
+                unasked[by] = "it has no checkpoint of this log yet"
             else:
                 memories.append(Remembered(by, anchor))
     return _checked(directory, seed, memories)._replace(unasked=unasked)

@@ -61,8 +61,8 @@ def look(directory: str) -> LogState | None:
 def damaged(directory: str) -> CorruptError:
     """The error for a damaged state."""
     return CorruptError(
-        f"{directory}{os.sep}state is damaged, so nothing can be recorded",
-        hint="`fw audit on` makes it anew from the records",
+        f"cannot write to the audit log: {directory}{os.sep}state is damaged",
+        hint="run `fw audit on` to rebuild it from the records",
         store=STORE,
     )
 

@@ -27,14 +27,14 @@ from .lines import Head, Piece, decoded
 
 _FAILURES: Final = Failures(
     hints={
-        AccessDeniedError: "choose a folder that is yours to write to",
-        StorageFullError: "free some space, or choose another disk; there is no half file",
-        NotFoundError: "check the path for a slip, or connect the disk",
+        AccessDeniedError: "choose a directory that you can write to",
+        StorageFullError: "free some space or choose another disk; no partial file was left behind",
+        NotFoundError: "check the path, and that the disk is connected",
         PlatformError: "choose another disk",
     }
 )
 _KIND: Final = FileKind("a backup", 1 << 62, _FAILURES)
-_ANOTHER: Final = "another copy of the file, or an earlier backup, may be whole"
+_ANOTHER: Final = "try another copy of the file, or an earlier backup"
 
 
 def save(path: str, recipients: Sequence[Recipient], lines: Iterable[bytes], *, over: bool) -> int:
@@ -68,14 +68,14 @@ def rehearse(path: str, *, over: bool) -> None:
     """Refuse what `save` would refuse, before a person is asked for anything."""
     folder = os.path.dirname(path) or os.curdir
     if not os.path.isdir(folder):
-        raise _FAILURES.make(NotFoundError, f"{folder}: there is no such folder")
+        raise _FAILURES.make(NotFoundError, f"directory not found: {folder}")
     if os.path.lexists(path) and not over:
         raise _there(path)
     rehearse_over(path, _FAILURES)
 
 
 def _there(path: str) -> ConflictError:
-    return ConflictError(f"{path}: there is such a file", hint="choose another name; --force replaces it")
+    return ConflictError(f"{path} already exists", hint="choose another name, or pass --force to overwrite it")
 
 
 def _compare(descriptor: int, sealing: Sealing, digest: bytes, path: str) -> None:
@@ -87,7 +87,9 @@ def _compare(descriptor: int, sealing: Sealing, digest: bytes, path: str) -> Non
     except CorruptError:
         is_same = False
     if not is_same or found.digest() != digest:
-        raise _FAILURES.make(PlatformError, f"{path}: the disk does not return what was written")
+        raise _FAILURES.make(
+            PlatformError, f"{path}: verification failed: the data read back differs from what was written"
+        )
 
 
 class Backup:
@@ -146,7 +148,8 @@ def opened(path: str, identities: Callable[[Sequence[Stanza]], Sequence[Identity
                 raise
             what = "passphrase" if found[0].arguments[0] == "scrypt" else "key"
             raise AuthenticationError(
-                f"this {what} does not open {path}", hint=f"if it is the right one, the file is damaged: {_ANOTHER}"
+                f"cannot decrypt {path} with this {what}",
+                hint=f"if the {what} is correct, the file is damaged; {_ANOTHER}",
             ) from None
         yield Backup(path, descriptor, key, begin)
     finally:
@@ -154,7 +157,7 @@ def opened(path: str, identities: Callable[[Sequence[Stanza]], Sequence[Identity
 
 
 def _unusable(path: str, error: CorruptError) -> CorruptError:
-    return CorruptError(f"{path} cannot be restored: {error.message}", hint=_ANOTHER)
+    return CorruptError(f"cannot restore {path}: {error.message}", hint=_ANOTHER)
 
 
 def _reader(descriptor: int, at: int) -> Callable[[int], bytes]:

@@ -70,7 +70,7 @@ class Gathering:
                 self.lost.append(f"{whole.ref} cannot be read")
                 continue
             if whole.lost:
-                self.lost.append(f"{whole.lost} former value{'s' * (whole.lost > 1)} of {whole.ref} cannot be read")
+                self.lost.append(f"{whole.lost} previous version{'s' * (whole.lost > 1)} of {whole.ref} cannot be read")
             if is_users(whole.ref):
                 self.entries += 1
                 # other stores may give an entry a new creation date with each value
@@ -79,8 +79,8 @@ class Gathering:
         if not self.entries and not self.lost:
             raise self._operations.error(
                 NotFoundError,
-                "there is nothing to save",
-                hint="`fw doctor` shows which store has your entries; --store names it",
+                "no secrets to back up",
+                hint="run `fw doctor` to see which store has your secrets, then select it with --store",
             )
         home = user_home()
         for path, service in recorded():
@@ -92,7 +92,7 @@ class Gathering:
         try:
             for whole in run(room.snapshot()):
                 if whole.present is None:
-                    self.lost.append(f"a record of {name} cannot be read")
+                    self.lost.append(f"one of the records of {name} cannot be read")
                 else:
                     self.runs[name] += whole.ref.name.startswith("journal/")
                     yield BackupEntry(whole, name)

@@ -133,9 +133,9 @@ def decoded(lines: Iterable[bytes]) -> Iterator[Head | Piece]:
                     former.clear()
                     yield BackupEntry(whole, str(said.get("room", "")))
         except (ValueError, KeyError, TypeError, AttributeError, RecursionError, ArgumentTypeError, ArgumentValueError):
-            raise CorruptError("it is no backup of this program" if not number else "it is damaged") from None
+            raise CorruptError("not a FactoryWager backup" if not number else "the file is damaged") from None
     if not is_whole:
-        raise CorruptError("its end is missing")
+        raise CorruptError("the file is truncated")
 
 
 def _date(said: dict[str, Any], name: str) -> datetime | None:

@@ -77,8 +77,8 @@ class RecordKind:
         held = yield from ledger.locked(
             vault.home,
             terms,
-            busy=f"another process has not ended that writes the records of {self.name}",
-            hint="run this again: what is restored already stays",
+            busy=f"timed out waiting for another process that is writing the records of {self.name}",
+            hint="run the command again; everything restored so far is kept",
         )
         try:
             yield from vault.admin.ensure(Mode.SEALED, terms)

@@ -193,7 +193,7 @@ class Restoring:
             self.runs[name] += run(room.add(wholes, rehearses=self._rehearses))
         except StoreError as error:
             self.failed.append(
-                type(error)(f"the {name} of the backup are not restored: {error.message}", hint=error.hint)
+                type(error)(f"could not restore the backup's records of {name}: {error.message}", hint=error.hint)
             )
 
     def _record(self, batch: Sequence[Piece]) -> None:

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
     from ..model import Ref
 
-FORMAT: Final = StoredFormat("the index of a backup", 1)
+FORMAT: Final = StoredFormat("the backup index", 1)
 
 _LARGER: Final = 1.25  # a store only shrinks by deletions, but a backup also varies with its recipients and records
 _GRACE: Final = 90 * 24 * 3600  # seconds; other programs delete entries unrecorded, so backups must not stay forever

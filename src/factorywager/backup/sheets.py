@@ -92,8 +92,8 @@ def joined(sheets: Iterable[Sheet]) -> bytes:
         shares = {each.number: each.value for each in (first, *others)}
         if (left := first.needed - len(shares)) > 0:
             raise AuthenticationError(
-                f"{left} more of these recovery sheets {'is' if left == 1 else 'are'} needed",
-                hint=f"any {first.needed} of them are enough; a sheet that is there twice counts once",
+                f"{left} more recovery {'sheet is' if left == 1 else 'sheets are'} needed",
+                hint=f"provide any {first.needed} different sheets from the set",
             )
         value, digest = _at(_SECRET, shares), _at(_DIGEST, shares)
         if digest[:_DIGEST_BYTES] != _digest(digest[_DIGEST_BYTES:], value):
@@ -103,7 +103,7 @@ def joined(sheets: Iterable[Sheet]) -> bytes:
 
 def _apart() -> AuthenticationError:
     return AuthenticationError(
-        "these recovery sheets do not belong together", hint="take those whose first two words are the same"
+        "these recovery sheets are not from the same set", hint="use sheets that start with the same two words"
     )
 
 
@@ -117,9 +117,9 @@ def read(text: str) -> Sheet:
     words = text.lower().split()
     for number, word in enumerate(words, 1):
         if word[:4] not in known:
-            raise ArgumentValueError(f"word {number} of the recovery sheet has a typing error")
+            raise ArgumentValueError(f"word {number} of the recovery sheet is misspelled")
     if len(words) != LENGTH:
-        raise ArgumentValueError(f"a recovery sheet has {LENGTH} words, and these are {len(words)}")
+        raise ArgumentValueError(f"expected {LENGTH} recovery sheet words, got {len(words)}")
     data = [known[word[:4]] for word in words]
     if error := _polymod([*_PURPOSE, *data]) ^ 1:
         at = _wrong(error)
@@ -130,7 +130,7 @@ def read(text: str) -> Sheet:
         said = said << _BITS | each
     head, value = said >> _VALUE_BITS, said & (1 << _VALUE_BITS) - 1
     if head >> 8 & 0xFFF or value >> 8 * SECRET_BYTES:
-        raise ArgumentValueError("this is a recovery sheet of another program")
+        raise ArgumentValueError("not a FactoryWager recovery sheet")
     return Sheet(head >> 25, head >> 20 & 15, head >> 4 & 15, (head & 15) + 1, value.to_bytes(SECRET_BYTES))
 
 
@@ -231,11 +231,12 @@ def printed(key: PrivateKey, sheets: Sequence[Sheet]) -> str:
 def _printed(key: PrivateKey, sheet: Sheet, count: int) -> str:
     title = f"FactoryWager recovery sheet, {date.today():%Y-%m-%d}"
     if count > 1:
-        title += f": {sheet.number + 1} of {count}, any {sheet.needed} of which are enough"
+        # a number before a word of three letters or more would be read back as one of the sheet's words
+        title += f" ({sheet.number + 1} of {count}; you need any {sheet.needed} of them)"
     words = [f"{number:2} {word:<10}" for number, word in enumerate(sheet.words, 1)]
     rows = ["   ".join(words[at : at + _COLUMNS]).rstrip() for at in range(0, len(words), _COLUMNS)]
-    end = ["These words open the backups that are encrypted to", str(key.public)]
-    end += ["", "They are restored with: factorywager vault restore FILE"]
+    end = ["These words decrypt backups made with this public key:", str(key.public)]
+    end += ["", "To restore a backup, run: fw vault restore FILE"]
     if count == 1:
-        end += ["Without this program: age --decrypt --identity KEY FILE, where the file KEY has", str(key)]
+        end += ["Without FactoryWager, save the line below as KEY and run: age --decrypt --identity KEY FILE", str(key)]
     return "\n".join([title, "", *rows, "", *end])

@@ -18,7 +18,7 @@ from ..model.stored_format import StoredFormat
 
 Item = TypeVar("Item")
 
-FORMAT: Final = StoredFormat("the journal of a run", 1)
+FORMAT: Final = StoredFormat("the run journal", 1)
 
 
 class Stage(StrEnum):

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-FORMAT: Final = StoredFormat("a key for fingerprints, seals or signatures", 1)
+FORMAT: Final = StoredFormat("the fingerprint or signing key", 1)
 _NUMBER: Final = re.compile(rb"([0-9]{1,9}):")
 
 

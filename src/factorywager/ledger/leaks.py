@@ -27,10 +27,10 @@ if TYPE_CHECKING:
     from ..stores.vault.store import VaultStore
 
 ROOM: Final = "leaks"
-FORMAT: Final = StoredFormat("a record of a leak", 1)
+FORMAT: Final = StoredFormat("a leak record", 1)
 
 REVOKED: Final = "revoked"  # another service of the same vault, with a record for each value, under its fingerprint
-REVOKED_FORMAT: Final = StoredFormat("a record of a revoked value", 1)
+REVOKED_FORMAT: Final = StoredFormat("a revocation record", 1)
 _KEY: Final = Ref(REVOKED, "key")  # of these fingerprints
 _MOST_REVOKED: Final = 40  # records of one entry; stores keep 10 of its values
 
@@ -317,7 +317,7 @@ def _with_records(operations: ChainedOperations, act: Callable[[VaultStore], Flo
     keeper = KeyStore(operations)
     vault = vault_of((yield from directory_of(ROOM, keeper, operations.terms())), keeper)
     try:
-        with explained("the records of leaks", vault.home, "what has leaked is not known any more"):
+        with explained("the leak records", vault.home, "you lose the list of leaked secrets"):
             return (yield from act(vault))
     finally:
         vault.close()

@@ -217,8 +217,8 @@ class Records(Generic[Item]):
         held = yield from locked(
             self.directory,
             terms,
-            busy=f"another {self.room.one} did not end",
-            hint="wait for it, or raise the limit (timeout=)",
+            busy=f"timed out waiting for another {self.room.one} to finish",
+            hint="wait for it to finish, or increase the timeout (timeout=)",
         )
         try:
             with self._explained():
@@ -269,8 +269,8 @@ def lasting_records(operations: ChainedOperations, room: Room[Item]) -> Flow[Rec
     store = yield from operations.serving(operations.terms())
     if not (isinstance(store, Lasting) and store.lasting):
         raise ArgumentValueError(
-            f"the {store.name} store loses its entries when this process ends, and would lose the {room.one} too",
-            hint="choose another store (FACTORYWAGER_STORE)",
+            f"the {store.name} store is lost when this process exits, so it cannot keep a record of the {room.one}",
+            hint="choose a different store with FACTORYWAGER_STORE",
         )
     records = Records.of(operations, room)
     yield from records.find()

@@ -152,8 +152,8 @@ def explained(what: str, directory: str, loss: str) -> Iterator[None]:
         yield
     except (NotFoundError, AuthenticationError, CorruptError) as error:
         raise type(error)(
-            f"{what} cannot be opened: {error.message}",
-            hint=f"`fw vault repair` saves what can be read; without {directory}, {loss}",
+            f"cannot open {what}: {error.message}",
+            hint=f"run `fw vault repair` to recover what is readable; if you delete {directory} instead, {loss}",
             store=error.store,
         ) from None
 
@@ -177,7 +177,7 @@ def reseal(store: Store, terms: Terms) -> Flow[None]:
             continue
         except StoreError as error:
             raise type(error)(
-                f"the vault has its new key, but the records in {directory} still have their old one: {error.message}",
+                f"the vault was rekeyed, but the records in {directory} still use the old key: {error.message}",
                 hint=error.hint,
                 store=error.store,
             ) from None

@@ -24,7 +24,7 @@ KEY: Final = Ref(SCAN, "signing-key")
 _ID_DIGITS: Final = 16
 _SIGNATURE: Final = re.compile(r"[0-9a-f]{128}")
 
-_HINT: Final = "`fw prove --public-key` prints it, on the machine that makes the reports"
+_HINT: Final = "run `fw prove --public-key` on the machine that created the report to get its key"
 _PUBLIC: Final = FileKind("a public key", 1 << 16, Failures(hints={NotFoundError: _HINT}), _HINT)
 _PATIENCE: Final = 60.0  # seconds, if it is a pipe
 
@@ -130,5 +130,5 @@ def read_public(path: str) -> Flow[PublicKey]:
         if not isinstance(key, Ed25519PublicKey):
             raise ValueError
     except (ValueError, UnsupportedAlgorithm):
-        raise CorruptError(f"{named(path)}: not a public key of Ed25519 in PEM", hint=_HINT) from None
+        raise CorruptError(f"{named(path)}: not an Ed25519 public key in PEM format", hint=_HINT) from None
     return PublicKey(key.public_bytes_raw())

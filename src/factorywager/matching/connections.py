@@ -238,7 +238,11 @@ def _oracle(document: Document) -> Iterator[Found]:
     if found is not None:
 
         def write(new: str) -> str:
-            return new if re.fullmatch(r"[A-Za-z0-9_$#]+", new) else '"' + _without('"', "Oracle's login")(new) + '"'
+            return (
+                new
+                if re.fullmatch(r"[A-Za-z0-9_$#]+", new)
+                else '"' + _without('"', "an Oracle connection string")(new) + '"'
+            )
 
         yield _member(document, "user", found.span("user"), str, str, False)
         yield _member(document, "password", found.span("password"), unquoted, write, True)
@@ -269,7 +273,7 @@ def _raw(document: Document, pattern: re.Pattern[str]) -> Iterator[Found]:
 def _without(mark: str, kind: str) -> Callable[[str], str]:
     def write(new: str) -> str:
         if mark in new:
-            raise cannot_hold(kind, f"with {mark!r}")
+            raise cannot_hold(kind, f"that contains {mark!r}")
         return new
 
     return write

@@ -102,7 +102,7 @@ def _put(text: str, tail: str, read: Read, found: Found, value: str) -> str:
         with suppress(CorruptError):
             if _values(read, changed) == expected:
                 return changed.decode() + tail
-    raise ArgumentValueError(f"the value cannot be written in the place of {shown_alone(found.key)}")
+    raise ArgumentValueError(f"the new value cannot be written into the field {shown_alone(found.key)}")
 
 
 def _values(read: Read, raw: bytes) -> dict[str, str]:

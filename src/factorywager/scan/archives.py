@@ -127,7 +127,7 @@ class _Visit:
             whether it could be read as one.
         """
         if depth > self._bounds.depth:
-            self.skip(target.path, f"more than {self._bounds.depth} nested archives")
+            self.skip(target.path, f"archives are nested more than {self._bounds.depth} levels deep")
             return True
         size = self._size
         try:
@@ -135,14 +135,14 @@ class _Visit:
         except TooMuch as bound:
             if depth > 1:
                 raise
-            self.skip(target.path, f"unpacked in part: {bound}")
+            self.skip(target.path, f"only partly unpacked: {bound}")
         except NotImplementedError:
-            self.skip(target.path, f"a {kind} archive, which is not unpacked")
+            self.skip(target.path, f"unsupported archive format: {kind}")
             return False
         except _DAMAGE as error:
             if (kind in DOUBTFUL or self.is_doubtful) and self._size - size < _DOUBT:
                 return False  # it only begins like one
-            self.skip(target.path, f"unpacked in part: {_why(error, kind)}")
+            self.skip(target.path, f"only partly unpacked: {_why(error, kind)}")
             return False
         return True
 
@@ -176,7 +176,7 @@ class _Visit:
         if kind == "zip":
             inner = io.BytesIO(inner.read(LARGEST_HELD))
             if bounded.readinto(memoryview(bytearray(1))):
-                self.skip(target.path, f"a nested zip of more than {LARGEST_HELD:,} bytes")
+                self.skip(target.path, f"nested zip file is larger than {LARGEST_HELD:,} bytes")
                 return
         if not (yield from self.unpack(kind, target, inner, depth + 1)):
             buffer[: len(first)] = first
@@ -187,7 +187,7 @@ class _Visit:
     def within(self, target: ScanTarget, depth: int, text: bytearray | None) -> Steps[None]:
         """Search the data within a text; ``None`` if it is too large to be held."""
         if text is None:
-            self.skip(target.path, "data within a large text that cannot be read again")
+            self.skip(target.path, "encoded data in a large text that cannot be read twice")
         else:
             yield from self.unpack(TEXT, target, io.BytesIO(text), depth + 1)
 
@@ -237,7 +237,7 @@ def _check_directory(raw: IO[bytes]) -> None:
         if at_64 >= 0:
             directory = int.from_bytes(tail[at_64 + 40 : at_64 + 48], "little")
         if directory > _LARGEST_DIRECTORY:
-            raise TooMuch(f"a central directory of more than {_LARGEST_DIRECTORY:,} bytes")
+            raise TooMuch(f"central directory is larger than {_LARGEST_DIRECTORY:,} bytes")
     raw.seek(0)
 
 
@@ -248,7 +248,7 @@ class _TarInfo(tarfile.TarInfo):
     def frombuf(cls, buf: bytes | bytearray, encoding: str, errors: str) -> _TarInfo:
         info = super().frombuf(buf, encoding, errors)
         if info.type in _HEADERS and info.size > _LARGEST_HEADER:
-            raise TooMuch(f"a header of more than {_LARGEST_HEADER:,} bytes")
+            raise TooMuch(f"header is larger than {_LARGEST_HEADER:,} bytes")
         return info
 
 
@@ -295,7 +295,7 @@ def _pack(visit: _Visit, target: ScanTarget, raw: IO[bytes], depth: int) -> Step
         yield from visit.member(target._replace(path=f"{target.path}!{name}"), stream, depth)
         visit.drain(stream)
     if deltas:
-        visit.skip(target.path, "a pack without an index: of its deltas, only what they insert was searched")
+        visit.skip(target.path, "git pack without an index: only the inserted text of its deltas was searched")
 
 
 def _among(streams: Callable[[IO[bytes]], Iterator[tuple[str, io.RawIOBase | io.BytesIO]]]) -> _Unpacker:
@@ -304,7 +304,7 @@ def _among(streams: Callable[[IO[bytes]], Iterator[tuple[str, io.RawIOBase | io.
     def unpack(visit: _Visit, target: ScanTarget, raw: IO[bytes], depth: int) -> Steps[None]:
         for name, stream in streams(raw):
             if isinstance(stream, Delta):
-                visit.skip(f"{target.path}!{name}", "a delta of a binary patch, which has only pieces of its file")
+                visit.skip(f"{target.path}!{name}", "binary patch contains only parts of the file")
             was_doubtful, visit.is_doubtful = visit.is_doubtful, True
             try:
                 yield from visit.member(target._replace(path=f"{target.path}!{name}"), stream, depth)
@@ -358,7 +358,7 @@ _DAMAGE: Final = (
 def _why(error: BaseException, kind: str) -> str:
     """The damage in our own words: the libraries' messages may quote the file."""
     if isinstance(error, NotImplementedError):
-        return "an unsupported compression method"
+        return "unsupported compression method"
     if isinstance(error, OSError) and error.errno not in (None, errno.EINVAL):  # EINVAL: a place before the beginning
         return error.strerror or "not readable"
     return f"damaged, or not a {kind} file"

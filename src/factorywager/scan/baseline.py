@@ -22,10 +22,10 @@ if TYPE_CHECKING:
     from .earlier_baseline import EarlierFindings
     from .scan import Report
 
-FORMAT: Final = StoredFormat("a baseline of `scan`", 2)
+FORMAT: Final = StoredFormat("the scan baseline", 2)
 _WITHOUT_NUMBER: Final = 2  # `scan --json`, and the first baselines of this format, name their key but no format
 
-_HINT: Final = "`fw scan --write-baseline FILE` makes a baseline"
+_HINT: Final = "run `fw scan --write-baseline FILE` to create a baseline"
 _BASELINE: Final = FileKind("a baseline", 64 << 20, Failures(hints={NotFoundError: _HINT}), _HINT)
 _PATIENCE: Final = 60.0  # seconds, if it is a pipe
 
@@ -63,16 +63,20 @@ class Baseline(NamedTuple):
         if self.earlier is not None:
             if not self.earlier.are_of(fingerprints):
                 raise ArgumentValueError(
-                    f"{self.path}: version 1.3 made this baseline, with a key that this store does not have",
-                    hint="use that store, or make a new baseline: `fw scan --write-baseline FILE`",
+                    f"{self.path}: this baseline was created by version 1.3 with a key that is not in this store",
+                    hint="use the store that created it, or run `fw scan --write-baseline FILE` to create a new "
+                    "baseline",
                 )
             return
         if not all(map(is_keyless, self.identities)) and self.key_id is None:
-            raise ArgumentValueError(f"{self.path}: the identities in this report were valid for one run", hint=_HINT)
+            raise ArgumentValueError(
+                f"{self.path}: this report cannot be used as a baseline because its IDs were valid for one run only",
+                hint=_HINT,
+            )
         if self.key_id != key_id:
             raise ArgumentValueError(
-                f"{self.path}: this baseline was made with the key of another store",
-                hint="use that store, or make a baseline for this one: `fw scan --write-baseline FILE`",
+                f"{self.path}: this baseline was created with a different store's key",
+                hint="use the store that created it, or run `fw scan --write-baseline FILE` to create a new baseline",
             )
 
 
@@ -100,7 +104,7 @@ def read(path: str) -> Flow[Baseline]:
             raise TypeError
         return Baseline(path, frozenset(str(finding["id"]) for finding in document["found"]), key_id)
     except (ValueError, TypeError, KeyError, AttributeError, RecursionError):
-        raise CorruptError(f"{named(path)}: this is not a baseline", hint=_HINT) from None
+        raise CorruptError(f"{named(path)}: not a valid baseline file", hint=_HINT) from None
 
 
 def write(path: str, report: Report) -> Flow[None]:

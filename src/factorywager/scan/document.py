@@ -75,6 +75,37 @@ _MOST_REASONS: Final = 4  # of one kind that are named
 # Reasons in words of this program.  Others quote git or a store, whose words must not look like a result.
 _OWN_WORDS: Final = re.compile(r"[a-z][a-z0-9 ,'-]{0,60}")
 
+# Scripts compare these values of `why`, and sealed reports contain them, so they are reworded for display only.
+_REASONS: Final = {
+    "a symbolic link": "symbolic link",
+    "a virtual file system": "virtual file system",
+    "a damaged history": "damaged git history",
+    "a shallow clone": "shallow clone",
+    "a partial clone": "partial clone",
+    "vanished": "deleted during the scan",
+    "does not lead to a repository": "broken git repository link",
+    "an ordinary word": "common word",
+    "not asked for": "not selected by --only",
+    "excepted": "excluded by --except",
+    "configuration": "setting",
+    "too large to search for what is within it": "too large to search for its individual fields",
+    "has leaked, was replaced, and is not kept": "leaked value is no longer stored",
+}
+
+_PLACES: Final = {
+    "file": ("file", "files"),
+    "staged": ("staged file", "staged files"),
+    "message": ("commit message", "commit messages"),
+    "archive": ("file in archives", "files in archives"),
+    "git": ("git object", "git objects"),
+    "history": ("history file", "history files"),
+    "log": ("log file", "log files"),
+    "editor": ("editor file", "editor files"),
+    "trash": ("file in the trash", "files in the trash"),
+    "process": ("process", "processes"),
+    "journal": ("systemd journal", "systemd journals"),
+}
+
 
 def stated(result: str, scanned: Mapping[str, Any]) -> str:
     """A result, and everything that it does not cover.
@@ -82,11 +113,21 @@ def stated(result: str, scanned: Mapping[str, Any]) -> str:
     .. versionadded:: 1.4
     """
     gaps = left_out(scanned)
-    return f"{result}; left out: {', '.join(gaps)}" if gaps else result
+    return f"{result}; skipped: {', '.join(gaps)}" if gaps else result
+
+
+def describe_places(searched: Mapping[str, int]) -> str:
+    """How much was searched: ``21 files, 97 processes``.
+
+    .. versionadded:: 1.4
+    """
+    nouns = {**_PLACES, **{place: (place, place) for place in searched if place not in _PLACES}}
+    counts = [(searched[place], *noun) for place, noun in nouns.items() if searched.get(place)]
+    return ", ".join(f"{number:,} {one if number == 1 else more}" for number, one, more in counts) or "nothing"
 
 
 def left_out(scanned: Mapping[str, Any]) -> list[str]:
-    """The gaps of a search, by their reasons: ``2 values (too short)``.
+    """The gaps of a search, by their reasons: ``2 secrets (too short)``.
 
     .. versionadded:: 1.4
     """
@@ -96,22 +137,22 @@ def left_out(scanned: Mapping[str, Any]) -> list[str]:
 def _values(scanned: Mapping[str, Any]) -> Iterator[str]:
     """The gaps among values; the reports of earlier versions lack some members."""
     entries = scanned["left_out"]
-    yield from _counted("value", "values", [each for each in entries if not each.get("replaced")])
-    yield from _counted("earlier value", "earlier values", [each for each in entries if each.get("replaced")])
+    yield from _counted("secret", "secrets", [each for each in entries if not each.get("replaced")])
+    yield from _counted("previous version", "previous versions", [each for each in entries if each.get("replaced")])
     if earlier := scanned.get("earlier"):
-        yield f"the earlier values of {earlier:,} {'entry' if earlier == 1 else 'entries'}"
+        yield f"previous versions of {earlier:,} {'secret' if earlier == 1 else 'secrets'}"
 
 
 def _paths(scanned: Mapping[str, Any]) -> Iterator[str]:
     yield from _counted("path", "paths", scanned["passed_over"])
     excluded = scanned.get("excluded", ())
     files, folders = (sum(each[kind] for each in excluded) for kind in ("files", "directories"))
-    counts = ((files, "file", "files"), (folders, "folder", "folders"))
+    counts = ((files, "file", "files"), (folders, "directory", "directories"))
     chosen = [f"{number:,} {one if number == 1 else more}" for number, one, more in counts if number]
     if chosen:
-        yield f"{' and '.join(chosen)} (by choice)"
+        yield f"{' and '.join(chosen)} (excluded)"
     if any(each["by"].startswith("--since") for each in excluded):
-        yield "everything older than you asked for"
+        yield "everything older than --since"
 
 
 def _counted(one: str, more: str, things: Sequence[Mapping[str, Any]]) -> Iterator[str]:
@@ -125,4 +166,13 @@ def _counted(one: str, more: str, things: Sequence[Mapping[str, Any]]) -> Iterat
 
 def _reason(why: str) -> str:
     first = why.partition(":")[0]
-    return first if _OWN_WORDS.fullmatch(first) else "for other reasons"
+    return describe_reason(first) if _OWN_WORDS.fullmatch(first) else "other reasons"
+
+
+def describe_reason(why: str) -> str:
+    """A reason for skipping something, as a message shows it.
+
+    .. versionadded:: 1.4
+    """
+    first, colon, detail = why.partition(":")
+    return _REASONS.get(first, first) + colon + detail

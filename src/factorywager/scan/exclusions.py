@@ -30,7 +30,7 @@ GITS: Final = ".gitignore"
 LONGEST: Final = 1 << 16  # bytes of a rules file
 _MOST: Final = 2000  # rules of a directory and those above it
 
-TOO_LONG: Final = f"its rules are not followed: more than {LONGEST:,} bytes"
+TOO_LONG: Final = f"ignore file not applied: larger than {LONGEST:,} bytes"
 
 
 class ScanRules:
@@ -64,7 +64,7 @@ class ScanRules:
             try:
                 text = read_found(path, LONGEST + 1)
             except OSError as error:
-                self._findings.skip(path, f"its rules are not followed: {reason(error)}")
+                self._findings.skip(path, f"ignore file not applied: {reason(error)}")
                 continue
             self.follow(directory, path, text)
 
@@ -77,7 +77,9 @@ class ScanRules:
         directory = _slashed(directory).rstrip("/")
         above = sum(len(each.rules) for _, each in self._above(directory))
         if above + len(rules.rules) > _MOST:
-            self._findings.skip(path, f"its rules are not followed: with those above it, more than {_MOST:,}")
+            self._findings.skip(
+                path, f"ignore file not applied: more than {_MOST:,} rules, including those of parent directories"
+            )
             return
         self._found.setdefault(directory, []).append((path, rules))
 

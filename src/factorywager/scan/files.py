@@ -36,7 +36,7 @@ _PATIENCE: Final = 300.0  # seconds without a byte on standard input: its progra
 _WAIT: Final = 0.1  # seconds that a canceled scan may have to wait for it
 _LOOK: Final = 512  # bytes in which an archive is recognized
 
-_PACKED: Final = "an archive on a pipe, whose members were not searched: name the file, or redirect it with <"
+_PACKED: Final = "cannot unpack an archive from a pipe: pass its path, or redirect it with <"
 
 
 class Limits(NamedTuple):
@@ -197,7 +197,7 @@ class FileSearch:
         names = {entry.name for entry in entries}
         self._rules.enters(directory, names)
         if "store" in names and os.path.basename(directory) == ".hg":
-            self._findings.skip(directory, "mercurial's history, which is not unpacked")
+            self._findings.skip(directory, "unsupported history format (Mercurial)")
         if names >= REPOSITORY:
             self.repositories.append(directory)
             entries = [entry for entry in entries if entry.name != "objects"]
@@ -259,7 +259,7 @@ class FileSearch:
             if count is not None:
                 silence = Deadline(_PATIENCE)
             elif silence.passed:
-                raise OSError(None, f"nothing came for {_PATIENCE:g} s", STDIN)
+                raise OSError(None, f"no input for {_PATIENCE:g} s", STDIN)
             return count
 
         try:
@@ -303,7 +303,7 @@ class FileSearch:
         since, largest = self._limits
         found = os.fstat(descriptor)
         if largest is not None and found.st_size > largest:
-            self._findings.skip(path, f"more than {largest:,} bytes", is_wanted=False)
+            self._findings.skip(path, f"larger than {largest:,} bytes", is_wanted=False)
             return False
         if since is not None and found.st_mtime < since:
             self._findings.leave_out(self._since, False)
@@ -314,9 +314,9 @@ class FileSearch:
 def _why_absent(path: str, error: Exception) -> str:
     """The reason why the search cannot begin at a path: if it does not exist, it may be a link that leads nowhere."""
     if not isinstance(error, OSError):
-        return "not a path"
+        return "invalid path"
     if isinstance(error, FileNotFoundError | NotADirectoryError):
-        return "a link that leads nowhere" if Path(path).is_symlink() else "there is no such file or directory"
+        return "broken symbolic link" if Path(path).is_symlink() else "no such file or directory"
     return reason(error)
 
 

@@ -21,7 +21,7 @@ _HOLDING_NOTHING: Final = (
     "a virtual file system",
     "vanished",
     "does not lead to a repository",
-    "its rules are not followed",
+    "ignore file not applied",
     "a damaged history",
     "a shallow clone",
     "a partial clone",

@@ -78,7 +78,7 @@ def staged_now() -> Steps[Staged]:
     try:
         return Staged(staged((yield from output_of(*_CHANGED))))
     except PlatformError as error:
-        raise ArgumentValueError("nothing is staged here", hint=error.message) from None
+        raise ArgumentValueError("cannot read the staged changes", hint=error.message) from None
 
 
 def pushed(remote: str, lines: str) -> Push:
@@ -122,12 +122,12 @@ def search_stage(
                     yield from Repository(None, scanner, findings, archives).search_objects(paths)
         case Message(text):
             cut = _SCISSORS.search(text)
-            findings.searching = "the message"
+            findings.searching = "the commit message"
             target = ScanTarget("message", "commit message")
             yield from scanner.stream(FileLocator(target), io.BytesIO(text[: cut.start()] if cut else text).readinto)
             findings.searched["message"] += 1
         case Push(remote, objects, there):
-            findings.searching = "what is pushed"
+            findings.searching = "the pushed commits"
             wanted = "".join([f"{name}\n" for name in objects] + [f"^{name}\n" for name in there]).encode()
             if remote and _GLOB & set(remote):
                 known: tuple[str, ...] = ()

@@ -68,7 +68,7 @@ class Batch:
         """
         buffer, base, filled = window.buffer, window.base, window.filled
         if base == 0 and not self._may_begin(buffer[: min(filled, _LONGEST_HEADER)]):
-            raise CorruptError("git printed something other than objects")
+            raise CorruptError("unexpected output from `git cat-file`")
         self.count += buffer.count(self._mark, self._uncounted(base, self._mark), filled)
         at = self._uncounted(base, _MISSING)
         while (at := buffer.find(_MISSING, at, filled)) >= 0:
@@ -113,7 +113,7 @@ class Batch:
             return self._before
         found = _HEADER.match(window.buffer, at + len(self._mark))
         if found is None:
-            raise CorruptError("git printed something other than objects")
+            raise CorruptError("unexpected output from `git cat-file`")
         begin = window.base + found.end()
         return GitObject(found[1].decode(), found[2].decode(), begin, begin + int(found[3]))
 

@@ -17,7 +17,7 @@ from ..transports.files.reading import open_found, read_found
 if TYPE_CHECKING:
     from .finding import Findings, ScanTarget
 
-_NAME: Final = "--unknown in files as their packages delivered them"
+_NAME: Final = "--unknown (unmodified files of installed packages)"
 
 _DEBIANS: Final = Path("/usr/lib/python3/dist-packages")
 _DIRECTORIES: Final = ("site-packages", "dist-packages")

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import groupby
 from typing import Any, Final, NamedTuple
 
-from .document import stated
+from .document import describe_places, describe_reason, stated
 
 _MOST_PLACES: Final = 8  # of one entry that are listed; the JSON has all
 _MOST_NAMED: Final = 3  # paths in the title
@@ -22,8 +22,8 @@ _NAMED_ENTRIES: Final = ("an ordinary word", "too short", "cannot be read")  # w
 
 
 _READERS: Final = {
-    "pushed": ", which everyone who can read a remote of the repository can see",
-    "users": ", which every user of the machine can read",
+    "pushed": ", visible to anyone with access to a git remote",
+    "users": ", readable by every user of the machine",
 }
 
 
@@ -49,16 +49,16 @@ def verdict(proof: Mapping[str, Any]) -> str:
     """The outcome in one sentence, with everything that it does not cover."""
     count = len(proof["scan"]["found"])
     if count:
-        return stated(f"{count} {'copy is' if count == 1 else 'copies are'} left", proof["scan"])
+        return stated(f"Found {count:,} plaintext {'copy' if count == 1 else 'copies'}", proof["scan"])
     scanned = proof["scan"]
     if scanned.get("unsearched"):  # a report from before version 1.4 has none
-        return "Not everything could be searched, so nothing is proved"
+        return "Inconclusive: some paths could not be searched"
     if not scanned["searched"]["values"] and not proof.get("plan", {}).get("unknown"):
-        return "No value was searched for, so nothing is proved"
+        return "Inconclusive: there were no secrets to search for"
     if scanned.get("excluded") and not sum(scanned["searched"]["places"].values()):
-        return "Nothing was searched, so nothing is proved"
-    partly = "" if proof["complete"] else " in what could be searched"
-    return stated(f"No copy was found{partly}", scanned)
+        return "Inconclusive: everything was excluded"
+    partly = "" if proof["complete"] else " in what was searched"
+    return stated(f"No plaintext copies found{partly}", scanned)
 
 
 def project(proof: Mapping[str, Any]) -> str:
@@ -73,21 +73,23 @@ def lines(proof: Mapping[str, Any]) -> Iterator[PageLine]:
     yield _line("title", f"{verdict(proof)} - ", ForeignText(project(proof)), f", {proof['made']}")
     yield from _searched(proof)
     yield from _found(proof["scan"]["found"])
-    yield _line("head", "What is left to do")
+    yield _line("head", "Next steps")
     for step in proof["remains"]:
         yield from _step(step)
     if not proof["remains"]:
-        yield _line("line", "nothing")
+        yield _line("line", "None")
     if proof.get("replaced"):
-        yield _line("head", "What has been replaced since it leaked")
+        yield _line("head", "Leaked secrets that have been replaced")
     for each in proof.get("replaced", ()):
         since = "" if each["changed"] is None else f", last changed on {each['changed'][:10]}"
-        revoked = ", which is revoked" if each.get("revoked") else ""
-        seen = f" has a different value{since}; on {each['found'][:10]} others may have seen the old one{revoked}: "
+        revoked = " and has been revoked" if each.get("revoked") else ""
+        seen = f" has a new value{since}. The old value leaked on {each['found'][:10]}{revoked}. Source: "
         yield _line("item", _entry(each), seen, ForeignText(each["where"]))
     if "signature" in proof:
-        yield _line("seal", f"seal {proof['seal']}, signed with the key {proof['signer']}")
-        yield _line("seal", "`fw prove --verify FILE` checks both; with `--key PUBLIC-KEY` it needs no store")
+        yield _line("seal", f"Seal {proof['seal']}, signed with key {proof['signer']}")
+        yield _line(
+            "seal", "Verify with `fw prove --verify FILE`. Without access to the store, add `--key PUBLIC-KEY`."
+        )
 
 
 def _line(kind: str, *parts: str) -> PageLine:
@@ -97,25 +99,27 @@ def _line(kind: str, *parts: str) -> PageLine:
 def _searched(proof: Mapping[str, Any]) -> Iterator[PageLine]:
     scanned = proof["scan"]
     searched = scanned["searched"]
-    yield _line("head", "What was searched")
+    yield _line("head", "Scope")
     if "host" in proof:  # a report from before version 1.4 has none
         yield _line(
-            "line", "on ", ForeignText(proof["host"]), f" ({proof['system']}), by factorywager {proof['version']}"
+            "line", "Host: ", ForeignText(proof["host"]), f" ({proof['system']}), FactoryWager {proof['version']}"
         )
     yield from _options(proof.get("plan", {}))
     for each in scanned.get("excluded", ()):
-        yield _line("item", "LEFT OUT by ", ForeignText(each["by"]), f": {_files(each)}")
+        yield _line("item", "EXCLUDED by ", ForeignText(each["by"]), f": {_files(each)}")
     values = "1 value" if searched["values"] == 1 else f"{searched['values']:,} values"
-    yield _line("line", f"for {values} of the {proof['store']} store, in every known encoding, in")
+    yield _line("line", f"Searched for {values} from the {proof['store']} store, in all supported encodings, in:")
     for path in proof["paths"]:
         yield _line("item", ForeignText(path))
     for each in scanned.get("unsearched", ()):
-        yield _line("item", "NOT searched: ", ForeignText(each["path"]), f" ({each['why']})")
-    places = ", ".join(f"{name}: {number:,}" for name, number in sorted(searched["places"].items()))
-    yield _line("line", f"{places or 'nothing'}; {searched['bytes'] / 1e6:,.1f} MB in {scanned['seconds']:.1f} s")
+        yield _line("item", "NOT searched: ", ForeignText(each["path"]), f" ({describe_reason(each['why'])})")
+    places = describe_places(searched["places"])
+    yield _line("line", f"Searched {places} ({searched['bytes'] / 1e6:,.1f} MB in {scanned['seconds']:.1f} s)")
     yield from _entries(proof)
     for why, number in Counter(each["why"] for each in scanned["passed_over"]).most_common():
-        yield _line("line", f"skipped: {number:,} (", ForeignText(why), ")")
+        yield _line(
+            "line", f"Skipped {number:,} {'path' if number == 1 else 'paths'} (", ForeignText(describe_reason(why)), ")"
+        )
         for each in _listed([each for each in scanned["passed_over"] if each["why"] == why]):
             yield _line("item", each if isinstance(each, str) else ForeignText(each["path"]))
 
@@ -127,32 +131,34 @@ def _entries(proof: Mapping[str, Any]) -> Iterator[PageLine]:
         if isinstance(each, str):
             yield _line("item", f"NOT searched for: {each}")
         else:
-            what = "an earlier value of " if each.get("replaced") else ""
-            yield _line("item", f"NOT searched for: {what}", _entry(each), f" ({each['why']})")
+            what = "a previous version of " if each.get("replaced") else ""
+            yield _line("item", f"NOT searched for: {what}", _entry(each), f" ({describe_reason(each['why'])})")
     others = (each["why"] for each in left_out if not each["why"].startswith(_NAMED_ENTRIES))
     for why, number in Counter(others).items():
-        yield _line("item", f"not searched for: {number:,} {'entry' if number == 1 else 'entries'} ({why})")
+        yield _line(
+            "item", f"not searched for: {number:,} {'secret' if number == 1 else 'secrets'} ({describe_reason(why)})"
+        )
     if earlier := proof["scan"].get("earlier"):  # a report from before version 1.4 has none
-        yield _line("item", f"not searched for: the earlier values of {earlier:,} of these entries")
+        yield _line("item", f"not searched for: previous versions of {earlier:,} of these secrets")
     if proof.get("entries"):
-        yield _line("line", "the entries that were searched for:")
+        yield _line("line", "Secrets searched for:")
     for each in _listed(proof.get("entries", ())):
         yield _line("item", each if isinstance(each, str) else _entry(each))
 
 
 def _found(found: Sequence[Mapping[str, Any]]) -> Iterator[PageLine]:
-    yield _line("head", "What was found")
+    yield _line("head", "Findings")
     kinds = Counter((each["place"], each["kind"]) for each in found)
     for (place, kind), number in sorted(kinds.items()):
-        yield _line("line", f"{number:,} x {kind}, {place}")
+        yield _line("line", f"{number:,} in {place} ({kind})")
     if not kinds:
-        yield _line("line", "nothing")
+        yield _line("line", "None")
     for each in _listed(found):
         if isinstance(each, str):
             yield _line("item", each)
             continue
         where = f", byte {each['offset']:,}" if each["line"] is None else f", line {each['line']:,}"
-        where += f" (and {each['more']:,} more there)" if each["more"] else ""
+        where += f" (and {each['more']:,} more)" if each["more"] else ""
         where += f", commit {each['commits'][0][:12]}" if each["commits"] else ""
         where += _READERS.get(str(each.get("exposure")), "")
         names = [part for entry in each["entries"] for part in (" ", _entry(entry))]
@@ -163,7 +169,7 @@ def _listed(found: Sequence[Mapping[str, Any]]) -> Iterator[Mapping[str, Any] | 
     """The first ones, and how many more there are."""
     yield from found[:_MOST_LISTED]
     if len(found) > _MOST_LISTED:
-        yield f"and {len(found) - _MOST_LISTED:,} more, which the report in JSON lists"
+        yield f"and {len(found) - _MOST_LISTED:,} more (see the JSON report)"
 
 
 def _entry(entry: Mapping[str, Any]) -> ForeignText:
@@ -174,7 +180,7 @@ def _entry(entry: Mapping[str, Any]) -> ForeignText:
 def _options(plan: Mapping[str, Any]) -> Iterator[PageLine]:
     """The options that narrowed or widened the search."""
     if plan:
-        yield _line("line", f"in files, and: {', '.join(plan['places']) or 'nothing else'}")
+        yield _line("line", f"Places: {', '.join(['files', *plan['places']])}")
     for name, given in plan.items():
         if name != "places" and given not in (None, False, []):
             yield _line(
@@ -186,30 +192,30 @@ def _files(excluded: Mapping[str, Any]) -> str:
     """The numbers of files and directories that were left out, in words."""
     counts = ((excluded["files"], "file", "files"), (excluded["directories"], "directory", "directories"))
     words = [f"{number:,} {one if number == 1 else more}" for number, one, more in counts if number]
-    return " and ".join(words) or "no file, and earlier commits"
+    return " and ".join(words) or "older commits only"
 
 
 def _step(step: Mapping[str, Any]) -> Iterator[PageLine]:
     entry = _entry(step)
     if not step["name"]:
-        yield _line("line", "store what looks like a secret, rotate it if others may have seen it, and remove it from")
+        yield _line("line", "Store each possible secret, rotate it if it may have leaked, and remove it from:")
     elif step["rotate"]:
         command = ForeignText(step["command"])
-        yield _line("line", "rotate ", entry, ", which others may have seen: run `", command, "`,")
-        yield _line("line", "and remove the old value from")
+        yield _line("line", "Rotate ", entry, ", which may have leaked: run `", command, "`,")
+        yield _line("line", "then remove the old value from:")
     elif step.get("replaced") and step["command"]:
-        yield _line("line", "revoke the old value of ", entry, ": run `", ForeignText(step["command"]), "`,")
-        yield _line("line", "and remove it from")
+        yield _line("line", "Revoke the old value of ", entry, ": run `", ForeignText(step["command"]), "`,")
+        yield _line("line", "then remove it from:")
     elif step.get("replaced"):
-        yield _line("line", "remove the old value of ", entry, ", which has been replaced, from")
+        yield _line("line", "Remove the old value of ", entry, " (already replaced) from:")
     else:
-        yield _line("line", "remove ", entry, " from")
+        yield _line("line", "Remove ", entry, " from:")
     for path in step["places"][:_MOST_PLACES]:
         yield _line("item", ForeignText(path))
     if len(step["places"]) > _MOST_PLACES:
         yield _line("item", f"and {len(step['places']) - _MOST_PLACES:,} more places")
     for sentence in step["revoke"] if step["rotate"] or step.get("replaced") or not step["name"] else ():
-        yield _line("line", f"to revoke it: {sentence}")
+        yield _line("line", f"To revoke it: {sentence}")
 
 
 # The report inside the page, so that the page can be verified.
@@ -240,7 +246,7 @@ def html(proof: Mapping[str, Any], shown: Callable[[str], str]) -> str:
     from html import escape
     from json import dumps
 
-    proved = proof["clean"] and "nothing is proved" not in verdict(proof)
+    proved = proof["clean"] and "Inconclusive" not in verdict(proof)
     classes = {"title": f' class="{"clean" if proved else "found"}"', "seal": ' class="seal"'}
 
     def element(line: PageLine) -> str:
@@ -261,7 +267,7 @@ def html(proof: Mapping[str, Any], shown: Callable[[str], str]) -> str:
         '<!DOCTYPE html>\n<html lang="en"><head><meta charset="utf-8">'
         '<meta name="viewport" content="width=device-width,initial-scale=1">'
         f'<meta http-equiv="Content-Security-Policy" content="{_POLICY}">'
-        f"<title>{escape(shown(project(proof)))} - factorywager prove</title>"
+        f"<title>{escape(shown(project(proof)))} - FactoryWager scan report</title>"
         f"<style>{_STYLE}</style></head><body>\n" + "\n".join(_in_lists(proof, element)) + "\n"
         f'<script type="application/json" id="report">{carried}</script>\n</body></html>'
     )

@@ -123,7 +123,7 @@ def of_pdf(raw: IO[bytes]) -> Iterator[tuple[str, io.RawIOBase | io.BytesIO]]:
     if b"/Encrypt" in text.between:
         raise OSError(errno.EACCES, "encrypted")
     if text.is_cut:
-        raise OSError(errno.EFBIG, "more text than is read")
+        raise OSError(errno.EFBIG, "too much text to extract")
 
 
 def _read(stream: io.RawIOBase) -> bytes:

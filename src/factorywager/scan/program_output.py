@@ -42,7 +42,7 @@ def cancelable_read(child: Child, patience: float) -> Read:
         if count is not None:
             silence = Deadline(patience)
         elif silence.passed:
-            raise PlatformError(f"{child.name} printed nothing for {patience:g} s")
+            raise PlatformError(f"timed out: no output from {child.name} for {patience:g} s")
         return count
 
     return read

@@ -34,7 +34,7 @@ _MOST_OF_GIT: Final = 1 << 30  # bytes of objects, and this many for each byte t
 _RATIO: Final = 500
 _MOST_FATAL: Final = 100  # objects at which git ends; it is started again behind each
 _FATAL: Final = 128  # git's exit status when it ends at an object (usage.c)
-_UNREADABLE: Final = "an object that git cannot read"
+_UNREADABLE: Final = "git cannot read this object"
 _ABSENT: Final = ("rev-list", "--objects", *EVERYTHING, "--missing=print", "--quiet")  # those that are absent
 _STREAMED: Final = ("-c", "core.bigFileThreshold=16m")  # larger files are not held by git, unless they are deltas
 
@@ -130,7 +130,9 @@ class Repository:
                     if error.native != _FATAL:
                         raise
                     del self._findings.found[first:]
-                    self._findings.skip(self.directory or ".", "a damaged history: objects of any date were searched")
+                    self._findings.skip(
+                        self.directory or ".", "a damaged history: all objects were searched, regardless of date"
+                    )
                     objects = yield from self._search_wanted(every, None, around_damage=True)
             self._count("git", objects.batch)
             yield from self._unpacked(objects)
@@ -144,9 +146,11 @@ class Repository:
         """Report that a part of the history is on a remote only, as it is in most CI systems."""
         place = Path(self.directory or ".")
         if (place / "shallow").exists():
-            self._findings.skip(str(place), "a shallow clone: `git fetch --unshallow` brings its older commits")
+            self._findings.skip(str(place), "a shallow clone: run `git fetch --unshallow` to fetch the older commits")
         if any(place.glob("objects/pack/*.promisor")) and (yield from self._output(*_ABSENT)):
-            self._findings.skip(str(place), "a partial clone: `git fetch --refetch --no-filter` brings its other files")
+            self._findings.skip(
+                str(place), "a partial clone: run `git fetch --refetch --no-filter` to fetch the missing files"
+            )
 
     def search_objects(self, paths: Mapping[str, str]) -> Steps[None]:
         """Search these objects, whose paths are known.
@@ -226,7 +230,7 @@ class Repository:
             if left < 0 or (size.is_delta and size.unpacked > _LARGEST_DELTA):
                 left += size.unpacked
                 refused.add(size.name)
-                self._skip_object(size.name, f"an object of {size.unpacked:,} bytes, which is more than git may unpack")
+                self._skip_object(size.name, f"git object is too large to unpack: {size.unpacked:,} bytes")
         names = [name for name in names if name not in refused]
         for _ in range(_MOST_FATAL):
             objects = ObjectLocator(self.directory or ".", paths)
@@ -234,7 +238,7 @@ class Repository:
                 yield from self._pass(objects, _Budget(lambda: left), (), _as_lines(names))
                 names = []
             except TooMuch as bound:
-                self._findings.skip(self.directory or ".", f"searched in part: {bound}")
+                self._findings.skip(self.directory or ".", f"only partly searched: {bound}")
                 names = []
             except PlatformError as error:
                 if error.native != _FATAL:
@@ -249,7 +253,7 @@ class Repository:
             if not names:
                 break
         else:
-            self._findings.skip(self.directory or ".", f"more than {_MOST_FATAL} objects at which git ends")
+            self._findings.skip(self.directory or ".", f"git failed on more than {_MOST_FATAL} objects")
         return every
 
     def _names(self, wanted: _Wanted) -> Steps[list[str]]:
@@ -300,7 +304,7 @@ class Repository:
                     packed += chunk[: count or 0]
                     yield
                 if len(packed) > LARGEST_HELD:
-                    self._findings.skip(f"{target.path}:{name}", f"an archive of more than {LARGEST_HELD:,} bytes")
+                    self._findings.skip(f"{target.path}:{name}", f"archive is larger than {LARGEST_HELD:,} bytes")
                     child.stop()
                     continue
             yield from self._archives.search_held(kind, target, packed)

@@ -6,6 +6,8 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 from urllib.parse import quote
 
+from .document import describe_reason
+
 _SCHEMA: Final = "https://json.schemastore.org/sarif-2.1.0.json"
 
 
@@ -48,7 +50,7 @@ def sarif(version: str, home: str, scanned: Mapping[str, Any], status: int, resu
                             *(
                                 {
                                     "level": "note",
-                                    "message": {"text": f"skipped: {each['why']}"},
+                                    "message": {"text": f"skipped: {describe_reason(each['why'])}"},
                                     "locations": [_location(each["path"], None)],
                                 }
                                 for each in scanned["passed_over"]
@@ -67,15 +69,15 @@ def _rule_id(finding: Mapping[str, Any]) -> str:
 
 def _rule(finding: Mapping[str, Any]) -> dict[str, Any]:
     name = _rule_id(finding)
-    rule: dict[str, Any] = {"id": name, "shortDescription": {"text": f"A secret in plain text, or encoded: {name}"}}
+    rule: dict[str, Any] = {"id": name, "shortDescription": {"text": f"Plaintext or encoded secret: {name}"}}
     if not finding["entries"] and finding["revoke"] is not None:
         rule["help"] = {"text": finding["revoke"]}  # the kind of an unknown secret decides how it is revoked
     return rule
 
 
 def _left_out(entry: Mapping[str, Any]) -> str:
-    what = "an earlier value of " if entry["replaced"] else ""
-    return f"{what}{_entry(entry)} ({entry['why']})"
+    what = "a previous version of " if entry["replaced"] else ""
+    return f"{what}{_entry(entry)} ({describe_reason(entry['why'])})"
 
 
 def _entry(entry: Mapping[str, Any]) -> str:
@@ -85,9 +87,9 @@ def _entry(entry: Mapping[str, Any]) -> str:
 
 def _result(finding: Mapping[str, Any]) -> dict[str, Any]:
     entries = ", ".join(map(_entry, finding["entries"]))
-    which = "an earlier" if finding["replaced"] else "the"
-    what = f"This is {which} value of {entries}" if entries else "This looks like a secret"
-    revoke = f"  To revoke it: {finding['revoke']}" if finding["revoke"] is not None else ""
+    which = "a previous version" if finding["replaced"] else "the value"
+    what = f"This is {which} of {entries}" if entries else "This looks like a secret"
+    revoke = f" To revoke it: {finding['revoke']}" if finding["revoke"] is not None else ""
     return {
         "ruleId": _rule_id(finding),
         "level": "error" if entries else "warning",

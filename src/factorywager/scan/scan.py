@@ -241,7 +241,7 @@ def _search(
         whether the values were kept out of swap.
     """
     try:
-        findings.searching = "for values"
+        findings.searching = "for secrets"
         yield
         searcher = Searcher(gathered.values)
         try:
@@ -288,10 +288,10 @@ def _search_places(scope: Scope, scanner: Scanner, findings: Findings) -> Steps[
             yield from files.search(paths, place, asked=False)
     findings.is_named = True
     if "git" in scope.demanded and not files.repositories:
-        findings.fail("git", "there is no repository below these paths")
+        findings.fail("git", "no git repository found in these paths")
     if "git" in scope.places:
         for directory in files.repositories:
-            findings.searching = f"the history in {directory}"
+            findings.searching = f"the git history of {directory}"
             findings.is_named = directory in named_repositories
             first = len(findings.found)
             output = partial(output_of, repository=directory)
@@ -304,7 +304,7 @@ def _search_places(scope: Scope, scanner: Scanner, findings: Findings) -> Steps[
         yield from search_processes(scanner, findings)
         _demand("process", scope, findings)
     if _is_available("journal", scope, findings):
-        findings.searching = "the journal"
+        findings.searching = "the systemd journal"
         yield from search_journal(scanner, findings, scope.limits.since)
         _demand("journal", scope, findings)
 
@@ -323,10 +323,10 @@ def _is_available(place: str, scope: Scope, findings: Findings) -> bool:
 def _demand(place: str, scope: Scope, findings: Findings) -> None:
     """Report a place that was asked for by its name, and not searched at all, as a failure."""
     if place in scope.demanded and not findings.searched[place]:
-        findings.fail(place, "it could not be searched")
+        findings.fail(place, "could not be read")
 
 
-_IN_WORDS: Final = {"history": "histories", "editor": "editors' files", "log": "logs", "trash": "the trash"}
+_IN_WORDS: Final = {"history": "histories", "editor": "editor backups", "log": "logs", "trash": "the trash"}
 
 
 def _known_places() -> dict[str, list[str]]:

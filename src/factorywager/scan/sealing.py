@@ -33,13 +33,13 @@ if TYPE_CHECKING:
     from ..operations import Operations
 
 # 1 has neither `plan` nor `excluded`; 2 names neither the host nor the entries
-FORMAT: Final = StoredFormat("a report of `prove`", 3)
+FORMAT: Final = StoredFormat("the report", 3)
 _SEALED_AS_A_PAGE: Final = 2  # the first format whose pages have a seal
 _SIGNED: Final = 3  # the first format with signatures
 
 _FIRST_KEY: Final = Ref(SCAN, "proof-key")  # of the seals of format 1
 
-_HINT: Final = "name a report of `fw prove`"
+_HINT: Final = "pass a report created by `fw prove`"
 _REPORT: Final = FileKind("a report", 64 << 20, Failures(hints={NotFoundError: _HINT}), _HINT)
 _PATIENCE: Final = 60.0  # seconds, if it is a pipe
 
@@ -141,12 +141,14 @@ def verify_with(key: PublicKey, sealed: SealedReport) -> None:
     """
     if not sealed.signatures:
         raise AuthenticationError(
-            "this report has no signature", hint="reports before version 1.4 can be checked with the store only"
+            "this report is not signed",
+            hint="reports from before version 1.4 have only a seal; verify it without --key, using the store that "
+            "sealed it",
         )
     for each in sealed.signatures:
         if each.signer != key.id or not key.verifies(each.of, each.value):
             raise AuthenticationError(
-                "the signature does not match", hint="the report was changed, or it was signed with another key"
+                "the signature does not match", hint="the report was modified, or was signed with a different key"
             )
 
 
@@ -165,7 +167,8 @@ def verify(operations: Operations, sealed: SealedReport) -> Flow[None]:
         signer = yield from signing.find(operations)
         if signer is None:
             raise AuthenticationError(
-                "this store has never signed a report", hint="check the report with the store that signed it"
+                "this store has never signed a report",
+                hint="verify the report with the store that signed it, or pass its public key with --key",
             )
         try:
             verify_with(signer.public, sealed)
@@ -185,16 +188,17 @@ def _verify_seals(operations: Operations, sealed: SealedReport, report: Mapping[
         seals.wipe()
     if not made:
         raise AuthenticationError(
-            "this store has never sealed a report", hint="check the report with the store that sealed it"
+            "this store has never sealed a report", hint="verify the report with the store that sealed it"
         )
     if not any(_equal(each, str(report.get("seal"))) for each in made):
         raise AuthenticationError(
-            "the seal does not match", hint="the report was changed, or it was sealed with the key of another store"
+            "the seal does not match", hint="the report was modified, or was sealed by a different store"
         )
     if page_seal is not None and not sealed.is_page_open and not _equal(page_seal, sealed.page_seal):
         raise AuthenticationError(
-            "the seal of the page does not match: the report in it is genuine, but what the page shows may not be",
-            hint="make the report again with `fw prove --html`",
+            "the page's seal does not match: the embedded report is authentic, but the visible text may have been "
+            "modified",
+            hint="run `fw prove --html` to create a new report",
         )
 
 
@@ -258,15 +262,16 @@ def parsed(raw: bytes, name: str) -> SealedReport:
         signatures = (_of_report(report),) if report["format"] >= _SIGNED else ()
     except (ValueError, TypeError, KeyError, AttributeError, RecursionError):
         raise CorruptError(
-            f"{name}: not a report of `fw prove` that can be verified",
-            hint="make it with `--json` or `--html`; text is signed once `fw prove --public-key` was used",
+            f"{name}: not a sealed or signed `fw prove` report",
+            hint="create one with `fw prove --json` or `--html`; to sign text reports, run `fw prove --public-key` "
+            "first",
         ) from None
     if carried is not None:
         return _page(title, report, signatures, raw)
     if signatures and raw not in (printed := _printed(report), printed + b"\n"):
         raise CorruptError(
-            f"{name}: this report was written anew, with other spaces or escapes",
-            hint="verify the file as `fw prove --json` printed it",
+            f"{name}: this report was reformatted (its whitespace or escapes changed)",
+            hint="verify the file exactly as `fw prove --json` printed it",
         )
     return SealedReport(title, report, signatures)
 

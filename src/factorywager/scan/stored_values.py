@@ -15,6 +15,7 @@ from ..ledger import leaks
 from ..matching.parts import parts
 from ..model import Ref, Secret
 from ..model.standard_names import DATABASE
+from ..model.suggestions import suggest_name
 from ..operations import earlier_values
 from ..operations.earlier_values import EarlierValue
 
@@ -154,14 +155,16 @@ def _check_patterns(
     for pattern in (*only, *excepted):
         if any(_any(name, [pattern]) for name in names):
             continue
+        near = suggest_name(pattern, names)
         if pattern in only:
             raise operations.error(
                 NotFoundError,
-                f"no entry has the name {pattern}: nothing was searched",
+                f"no secret matches {pattern}, so nothing was searched",
                 service,
-                hint="`fw list --all` shows the names",
+                hint="run `fw list --all` to see the stored secrets" if near is None else f"did you mean {near}?",
             )
-        warn(f"no entry has the name {pattern}, which was to be left out", BestPracticeWarning)
+        guess = "" if near is None else f"; did you mean {near}?"
+        warn(f"--except {pattern} does not match any secret{guess}", BestPracticeWarning)
 
 
 def _add(
@@ -202,7 +205,7 @@ def _add_earlier(
     for number, each in enumerate(sorted(kept, key=_urgency)):
         written = None if each.version is None else each.version.written
         if each.value is None:
-            why = FORGOTTEN if each.version is None else f"{UNREADABLE}: an earlier value is damaged"
+            why = FORGOTTEN if each.version is None else f"{UNREADABLE}: a previous version is damaged"
             left_out.append(SkippedEntry(each.ref, why, is_replaced=True, is_secret=True))
         elif most is None or number < most or each.leak is not None:
             earlier = StoredValue((each.ref,), each.value, written, is_replaced=True, is_revoked=each.is_revoked)

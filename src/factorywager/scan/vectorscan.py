@@ -51,7 +51,7 @@ def compiled(
     try:
         import hyperscan
     except ImportError:
-        raise UnavailableError("a scan needs the package hyperscan", hint=with_extra("scan")) from None
+        raise UnavailableError("scanning requires the hyperscan package", hint=with_extra("scan")) from None
     _test(hyperscan)
     database = _database(hyperscan, expressions, in_either_case or [False] * len(expressions))
     _check(hyperscan, database, {**_literals(expressions), **(examples or {})})
@@ -128,8 +128,8 @@ def _found(database: Any, text: bytes | bytearray) -> set[tuple[int, int]]:
 
 
 def _broken(hyperscan: Any) -> UnavailableError:
-    version = getattr(hyperscan, "__version__", "of unknown version")
+    version = getattr(hyperscan, "__version__", "(unknown version)")
     return UnavailableError(
-        f"the search engine does not find what it has to find here (hyperscan {version}): nothing was searched",
-        hint=f"below 0.9.1 it finds nothing on some processors; {with_extra('scan')}",
+        f"hyperscan {version} failed its self-test on this machine, so nothing was searched",
+        hint=f"versions before 0.9.1 miss matches on some CPUs; {with_extra('scan')}",
     )

@@ -21,9 +21,9 @@ def passphrase(session: Session) -> Secret:
 def say_made(session: Session, vault: VaultStore, path: str) -> None:
     """Report that a first `set` has made the vault, and how it is opened."""
     mode, file = vault.access.keys.pin.mode().value, session.settings.vault_passphrase_file
-    openers = {"passphrase": "the passphrase in its file", "sealed": "a key in the OS store"}
+    openers = {"passphrase": "your passphrase file", "sealed": "a key in the keyring"}
     opener = openers.get(mode, "a key file")
-    session.output.note(f"made a vault in {path}, opened by {opener} (`fw vault rekey` changes that)")
+    session.output.note(f"created a vault in {path}, protected by {opener} (run `fw vault rekey` to change this)")
     if file and mode == "passphrase":
         from .commands.passphrases import passphrase_in
 
@@ -41,7 +41,7 @@ class _Typed:
 
 
 def _typed(session: Session) -> _Typed:
-    return _Typed(session.prompts.secret("Passphrase of the vault"))
+    return _Typed(session.prompts.secret("Vault passphrase"))
 
 
 def operations(session: Session) -> Operations:
@@ -51,7 +51,7 @@ def operations(session: Session) -> Operations:
 
 def _operations(session: Session) -> Operations:
     if session.options.store not in (None, "vault"):
-        session.output.warning("--store has no effect: this command is about the vault")
+        session.output.warning("--store has no effect: this command always uses the vault")
     session.settings = session.settings.under(store="vault")
     return session.operations_on(session.make_vault(session.settings))
 

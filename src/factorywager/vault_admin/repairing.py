@@ -75,7 +75,7 @@ def examine(operations: Operations, settings: Settings, registry: Registry = PRO
     findings = []
     for room in rooms(registry.names()):
         if room.store == TEAM and not os.path.lexists(place.find("")):
-            findings.append(Diagnosis("ok", room.name, "it can be checked where the team's file is"))
+            findings.append(Diagnosis("ok", room.name, "not checked: run this in the project that has the team file"))
             continue
 
         def look(vault: VaultStore) -> Flow[list[Diagnosis]]:
@@ -92,7 +92,7 @@ def examine(operations: Operations, settings: Settings, registry: Registry = PRO
         # the repair names permanent losses, and no user can set them again
         damage = [each for each in found if each.hint == REPAIR or each.state == "note"]
         findings += [each._replace(what=room.name) for each in damage] or [
-            Diagnosis("ok", room.name, "every page and value verified")
+            Diagnosis("ok", room.name, "integrity check passed")
         ]
     return findings
 

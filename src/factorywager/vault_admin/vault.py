@@ -28,8 +28,8 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 _FORGOTTEN = (
-    "try again; if it is forgotten, nothing opens the vault: move its files (vault*) to another folder, and the next "
-    "write makes a new one"
+    "try again; a forgotten passphrase cannot be recovered, but you can start a new vault by moving the "
+    "vault* files to another directory"
 )
 
 

@@ -1,9 +1,11 @@
-"""Prints a signed note with the number of records in the audit log and a hash of all of them.
+"""Print a signed checkpoint of the audit log: its record count and a hash of all records.
 
-Keep it where nothing that runs as you can change it: with a colleague, in a shared repository (`--git`), in OpenBao
-(`--openbao`), or with a time stamp (`--stamp`).  `audit verify --checkpoint FILE` later compares the log with it, and
-`audit verify` alone uses the checkpoints in OpenBao.  The note has the format of transparency logs
-(c2sp.org/tlog-checkpoint); `prove --public-key` prints the key that checks its signature.
+Keep the checkpoint where software running as you cannot change it: with a colleague, in a shared repository (`--git`),
+in OpenBao (`--openbao`), or with a trusted timestamp (`--stamp`). Later, `fw audit verify --checkpoint FILE` compares
+the log with it. Checkpoints in OpenBao are compared automatically.
+
+The format is the one used by transparency logs (c2sp.org/tlog-checkpoint). `fw prove --public-key` prints the key that
+verifies the signature.
 """
 
 from __future__ import annotations
@@ -24,48 +26,54 @@ if TYPE_CHECKING:
 
 
 class Options(RehearsedOptions):
-    output: str | None = option("--output", "FILE", "write the note to FILE", read=file_to_write)
+    output: str | None = option("--output", "FILE", "write the checkpoint to FILE", read=file_to_write)
     git: str | None = option(
         "--git",
         "DIRECTORY",
-        f"commit it to that repository, as {checkpoint_storage.REF}; its files and branches stay as they are",
+        f"commit the checkpoint to {checkpoint_storage.REF} in this repository, leaving files and branches unchanged",
     )
     openbao: str | None = option(
-        "--openbao", "PATH", "keep it in OpenBao, as `bao kv put -mount=secret PATH` would (BAO_ADDR, BAO_TOKEN)"
+        "--openbao",
+        "PATH",
+        "save the checkpoint in OpenBao, like `bao kv put -mount=secret PATH` (uses BAO_ADDR and BAO_TOKEN)",
     )
     stamp: str | None = option(
-        "--stamp", "URL", "with --output: have an authority confirm the time (RFC 3161); FILE.tsr gets its answer"
+        "--stamp", "URL", "with --output: get a timestamp from this RFC 3161 server and write it to FILE.tsr"
     )
 
 
 def run(session: Session, options: Options) -> Result[None]:
     if options.stamp is not None and options.output is None:
-        raise ArgumentValueError("--stamp URL is for --output FILE")
+        raise ArgumentValueError("--stamp requires --output")
     if options.json:
-        raise ArgumentValueError("a checkpoint has a form of its own", hint="leave --json out")
+        raise ArgumentValueError("a checkpoint cannot be printed as JSON", hint="remove --json")
     found = find(session)
     try:
         seed = session.run(seed_of(found.keeper, found.state))
         tree = pruning.tree_of(found.directory, seed)
         if options.dry_run:  # the first one stores the key that signs
-            return Result(note=f"this would make a checkpoint of {tree.size:,} records")
+            return Result(note=f"this would create a checkpoint of {tree.size:,} records")
         note = session.run(checkpoints.make(found.keeper, found.state.log, tree))
         notes = []
         if options.openbao is not None:
             _keep_in_openbao(session, found.keeper, options.openbao, note)
-            notes.append(f"OpenBao has it at {options.openbao}, where `audit verify` asks for it")
+            notes.append(
+                f"saved the checkpoint in OpenBao at {options.openbao}; `fw audit verify` will check it from now on"
+            )
     finally:
         found.keeper.close()
     if options.git is not None:
         commit = session.run(checkpoint_storage.in_git(options.git, note))
-        notes.append(f"committed it as {commit[:12]}; `git push REMOTE {checkpoint_storage.REF}` gives it to others")
+        notes.append(
+            f"committed the checkpoint as {commit[:12]}; run `git push REMOTE {checkpoint_storage.REF}` to share it"
+        )
     if options.output is not None:
         write_over(options.output, note.encode(), 0o644)
         notes.append(f"wrote {options.output}")
     if options.stamp is not None:
         answer = session.run(checkpoint_storage.stamped(options.stamp, note.encode()))
         write_over(f"{options.output}.tsr", answer, 0o644)
-        notes.append(f"wrote {options.output}.tsr, which `openssl ts -verify` checks")
+        notes.append(f"wrote the timestamp to {options.output}.tsr; check it with `openssl ts -verify`")
     return Result(text=None if notes else note.rstrip("\n"), note=notes)
 
 

@@ -28,14 +28,14 @@ class AuditRecord(TypedDict):
     store: str | None
     service: str | None
     names: list[str]
-    end: Annotated[str | None, Schema(description="ok, missing, begun, canceled, failed, or an error's code")]
+    end: Annotated[str | None, Schema(description="the result: ok, missing, begun, canceled, failed, or an error code")]
     microseconds: int | None
-    reads: Annotated[int | None, Schema(description="how often a cache returned these values")]
+    reads: Annotated[int | None, Schema(description="number of times these values were read from a cache")]
     command: str | None
     purpose: str | None
     reason: str | None
     process: dict[str, object]
-    trusted: Annotated[bool, Schema(description="whether the record is as it was written")]
+    trusted: Annotated[bool, Schema(description="whether the record is unmodified")]
 
 
 class AuditPruned(TypedDict):
@@ -43,7 +43,7 @@ class AuditPruned(TypedDict):
 
     removed: list[str]
     compressed: Annotated[list[str], Schema(description="files that were compressed")]
-    records: Annotated[int, Schema(description="how many records are gone, including earlier removals")]
+    records: Annotated[int, Schema(description="total number of records pruned, including earlier runs")]
     dry_run: DryRun
 
 
@@ -72,7 +72,7 @@ class AuditReport(TypedDict):
     """The audit log's evidence for auditors."""
 
     clauses: list[AuditClause]
-    log: Annotated[list[str], Schema(description="the result of `audit verify`")]
+    log: Annotated[list[str], Schema(description="the result of `fw audit verify`")]
 
 
 class AuditVerdict(TypedDict):
@@ -82,5 +82,5 @@ class AuditVerdict(TypedDict):
     complete_to: int | None
     remembered_by: str | None
     faults: list[str]
-    accepted: Annotated[list[str], Schema(description="faults that are recorded as known")]
+    accepted: Annotated[list[str], Schema(description="problems that were acknowledged with --accept")]
     not_asked: dict[str, str]

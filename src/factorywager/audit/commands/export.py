@@ -1,7 +1,7 @@
-"""Prints the audit log for a log collector, the earliest record first.
+"""Export the audit log for a log collector or SIEM, oldest record first.
 
-With `--cursor`, it continues where the last run ended.  FILE is written after everything was printed, so a run that
-was killed is repeated: no record is missing, and a repeated record has the same number.
+With `--cursor`, each export continues where the last one stopped. The cursor file is updated only after all records are
+printed, so an interrupted export is repeated and no record is lost. A repeated record keeps its number.
 """
 
 from __future__ import annotations
@@ -24,36 +24,41 @@ from ..reading import HELPING, LogReader
 from ..writing import STORE
 from .parts import seeded
 
-_CURSOR: Final = FileKind("a cursor of the audit log", 1 << 10)
+_CURSOR: Final = FileKind("an export cursor", 1 << 10)
 # ``LOG NUMBER``; a later form has its number as a third word, which this one lacks because earlier versions refuse it
 _FORMAT: Final = StoredFormat("the cursor", 1)
 
 
 class Options(CommonOptions):
-    form: str = argument("FORM", "syslog, journal, otlp, ecs, ocsf or cef", choices=tuple(FORMS))
+    form: str = argument("FORM", "output format: syslog, journal, otlp, ecs, ocsf or cef", choices=tuple(FORMS))
     cursor: str | None = option(
-        "--cursor", "FILE", "continue after the last run with the same FILE", read=file_to_write
+        "--cursor",
+        "FILE",
+        "save the position in FILE, and export only records added since the last run",
+        read=file_to_write,
     )
 
 
 def run(session: Session, options: Options) -> Result[None]:
     if options.json:
         raise ArgumentValueError(
-            "FORM already selects the format", hint="leave --json out; `audit show --json` prints it"
+            "--json cannot be combined with an export format", hint="remove --json, or run `fw audit show --json`"
         )
     found, seed = seeded(session)
     log = found.state.log
     start = number = 0 if options.cursor is None else _position(options.cursor, log, options.timeout)
     if start > found.state.step.number:
         raise CorruptError(
-            f"{start:,} records have been exported, and the log has {found.state.step.number:,}",
-            hint="run `fw audit verify`; to export all records that it has now, name a new cursor",
+            f"the cursor is at record {start:,}, but the log has only {found.state.step.number:,} records",
+            hint="run `fw audit verify`; to export the whole log again, use a new cursor file",
             store=STORE,
         )
     form, host = FORMS[options.form], gethostname()
     for entry in LogReader(found.directory, seed).since(start):
         if start and number == start < entry.record.number:
-            session.output.warning(f"{entry.record.number - start:,} records were removed before they were exported")
+            session.output.warning(
+                f"{entry.record.number - start:,} records were removed before they could be exported"
+            )
         if entry.record.op not in HELPING:
             write(form(AuditEvent(log, entry.record, entry.who), host))
         number = entry.record.number + 1
@@ -77,5 +82,5 @@ def _position(path: str, log: str, timeout: float) -> int:
     if len(words) == 3 and words[0] == log:
         _FORMAT.checked(words.pop())
     if len(words) != 2 or words[0] != log or not (words[1].isascii() and words[1].isdecimal()):
-        raise ArgumentValueError(f"{path}: this is not a cursor of this audit log", hint="name a new file")
+        raise ArgumentValueError(f"{path}: not a cursor for this audit log", hint="use a new cursor file")
     return int(words[1])

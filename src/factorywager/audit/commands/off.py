@@ -1,6 +1,6 @@
-"""Stops the audit log, for running programs too.  The existing records stay and can still be checked.
+"""Turn off audit logging, including for processes that are already running.
 
-`audit on` continues the same log, which then shows when it was off.
+Existing records are kept and can still be verified. `fw audit on` resumes the same log, which shows when it was off.
 """
 
 from __future__ import annotations
@@ -27,7 +27,8 @@ def run(session: Session, options: Options) -> Result[AuditState]:
     state = session.run(turn_off(rehearsing=options.dry_run))
     if state is None:
         before = look(directory())
-        return Result(before and (lambda: document(before, directory())), note="the audit log is not on")
+        return Result(before and (lambda: document(before, directory())), note="audit logging is already off")
     return Result(
-        lambda: document(state, directory()), note=f"{options.done('ended', 'end')} after {state.step.number:,} records"
+        lambda: document(state, directory()),
+        note=f"{options.done('turned', 'turn')} off audit logging after {state.step.number:,} records",
     )

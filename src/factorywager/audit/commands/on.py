@@ -1,11 +1,11 @@
-"""Starts the audit log: every operation on your stores is recorded, with its entry, time and program.
+"""Turn on audit logging: record which secret was accessed, when, and by which program.
 
-The records are in files below the vault's directory, and never contain a value.  Names in them are encrypted, and
-each record confirms all earlier ones, so `audit verify` detects changes.  One entry of the store holds the key for
-both.  Programs that are already running are recorded within five seconds.
+The log is kept in the vault's directory and never contains values. Secret names are encrypted, and the records are
+chained so that `fw audit verify` detects tampering. The key for both is saved in your store. Processes that are already
+running start logging within five seconds.
 
-If an operation cannot be recorded, for example because the disk is full, it is carried out all the same, and the next
-record says how many are missing.  With `--required` it is refused instead.
+If an operation cannot be logged, for example because the disk is full, it still runs, and the next record says how many
+were missed. With `--required`, the operation fails instead.
 """
 
 from __future__ import annotations
@@ -23,9 +23,9 @@ if TYPE_CHECKING:
 
 
 class Options(RehearsedOptions):
-    required: bool = flag("--required", help="refuse operations that cannot be recorded")
-    clear_names: bool = flag("--clear-names", help="do not encrypt the names of entries")
-    durable: bool = flag("--durable", help="write the record of each change to the disk before the command continues")
+    required: bool = flag("--required", help="fail operations that cannot be logged")
+    clear_names: bool = flag("--clear-names", help="do not encrypt secret names")
+    durable: bool = flag("--durable", help="flush the record of each change to disk before continuing")
 
 
 def run(session: Session, options: Options) -> Result[AuditState]:
@@ -35,8 +35,10 @@ def run(session: Session, options: Options) -> Result[AuditState]:
     switches = sum((switch for switch, given in chosen.items() if given), 0)
     state = session.run(turn_on(session.operations, switches))
     path = directory()
-    done = options.done("everything is recorded", "record everything")
-    note = f"{done} from now on, in {shown(path)}; the key is in {state.store} (`fw audit show`)"
+    done = options.done("turned on", "turn on")
+    note = (
+        f"{done} audit logging in {shown(path)} (its key is in the {state.store} store); view it with `fw audit show`"
+    )
     return Result(lambda: document(state, path), note=note)
 
 

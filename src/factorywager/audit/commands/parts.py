@@ -8,6 +8,7 @@ from ...errors import NotFoundError
 from ..reading import LogReader
 from ..reading import events as events_of
 from ..switching import directory, seed_of
+from ..verifying import describe_witness
 from ..writing import STORE, look
 
 if TYPE_CHECKING:
@@ -42,7 +43,7 @@ def find(session: Session) -> AuditLog:
     path = directory()
     state = look(path)
     if state is None:
-        raise NotFoundError("there is no audit log", hint="`fw audit on` starts one", store=STORE)
+        raise NotFoundError("no audit log found", hint="run `fw audit on` to start one", store=STORE)
     named = session.options.store
     return AuditLog(path, state, session.operations if named else session.another(state.store))
 
@@ -88,18 +89,22 @@ def follow(session: Session, pause: Callable[[], object]) -> Iterator[tuple[Audi
 
 def sentences(verdict: LogVerdict) -> list[str]:
     """A verdict in words: the faults, how far the log is complete, and what could not be asked."""
-    lines = [*map(str, verdict.faults), *(f"{fault} (known)" for fault in verdict.accepted)]
+    lines = [*map(str, verdict.faults), *(f"{fault} (accepted)" for fault in verdict.accepted)]
     best = verdict.complete
     if best is None:
         lines.append(
-            f"{verdict.records:,} records are unchanged; nothing outside the log confirms that there were no more"
+            f"{verdict.records:,} records are intact; without a checkpoint, deletion of the newest records cannot be "
+            f"detected"
         )
     else:
         by, anchor = best
-        lines.append(f"the first {anchor.number:,} records are all there and unchanged, as {by} remembers them")
         lines.append(
-            f"{verdict.end - anchor.number:,} after them are unchanged; "
-            "nothing outside the log confirms that no more followed"
+            f"the first {anchor.number:,} records are complete and intact (verified against {describe_witness(by)})"
         )
-    lines += [f"not asked: {by}: {why}" for by, why in verdict.unasked.items()]
+        later = verdict.end - anchor.number
+        lines.append(
+            f"{later:,} newer {'record is' if later == 1 else 'records are'} intact; "
+            "without a newer checkpoint, deletion of the newest records cannot be detected"
+        )
+    lines += [f"not verified against {describe_witness(by)}: {why}" for by, why in verdict.unasked.items()]
     return lines

@@ -1,6 +1,7 @@
-"""Removes the files of the audit log whose records are all older than WHEN, and compresses the others.
+"""Delete old audit log files and compress the rest.
 
-A new record lists the removed ones, so the rest can still be checked and compared with earlier checkpoints.
+A file is deleted if all its records are older than WHEN. The deletion is itself logged, so the remaining records can
+still be verified and compared with earlier checkpoints.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ if TYPE_CHECKING:
 
 
 class Options(RehearsedOptions):
-    when: float = argument("WHEN", "90d, 52w or 2027-01-31", read=before_now)
+    when: float = argument("WHEN", "a duration or date: 90d, 52w or 2027-01-31", read=before_now)
 
 
 def run(session: Session, options: Options) -> Result[AuditPruned]:
@@ -29,7 +30,7 @@ def run(session: Session, options: Options) -> Result[AuditPruned]:
         session.run(pruning.prune(found.directory, old))
     files = [segment.name for segment in old.segments]
     packed = [name for name in pruning.pack(found.directory, rehearsing=options.dry_run) if name not in files]
-    what = ", ".join(files) or "nothing: no file of the log is so old"
+    what = ", ".join(files) or "nothing: no log file is that old"
     notes = [f"{options.done('removed', 'remove')} {what}"]
     if packed:
         notes.append(f"{options.done('compressed', 'compress')} {', '.join(packed)}")

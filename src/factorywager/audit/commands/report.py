@@ -1,6 +1,7 @@
-"""Counts the records that PCI DSS, NIST SP 800-53, ISO 27001 and SOC 2 require, clause by clause.
+"""Count the audit records relevant to PCI DSS, NIST SP 800-53, ISO 27001 and SOC 2.
 
-It also prints the result of `audit verify`.  No log can show whether an organisation meets a standard.
+Prints a count for each clause, followed by the result of `fw audit verify`. This is evidence for an audit: a log alone
+cannot show that an organization is compliant.
 """
 
 from __future__ import annotations
@@ -44,17 +45,19 @@ class Clause(NamedTuple):
 # part of any of them.
 CLAUSES: Final = (
     Clause("PCI DSS 10.2.1.1; ISO A.8.15; SOC 2 CC6.1", "access to credentials", lambda e: e.record.op in _READING),
-    Clause("PCI DSS 10.2.1.2", "what administrators do", lambda e: e.who.get("uid") == 0),
+    Clause("PCI DSS 10.2.1.2", "actions by administrators", lambda e: e.who.get("uid") == 0),
     Clause("PCI DSS 10.2.1.3", "access to the audit log", lambda e: e.service.endswith(".audit")),
-    Clause("PCI DSS 10.2.1.4; SOC 2 CC7.2", "refused and failed access", lambda e: e.failed),
+    Clause("PCI DSS 10.2.1.4; SOC 2 CC7.2", "denied and failed access", lambda e: e.failed),
     Clause("PCI DSS 10.2.1.5; ISO A.5.17; NIST IA-5", "changes to credentials", lambda e: e.record.op in _WRITING),
-    Clause("PCI DSS 10.2.1.6; NIST AU-5", "the log's start, end and gaps", lambda e: e.record.op in _OF_THE_LOG),
-    Clause("PCI DSS 10.2.1.7", "stores that are made, opened or closed", lambda e: e.record.op in _OF_THE_STORE),
+    Clause("PCI DSS 10.2.1.6; NIST AU-5", "audit log starts, stops and gaps", lambda e: e.record.op in _OF_THE_LOG),
+    Clause("PCI DSS 10.2.1.7", "stores created, unlocked, locked or rekeyed", lambda e: e.record.op in _OF_THE_STORE),
 )
 
 
 class Options(CommonOptions):
-    since: float | None = option("--since", "WHEN", "only records since this date or span", read=before_now)
+    since: float | None = option(
+        "--since", "WHEN", "count only records newer than this date or duration", read=before_now
+    )
 
 
 def run(session: Session, options: Options) -> Result[AuditReport]:

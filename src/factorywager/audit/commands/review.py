@@ -1,6 +1,7 @@
-"""Prints the records that a person should look at: failures, new programs, first uses of an entry, unusual hours.
+"""Show unusual activity in the audit log.
 
-The records from before `--since` define what is usual.
+Lists failures, new programs, a program's first use of a secret, and access at unusual hours. Records from before
+`--since` define what is normal.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ from ...cli.output import shown
 from ...cli.results import Result, Table
 from ...cli.session import Session
 from ...cli.spans import before_now, iso, local
-from ..reviewing import review
+from ..reviewing import Novelty, review
 from .parts import events
 
 if TYPE_CHECKING:
@@ -22,9 +23,18 @@ if TYPE_CHECKING:
 
 _WEEK: Final = 7 * 86_400
 
+# `why` is a value in JSON, so only the table shows these.
+_LABELS: Final = {
+    Novelty.ENTRY.value: "first use of this secret by this program",
+    Novelty.HOUR.value: "unusual hour",
+    Novelty.DAMAGED.value: "modified record",
+}
+
 
 class Options(CommonOptions):
-    since: float | None = option("--since", "WHEN", "since this date or span (default: the last week)", read=before_now)
+    since: float | None = option(
+        "--since", "WHEN", "review records newer than this date or duration (default: 7d)", read=before_now
+    )
 
 
 def run(session: Session, options: Options) -> Result[list[AuditRemark]]:
@@ -34,7 +44,7 @@ def run(session: Session, options: Options) -> Result[list[AuditRemark]]:
         for remark in review(events(session), since)
     ]
     rows = [
-        (why, local(moment), event.record.op, shown(event.entries), event.end, shown(event.program))
+        (_LABELS.get(why, why), local(moment), event.record.op, shown(event.entries), event.end, shown(event.program))
         for why, moment, event in found
     ]
     return Result(
@@ -51,6 +61,6 @@ def run(session: Session, options: Options) -> Result[list[AuditRemark]]:
             }
             for why, moment, event in found
         ],
-        table=Table(("WHY", "TIME", "OPERATION", "ENTRY", "END", "PROGRAM"), rows) if rows else None,
-        note=() if rows else "nothing remarkable",
+        table=Table(("REASON", "TIME", "OPERATION", "SECRET", "RESULT", "PROGRAM"), rows) if rows else None,
+        note=() if rows else "no unusual activity found",
     )

@@ -1,7 +1,7 @@
-"""Prints the audit log: which entry was read or changed, when, by which program, and with what result.
+"""Show the audit log: which secret was read or changed, when, by which program, and the result.
 
-The latest record comes last.  `!` marks a record that was changed; `audit verify` shows more.  With `--follow`, it
-prints only new records, until Ctrl-C.
+The newest record is last. `!` marks a record that was tampered with; run `fw audit verify` for details. With
+`--follow`, new records are printed as they arrive, until you press Ctrl-C.
 """
 
 from __future__ import annotations
@@ -35,28 +35,26 @@ _OF_THE_RECORD: Final = frozenset({"n", "t", "op", "who", "code"})  # of the one
 
 def _number(text: str) -> int:
     if not (text.isascii() and text.isdecimal() and 0 < len(text) <= 9):
-        raise ArgumentValueError("expected a number")
+        raise ArgumentValueError("expected an integer")
     return int(text)
 
 
 class Options(CommonOptions):
     EXCLUSIVE = (("follow", "since"), ("follow", "until"), ("follow", "limit"))
 
-    pattern: str | None = optional("PATTERN", "only entries with this name; * and ? are wildcards")
+    pattern: str | None = optional("PATTERN", "show only secrets with this name; * and ? are wildcards")
     since: float | None = option(
-        "--since", "WHEN", "only records since this date or span: 2h, 90d or 2027-01-31", read=before_now
+        "--since", "WHEN", "show only records newer than this date or duration: 2h, 90d or 2027-01-31", read=before_now
     )
-    until: float | None = option("--until", "WHEN", "only records before this date or span", read=before_now)
-    program: str | None = option(
-        "--program", "NAME", "only the operations of this program and of programs that it started"
+    until: float | None = option(
+        "--until", "WHEN", "show only records older than this date or duration", read=before_now
     )
-    changes: bool = flag("--changes", help="only operations that change entries")
-    failed: bool = flag("--failed", help="only failed operations")
-    follow: bool = flag(
-        "--follow", "-f", help="print each new record, until Ctrl-C; with --json, one document per line"
-    )
+    program: str | None = option("--program", "NAME", "show only operations by this program and its child processes")
+    changes: bool = flag("--changes", help="show only operations that change secrets")
+    failed: bool = flag("--failed", help="show only failed operations")
+    follow: bool = flag("--follow", "-f", help="print new records until Ctrl-C; with --json, one object per line")
     limit: int = option(
-        "--limit", "NUMBER", "print only the latest NUMBER records (default: 50)", read=_number, default=50
+        "--limit", "NUMBER", "show only the newest NUMBER records (default: 50)", read=_number, default=50
     )
 
 
@@ -65,8 +63,8 @@ def run(session: Session, options: Options) -> Result[list[AuditRecord]]:
         _follow(session, options)
     found = list(islice(_wanted(session, options), options.limit))[::-1]
     if not found:
-        return Result(list, note="the audit log has no such record")
-    heads = ("", "TIME", "OPERATION", "ENTRY", "END", "PROGRAM")
+        return Result(list, note="no matching records in the audit log")
+    heads = ("", "TIME", "OPERATION", "SECRET", "RESULT", "PROGRAM")
     return Result(lambda: [_document(*each) for each in found], table=Table(heads, [_row(*each) for each in found]))
 
 

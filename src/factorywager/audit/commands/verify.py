@@ -1,8 +1,10 @@
-"""Checks that the audit log's records are complete and unchanged, and says who else confirms it.
+"""Verify that the audit log has not been tampered with.
 
-Each record confirms the earlier ones.  A log whose end was cut off is detected only if something else remembers the
-last records: the kernel, the store, or a checkpoint outside this machine.  Checkpoints in OpenBao are fetched and
-compared.  The exit status is 14 if something is wrong, unless `--accept` has recorded it as known.
+Records are chained, so any modified or missing record is detected. Deletion of the newest records can be detected only
+by comparing the log with a checkpoint kept elsewhere: in the kernel keyring, in the store, or on another machine.
+Checkpoints in OpenBao are fetched automatically.
+
+The exit status is 14 if there is a problem that has not been acknowledged with `--accept`.
 """
 
 from __future__ import annotations
@@ -29,14 +31,18 @@ if TYPE_CHECKING:
 
 
 class Options(CommonOptions):
-    checkpoint: str | None = option("--checkpoint", "FILE", "compare the log with a checkpoint from `audit checkpoint`")
-    accept: bool = flag("--accept", help="record the present faults as known; later checks report only new ones")
-    key: str | None = option("--key", "FILE", "with --checkpoint: the public key (default: the store's)")
+    checkpoint: str | None = option(
+        "--checkpoint", "FILE", "compare the log with a checkpoint from `fw audit checkpoint`"
+    )
+    accept: bool = flag("--accept", help="acknowledge the current problems, so that later checks report only new ones")
+    key: str | None = option(
+        "--key", "FILE", "with --checkpoint: the public key to verify it with (default: the store's key)"
+    )
 
 
 def run(session: Session, options: Options) -> Result[AuditVerdict]:
     if options.key is not None and options.checkpoint is None:
-        raise ArgumentValueError("--key FILE is for --checkpoint FILE")
+        raise ArgumentValueError("--key requires --checkpoint")
     try:
         found = find(session)
     except NotFoundError:
@@ -56,8 +62,9 @@ def run(session: Session, options: Options) -> Result[AuditVerdict]:
     failure = None
     if verdict.faults:
         failure = CorruptError(
-            f"the log was changed or damaged: {len(verdict.faults)} fault{'s' * (len(verdict.faults) > 1)}",
-            hint="records after a fault are still valid; `fw audit verify --accept` records that it is known",
+            f"the log was modified or damaged ({len(verdict.faults)} problem{'s' * (len(verdict.faults) > 1)})",
+            hint="the other records are still valid; after investigating, run `fw audit verify --accept` to "
+            "acknowledge this",
             store="audit log",
         )
     return Result(lambda: _document(verdict), text="\n".join([*sentences(verdict), *compared]), failure=failure)
@@ -70,8 +77,8 @@ def _check_never_begun(session: Session) -> None:
     """
     if session.run(session.operations.internally("the log that is missing").list(AUDIT)):
         raise CorruptError(
-            f"the whole log is missing, but the {session.store} store still has its key",
-            hint="`fw audit on` starts a new one",
+            f"the whole log is missing, but its key is still in the {session.store} store",
+            hint="run `fw audit on` to start a new log",
             store="audit log",
         )
 
@@ -106,14 +113,14 @@ def _compare(
     else:
         signer = session.run(signing.find(found.keeper))
         if signer is None:
-            raise NotFoundError("the store has no key that signs checkpoints", hint="name the public key with --key")
+            raise NotFoundError("the store has no checkpoint signing key", hint="pass the public key with --key")
         key = signer.public
         signer.wipe()
     sizes = [signed.checkpoint.size for signed in kept]
     trees = pruning.trees_of(found.directory, session.run(seed_of(found.keeper, found.state)), sizes)
     for signed, tree in zip(kept, trees, strict=True):
         checkpoints.compare(signed, key, found.state.log, tree)
-    return [f"the {max(sizes):,} records of the checkpoint{where} are all there and unchanged"]
+    return [f"all {max(sizes):,} records covered by the checkpoint{where} are intact"]
 
 
 def _document(verdict: LogVerdict) -> AuditVerdict:

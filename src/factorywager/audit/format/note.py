@@ -85,7 +85,7 @@ def read(note: str) -> Signed:
     return Signed(checkpoint, raw[:_KEY_ID_BYTES], raw[_KEY_ID_BYTES:])
 
 
-_WRONG: Final = "this is not a checkpoint of an audit log"
+_WRONG: Final = "not an audit log checkpoint"
 
 
 def _base64(data: bytes) -> str:

@@ -77,7 +77,7 @@ def stanzas(data: bytes) -> tuple[list[Stanza], int]:
         if not found:
             raise ValueError("recipients")
     except (ValueError, StopIteration):
-        raise CorruptError("it does not begin as a file of age does") from None
+        raise CorruptError("not an age-encrypted file") from None
     return found, at + 48
 
 
@@ -99,7 +99,7 @@ def key_of(data: bytes, identities: Sequence[Identity]) -> bytes:
                 if _encoded(found, key) != data[:end]:
                     raise CorruptError("the header is damaged")
                 return key
-    raise AuthenticationError("it is encrypted to a different key")
+    raise AuthenticationError("the file is encrypted to a different key")
 
 
 def contents(read: Callable[[int], bytes], key: bytes) -> Iterator[bytes]:
@@ -114,14 +114,14 @@ def contents(read: Callable[[int], bytes], key: bytes) -> Iterator[bytes]:
     """
     nonce = read(_NONCE_BYTES)
     if len(nonce) != _NONCE_BYTES:
-        raise CorruptError("its end is missing")
+        raise CorruptError("the file is truncated")
     chunks = _Chunks(key, nonce)
     chunk, is_first = read(_CHUNK + _TAG), True
     while True:
         following = read(_CHUNK + _TAG)
         text = chunks.open(chunk, last=not following)
         if not text and not is_first:
-            raise CorruptError("its last part is empty")
+            raise CorruptError("the file's last chunk is empty")
         yield text
         if not following:
             return
@@ -146,7 +146,7 @@ class _Chunks:
         try:
             return self._cipher.decrypt(self._nonce(last), sealed, None)
         except InvalidTag:
-            raise CorruptError("it is damaged, or its end is missing") from None
+            raise CorruptError("the file is damaged or truncated") from None
 
     def _nonce(self, last: bool) -> bytes:
         number, self._number = self._number, self._number + 1

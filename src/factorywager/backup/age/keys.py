@@ -191,7 +191,10 @@ def recipient_of(text: str) -> PublicKey | RsaPublicKey:
             return PublicKey(_montgomery(wire[-32:]), wire)
     except (ValueError, IndexError):
         pass
-    raise ArgumentValueError("this is not a public key of age (age1…, of no plugin) or SSH (ssh-ed25519 …, ssh-rsa …)")
+    raise ArgumentValueError(
+        "expected an age public key (age1…; plugin keys are not supported) or an SSH public key (ssh-ed25519 …, "
+        "ssh-rsa …)"
+    )
 
 
 def identity_of(raw: bytes) -> PrivateKey | RsaPrivateKey:
@@ -206,19 +209,19 @@ def identity_of(raw: bytes) -> PrivateKey | RsaPrivateKey:
             try:
                 return PrivateKey(_unbech32(_SECRET, line.decode().strip()))
             except ValueError:
-                raise ArgumentValueError("the key of age has a typing error") from None
+                raise ArgumentValueError("invalid age key: check it for typos") from None
     from cryptography.hazmat.primitives import serialization as form
     from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
     from cryptography.hazmat.primitives.asymmetric.rsa import RSAPrivateKey
 
     if b"PRIVATE KEY-----" not in raw:
-        raise ArgumentValueError("there is no private key of age or SSH")
+        raise ArgumentValueError("no age or SSH private key found")
     try:
         private = form.load_ssh_private_key(raw, None)
     except (ValueError, TypeError):  # TypeError: `cryptography` raises it if a passphrase is missing
         raise AuthenticationError(
-            "the SSH key has a passphrase, or is damaged",
-            hint="`ssh-keygen -p -f COPY` takes it from a copy of the file",
+            "the SSH key is passphrase-protected or damaged",
+            hint="copy the key file, and run `ssh-keygen -p -f COPY` to remove the passphrase from the copy",
         ) from None
     line = private.public_key().public_bytes(form.Encoding.OpenSSH, form.PublicFormat.OpenSSH)
     wire = b64decode(line.split()[1])
@@ -228,7 +231,7 @@ def identity_of(raw: bytes) -> PrivateKey | RsaPrivateKey:
         from hashlib import sha512
 
         return PrivateKey(sha512(private.private_bytes_raw()).digest()[:32], wire)  # RFC 8032, section 5.1.5
-    raise ArgumentValueError("age takes Ed25519 and RSA keys of SSH, and this is another kind")
+    raise ArgumentValueError("unsupported SSH key type: only Ed25519 and RSA keys are supported")
 
 
 def encoded(raw: bytes) -> str:

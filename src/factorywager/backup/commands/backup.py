@@ -1,10 +1,11 @@
-"""Saves all entries of a store in one encrypted file: of the vault, or of the OS store if you use that.
+"""Back up all secrets in a store to one encrypted file.
 
-The file has their history, and the rotations and migrations that can be resumed or undone.  A passphrase opens it, or
-with `--to` a key.  With `--sheet`, it is the words on a recovery sheet, which you print and keep elsewhere.
-`fw vault restore` brings everything back, and `age --decrypt` opens the file without this program.
+Backs up the store you normally use, or the one given with `--store`. The backup includes previous versions, and the
+records needed to resume or undo rotations and migrations. It is encrypted with a passphrase, a public key (`--to`), or
+a printable recovery sheet (`--sheet`).
 
-If FILE is a folder, the file gets a name with the date.
+Restore it with `fw vault restore`, or open it without FactoryWager using `age --decrypt`. If FILE is a directory, a
+file with the date in its name is created there.
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ from typing import TYPE_CHECKING, Final
 
 from ... import __version__
 from ...cli.options import RehearsedOptions, argument, file_to_write, flag, option, repeated
+from ...cli.output import name_program
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ArgumentValueError, CorruptError, NotFoundError, StoreError
@@ -45,36 +47,36 @@ def _share(text: str) -> tuple[int, int]:
     found = _SPLIT.fullmatch(text)
     needed, count = (int(found[1]), int(found[2])) if found else (0, 0)
     if not 2 <= needed <= count <= MOST:
-        raise ArgumentValueError(f"expected two numbers such as 2/3, from 2 to {MOST}")
+        raise ArgumentValueError(f"expected M/N such as 2/3, where 2 <= M <= N <= {MOST}")
     return needed, count
 
 
 def _number(text: str) -> int:
     if not (text.isascii() and text.isdecimal() and int(text[:9]) > 0):
-        raise ArgumentValueError("expected a number above zero")
+        raise ArgumentValueError("expected a positive integer")
     return int(text)
 
 
 class Options(RehearsedOptions):
     EXCLUSIVE = (("to", "sheet"), ("to", "split"))
 
-    file: str = argument("FILE", "the new file, or a folder", read=file_to_write)
+    file: str = argument("FILE", "file to create, or a directory to create it in", read=file_to_write)
     to: tuple[str, ...] = repeated(
-        "--to", "KEY", "encrypt it to this public key of age or SSH, or to those in this file (repeatable)"
+        "--to", "KEY", "encrypt to this age or SSH public key, or to the keys in this file (repeatable)"
     )
-    sheet: bool = flag("--sheet", help="print a recovery sheet, whose words open the backup")
+    sheet: bool = flag("--sheet", help="print a recovery sheet with words that decrypt the backup")
     split: tuple[int, int] | None = option(
-        "--split", "M/N", "print N recovery sheets, any M of which open the backup", read=_share
+        "--split", "M/N", "print N recovery sheets, any M of which decrypt the backup", read=_share
     )
     keep: int | None = option(
-        "--keep", "N", "keep the latest N backups in the folder, and remove older ones", read=_number
+        "--keep", "N", "keep the newest N backups in the directory and delete older ones", read=_number
     )
-    force: bool = flag("--force", help="replace FILE if it is there")
+    force: bool = flag("--force", help="overwrite FILE if it exists")
     install_timer: str | None = option(
         "--install-timer",
         "KIND",
-        f"have the system make a backup every day, and keep {_KEPT_BY_TIMER}: {', '.join(KINDS)} "
-        "(default: this system's own)",
+        f"schedule a daily backup and keep the newest {_KEPT_BY_TIMER}; KIND is one of {', '.join(KINDS)} (default: "
+        f"this system's scheduler)",
         choices=KINDS,
         implied=AUTO,
     )
@@ -84,7 +86,8 @@ def run(session: Session, options: Options) -> Result[BackupMade]:
     is_folder = os.path.isdir(options.file)
     if not is_folder and (options.keep is not None or options.install_timer is not None):
         raise NotFoundError(
-            f"{options.file}: there is no such folder", hint="name a folder, which gets a file for each backup"
+            f"directory not found: {options.file}",
+            hint="--keep and --install-timer need an existing directory for the backups",
         )
     session.run(session.operations.serving(session.operations.terms()))  # which gives the store its name
     if is_folder and not options.dry_run:
@@ -111,21 +114,24 @@ def run(session: Session, options: Options) -> Result[BackupMade]:
         removed, spared = retention.prune(options.file, session.store, options.keep, os.path.basename(place))
         for name in spared:
             session.output.warning(
-                f"kept {os.path.join(options.file, name)}: later backups lack some of its entries. "
-                "Restore it with `fw vault restore`, or delete it"
+                f"kept {os.path.join(options.file, name)} because it contains secrets that newer backups do not; "
+                f"restore it with `fw vault restore`, or delete it"
             )
-    entries = f"{gathering.entries} {'entry' if gathering.entries == 1 else 'entries'}"
-    notes = [f"{options.done('saved', 'save')} {entries} of the {session.store} store in {place}", *gathering.lost]
+    entries = f"{gathering.entries} {'secret' if gathering.entries == 1 else 'secrets'}"
+    notes = [
+        f"{options.done('backed', 'back')} up {entries} from the {session.store} store to {place}",
+        *gathering.lost,
+    ]
     if removed:
         notes.append(f"removed {len(removed)} older {'backup' if len(removed) == 1 else 'backups'}")
     if session.store != "vault" and os.path.exists(f"{default_home()}{os.sep}vault.header"):
-        notes.append("there is a vault too: `fw vault backup --store vault` saves its entries")
+        notes.append("you also have a vault; run `fw vault backup FILE --store vault` to back it up")
     failure = None
     if gathering.lost:
         more = f", and {len(gathering.lost) - 1} more" if gathering.lost[1:] else ""
         failure = CorruptError(
-            f"{gathering.lost[0]}{more}: the backup has everything else",
-            hint="`fw doctor` shows what is damaged",
+            f"{gathering.lost[0]}{more}; everything else was backed up",
+            hint="run `fw doctor` to see what is damaged",
         )
     document = _document(session, options, sheets, gathering, file=place, size=size, removed=removed)
     return Result(lambda: document, note=notes, failure=failure)
@@ -164,15 +170,16 @@ def _recipients(session: Session, options: Options) -> tuple[list[Recipient], li
     wants_sheet = options.sheet or options.split is not None
     if options.install_timer is not None and not wants_sheet:
         raise ArgumentValueError(
-            "a timer can ask for no passphrase", hint="--sheet makes a key for its backups; --to names one"
+            "scheduled backups cannot prompt for a passphrase",
+            hint="add --sheet to create a key, or --to KEY to use an existing one",
         )
     if options.dry_run:
         return [], []
     if wants_sheet:
         key, sheets = new_sheets(*(options.split or (1, 1)))
-        session.output.stream(printed(key, sheets))
+        session.output.stream(name_program(printed(key, sheets)))
         session.output.note(
-            f"print this, and keep it away from this computer; later backups can have --to {key.public}"
+            f"print this and keep it away from this computer; to use it for later backups, pass --to {key.public}"
         )
         return [key.public], sheets
     return [new_passphrase(session)], []
@@ -188,7 +195,7 @@ def _timed(session: Session, options: Options, kind: str) -> Result[BackupMade]:
     place = os.path.realpath(options.file)
     timer = Timer(
         f"factorywager-backup-{digest(place, session.store)}",
-        f"Save the entries of the {session.store} store in {place}",
+        f"Back up the {session.store} store to {place}",
         place,
         (
             *("vault", "backup", place, "--quiet", "--no-input"),

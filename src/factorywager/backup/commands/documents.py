@@ -11,14 +11,16 @@ class BackupMade(TypedDict):
     """A backup, or the timer that makes them."""
 
     store: str
-    file: Annotated[str | None, Schema(description="null for a timer")]
+    file: Annotated[str | None, Schema(description="the backup file; null with --install-timer")]
     size: Annotated[int, Schema(description="bytes")]
     entries: int
-    runs: Annotated[dict[str, int], Schema(description="rotations and others that can be resumed or undone")]
-    lost: Annotated[list[str], Schema(description="what could not be read, and is not in the backup")]
+    runs: Annotated[dict[str, int], Schema(description="number of saved rotations, migrations and other runs, by kind")]
+    lost: Annotated[list[str], Schema(description="items that could not be read and are missing from the backup")]
     sheets: Annotated[list[list[str]], Schema(description="the words of each recovery sheet")]
     removed: Annotated[list[str], Schema(description="older backups that --keep removed")]
-    timer: Annotated[str | None, Schema(description="its path, or the text for another scheduler")]
+    timer: Annotated[
+        str | None, Schema(description="path of the installed timer, or the configuration to add to another scheduler")
+    ]
     dry_run: DryRun
 
 
@@ -37,5 +39,7 @@ class BackupRestored(TypedDict):
     file: str
     made: Moment
     entries: list[EntryMerged]
-    runs: Annotated[dict[str, int], Schema(description="rotations and others that were not known here")]
+    runs: Annotated[
+        dict[str, int], Schema(description="number of restored rotations, migrations and other runs, by kind")
+    ]
     dry_run: DryRun

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ..sheets import Sheet
 
 _KEYS: Final = ("age1", "ssh-")
-_KIND: Final = FileKind("a file with keys", 1 << 16)
+_KIND: Final = FileKind("a key file", 1 << 16)
 
 # A word of a sheet, as `printed` writes it or a user types it.
 _PRINTED: Final = re.compile(r"\b[0-9]{1,2}[.):]?[ \t]+([a-z]{3,})\b", re.IGNORECASE)
@@ -49,14 +49,14 @@ def named_recipients(session: Session, keys: Sequence[str]) -> list[Recipient]:
                 found.append(recipient_of(line))
             except ArgumentValueError as error:
                 raise ArgumentValueError(
-                    f"--to: {error.message}", hint="`age-keygen` makes one; SSH keys are in ~/.ssh/*.pub"
+                    f"--to: {error.message}", hint="create a key with `age-keygen`, or use an SSH key from ~/.ssh/*.pub"
                 ) from None
     return found
 
 
 def new_passphrase(session: Session) -> Passphrase:
     """A passphrase from a pipe, if standard input is one, else typed twice."""
-    phrase = _piped(session) or session.prompts.new_secret("New passphrase of the backup")
+    phrase = _piped(session) or session.prompts.new_secret("New backup passphrase")
     return _passphrase(weighed(session, phrase, "the backup"))
 
 
@@ -74,14 +74,14 @@ def identities(session: Session, path: str, key: str | None, stanzas: Sequence[S
         return _in_file(session, key)
     kinds = {stanza.arguments[0] for stanza in stanzas}
     if "scrypt" in kinds:
-        phrase = _piped(session) or session.prompts.secret(f"Passphrase of {path}")
+        phrase = _piped(session) or session.prompts.secret(f"Passphrase for {path}")
         return [*map(_passphrase, (phrase, *other_forms(phrase)))]
     if "X25519" in kinds and session.at_terminal:
         return [_typed(session)]
-    what = "a recovery sheet or a key of age" if "X25519" in kinds else "an SSH key"
+    what = "a recovery sheet or an age key" if "X25519" in kinds else "an SSH key"
     raise ArgumentValueError(
         f"{path} is encrypted to {what}",
-        hint="--key FILE names the file with the private key, or with the words of the sheet",
+        hint="pass --key FILE, where FILE contains the private key or the recovery sheet's words",
     )
 
 
@@ -105,10 +105,10 @@ def _text(session: Session, path: str) -> str:
 
 def _typed(session: Session) -> Identity:
     """The key of the sheets whose words a user types.  They are visible: twenty hidden words are hard to type."""
-    sheets = {(first := _sheet(session, "Words of the recovery sheet")).number: first}
+    sheets = {(first := _sheet(session, "Recovery sheet words")).number: first}
     while len(sheets) < first.needed:
         left = first.needed - len(sheets)
-        more = _sheet(session, f"Words of another sheet ({left} more {'is' if left == 1 else 'are'} needed)")
+        more = _sheet(session, f"Words from another sheet ({left} more needed)")
         sheets[more.number] = more
     return key_of(sheets.values())
 

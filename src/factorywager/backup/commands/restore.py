@@ -1,10 +1,10 @@
-"""Brings back the entries of a backup, with their history.  Nothing that is newer in the store is lost.
+"""Restore secrets and their previous versions from a backup, without overwriting newer values.
 
-An entry that is absent is written.  One that is older here gets the backup's value, and one that is newer stays; the
-other value is in its history.  If the dates do not show which is newer, it stays too, and the exit status is 22.  The
-backup can be of another store, computer or user.
+Missing secrets are added. If a secret exists in both, the newer value wins and the other is kept as a previous version.
+If the dates do not show which is newer, the current value is kept and the exit status is 22. The backup can come from
+another store, computer or user.
 
-`vault restore NAME VERSION` is a former name of `restore NAME VERSION --store vault`.
+`fw vault restore NAME VERSION` is a deprecated alias for `fw restore NAME VERSION --store vault`.
 """
 
 from __future__ import annotations
@@ -35,9 +35,9 @@ _MOST: Final = 8  # rows of one kind, so that all fits on a screen
 
 # Details about an entry, in stores that keep former values, and in others.
 _DETAILS: Final = {
-    Fate.REPLACED: ("the backup's value is newer; the former one is in the history",) * 2,
-    Fate.NEWER: ("it stays; the backup's value is in the history", "it stays"),
-    Fate.CONFLICT: ("it stays; `fw history {}` has the backup's value too", "it stays"),
+    Fate.REPLACED: ("the backup's value is newer; the replaced value is in the history",) * 2,
+    Fate.NEWER: ("kept the current value; the backup's value is in the history", "kept the current value"),
+    Fate.CONFLICT: ("kept the current value; run `fw history {}` to find the backup's value", "kept the current value"),
 }
 
 
@@ -46,32 +46,34 @@ def _version(text: str) -> int:
         return version_number(text)
     except ArgumentValueError:
         if os.path.lexists(text):
-            raise ArgumentValueError("this is another file: restore one backup after the other") from None
+            raise ArgumentValueError("only one backup can be restored at a time") from None
         raise
 
 
 class Options(restore.Options):
-    name: str = argument("FILE", "the backup")
-    version: int | None = optional("VERSION", "of an entry, whose name is in the place of FILE", read=_version)
+    name: str = argument("FILE", "the backup file")
+    version: int | None = optional(
+        "VERSION", "deprecated: version to restore, if FILE is the name of a secret", read=_version
+    )
     key: str | None = option(
-        "--key", "FILE", "the file with the private key of age or SSH, or with the words of recovery sheets"
+        "--key", "FILE", "file containing the age or SSH private key, or the recovery sheet's words"
     )
 
 
 def run(session: Session, options: Options) -> Result[Restored | BackupRestored]:
     if options.version is not None:
-        now = "factorywager restore NAME VERSION --store vault"
-        session.output.warning(f"`fw vault restore NAME VERSION` has a new name: use `{now}`")
+        now = "fw restore NAME VERSION --store vault"
+        session.output.warning(f"`fw vault restore NAME VERSION` is deprecated; use `{now}`")
         session.settings = session.settings.under(store="vault")
         former: Result[Any] = restore.run(session, options)
         return former
     if not os.path.lexists(options.name):
         raise ArgumentValueError(
-            f"{options.name}: there is no such file",
-            hint="`fw restore NAME` restores an earlier value of an entry",
+            f"file not found: {options.name}",
+            hint="to restore a previous version of a secret, run `fw restore NAME`",
         )
     if os.path.isdir(options.name):
-        raise ArgumentValueError(f"{options.name}: this is a folder", hint="name one of the backups in it")
+        raise ArgumentValueError(f"{options.name} is a directory", hint="pass one of the backup files in it")
     restoring = Restoring(session.operations)
     with opened(options.name, partial(identities, session, options.name, options.key)) as backup:
         restoring.restore(backup)
@@ -95,15 +97,17 @@ def run(session: Session, options: Options) -> Result[Restored | BackupRestored]
     }
     rows = _rows(session, restoring)
     changed = fates[Fate.RESTORED] + fates[Fate.REPLACED]
-    notes = [f"{fates[Fate.SAME]} had the backup's value already"] if fates[Fate.SAME] else []
+    notes = [f"{fates[Fate.SAME]} already matched the backup"] if fates[Fate.SAME] else []
     if runs := sum(restoring.runs.values()):
-        notes.append(f"{runs} earlier {'run' if runs == 1 else 'runs'} can be resumed or undone here")
-    every = f"{len(entries)} {'entry' if len(entries) == 1 else 'entries'}"
+        notes.append(
+            f"also restored the records of {runs} earlier {'run' if runs == 1 else 'runs'} (for resume and undo)"
+        )
+    every = f"{len(entries)} {'secret' if len(entries) == 1 else 'secrets'}"
     return Result(
         lambda: document,
-        answer=f"{options.done('restored', 'restore')} {changed} of {every} into the {session.store} store, from the "
-        f"backup of {local(made)}",
-        table=Table(("WHAT", "ENTRY", "DETAIL"), rows) if rows else None,
+        answer=f"{options.done('restored', 'restore')} {changed} of {every} to the {session.store} store (backup from "
+        f"{local(made)})",
+        table=Table(("STATUS", "SECRET", "DETAIL"), rows) if rows else None,
         note=notes,
         status=PERSON if fates[Fate.CONFLICT] else 0,
         failure=next(iter(restoring.failed), None),
@@ -121,5 +125,5 @@ def _rows(session: Session, restoring: Restoring) -> list[tuple[str, str, str]]:
         detail = _DETAILS[fate][not restoring.keeps_history]
         rows += [(fate.value, str(ref), detail.format(words(session, ref))) for ref in refs[:_MOST]]
         if len(refs) > _MOST:
-            rows.append((fate.value, f"and {len(refs) - _MOST} more", "--json shows all"))
+            rows.append((fate.value, f"and {len(refs) - _MOST} more", "use --json to see all"))
     return rows

@@ -6,13 +6,15 @@ from typing import Annotated, Final, Literal, NotRequired, TypedDict
 
 from ...cli.schemas import Moment, Schema
 
-_CLEAN: Final = "no copy was found, and every secret was searched for in everything that was named"
+_CLEAN: Final = "no copy was found, and every requested path was searched for every secret"
 
 
 class Entry(TypedDict):
     service: str
     name: str
-    member: NotRequired[Annotated[str, Schema(description="of its value, if this is not about the whole")]]
+    member: NotRequired[
+        Annotated[str, Schema(description="the field within the secret's value; absent if the whole value is meant")]
+    ]
 
 
 class Found(TypedDict):
@@ -29,14 +31,14 @@ class Found(TypedDict):
     entries: list[Entry]
     fingerprint: Annotated[str, Schema(pattern="^[0-9a-f]{16}$")]
     more: Annotated[int, Schema(minimum=0)]
-    revoke: Annotated[str | None, Schema(description="how a credential of this kind is revoked")]
-    replaced: Annotated[bool, Schema(description="it is an earlier value of the entry")]
-    revoked: Annotated[bool, Schema(description="it is an earlier value that is not valid any more")]
+    revoke: Annotated[str | None, Schema(description="how to revoke this kind of credential")]
+    replaced: Annotated[bool, Schema(description="whether the value is a previous version of the secret")]
+    revoked: Annotated[bool, Schema(description="whether the value is a previous version that has been revoked")]
     exposure: Annotated[
         Literal["pushed", "users", "own"] | None,
         Schema(
-            description="who can read the copy: everyone who can read a remote of the repository, every user of this "
-            "machine, or its owner; null if that is not known"
+            description="who can read the copy: anyone with access to a git remote (pushed), every user of this "
+            "machine (users), or only its owner (own); null if unknown"
         ),
     ]
 
@@ -51,8 +53,10 @@ class NotSearchedFor(TypedDict):
     service: str
     name: str
     why: str
-    member: NotRequired[Annotated[str, Schema(description="of its value, if this is not about the whole")]]
-    replaced: Annotated[bool, Schema(description="this is about an earlier value only")]
+    member: NotRequired[
+        Annotated[str, Schema(description="the field within the secret's value; absent if the whole value is meant")]
+    ]
+    replaced: Annotated[bool, Schema(description="whether only a previous version was skipped")]
 
 
 class PassedOver(TypedDict):
@@ -65,7 +69,7 @@ class Excluded(TypedDict):
 
     by: str
     files: Annotated[int, Schema(minimum=0)]
-    directories: Annotated[int, Schema(minimum=0, description="what is below them is not counted")]
+    directories: Annotated[int, Schema(minimum=0, description="excluded directories; their contents are not counted")]
 
 
 class Scanned(TypedDict):
@@ -74,16 +78,16 @@ class Scanned(TypedDict):
     accepted: int
     searched: Searched
     earlier: Annotated[
-        int, Schema(minimum=0, description="how many entries may have had values that were not searched for")
+        int, Schema(minimum=0, description="number of secrets whose previous versions were not searched for")
     ]
     left_out: list[NotSearchedFor]
     passed_over: list[PassedOver]
-    unsearched: Annotated[list[PassedOver], Schema(description="what was asked for and could not be searched")]
-    excluded: Annotated[list[Excluded], Schema(description="what was left out by choice")]
+    unsearched: Annotated[list[PassedOver], Schema(description="requested paths and places that could not be searched")]
+    excluded: Annotated[list[Excluded], Schema(description="paths excluded by options or ignore files")]
     locked: bool
     seconds: float
     fingerprint_key: Annotated[
-        str | None, Schema(description="identifies the key of ids and fingerprints; null if it was of this run only")
+        str | None, Schema(description="ID of the key used for IDs and fingerprints; null if a temporary key was used")
     ]
 
 
@@ -93,9 +97,9 @@ class Remaining(TypedDict):
     service: str
     name: Annotated[str, Schema(description="empty for a possible secret that is not in the store")]
     rotate: bool
-    replaced: Annotated[bool, Schema(description="this is about an earlier value")]
+    replaced: Annotated[bool, Schema(description="whether this step is about a previous version")]
     command: str | None
-    revoke: Annotated[list[str], Schema(description="how credentials of these kinds are revoked")]
+    revoke: Annotated[list[str], Schema(description="how to revoke these kinds of credentials")]
     places: list[str]
 
 
@@ -104,12 +108,10 @@ class Replaced(TypedDict):
 
     service: str
     name: str
-    where: Annotated[str, Schema(description="where it was seen, or who reported it")]
+    where: Annotated[str, Schema(description="where the leak was found, or who reported it")]
     found: Moment
-    changed: Annotated[
-        Moment | None, Schema(description="when the entry was last changed; null if that is not known, or it is gone")
-    ]
-    revoked: Annotated[bool, Schema(description="the value before is not valid any more")]
+    changed: Annotated[Moment | None, Schema(description="when the secret last changed; null if unknown or deleted")]
+    revoked: Annotated[bool, Schema(description="whether the leaked value has been revoked")]
 
 
 class Plan(TypedDict):
@@ -135,18 +137,16 @@ class Proof(TypedDict):
     made: Moment
     version: str
     host: str
-    system: Annotated[str, Schema(description="operating system, its release, and processor")]
+    system: Annotated[str, Schema(description="operating system, release and CPU architecture")]
     store: str
     paths: list[str]
     plan: Plan
-    entries: Annotated[list[Entry], Schema(description="the entries whose values were searched for")]
+    entries: Annotated[list[Entry], Schema(description="the secrets that were searched for")]
     clean: Annotated[bool, Schema(description=_CLEAN)]
-    complete: Annotated[
-        bool, Schema(description="nothing was left out, not even by choice, and every value was searched for")
-    ]
+    complete: Annotated[bool, Schema(description="every secret was searched for, and nothing was skipped or excluded")]
     scan: Scanned
     remains: list[Remaining]
     replaced: list[Replaced]
-    signer: Annotated[str | None, Schema(pattern="^[0-9a-f]{16}$", description="identifies the public key")]
-    seal: Annotated[str | None, Schema(pattern="^[0-9a-f]{64}$", description="null after a dry run")]
+    signer: Annotated[str | None, Schema(pattern="^[0-9a-f]{16}$", description="ID of the public key")]
+    seal: Annotated[str | None, Schema(pattern="^[0-9a-f]{64}$", description="null in a dry run")]
     signature: Annotated[str | None, Schema(pattern="^[0-9a-f]{128}$")]

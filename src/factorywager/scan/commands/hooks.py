@@ -13,9 +13,11 @@ from ...flow import Deadline
 from ...transports.files.descriptor import Failures, read_into
 from ...transports.files.reading import FileKind, reading_named
 from .. import git_changes, hook
+from ..document import describe_places
+from .report import count, state_outcome
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Sequence
 
     from ...cli.session import Session
     from ..scan import Report
@@ -25,19 +27,19 @@ if TYPE_CHECKING:
 KEPT: Final = ("store", "service", "timeout", "unknown", "only", "excepted", "earlier", "exclude", "no_fwignore")
 
 _LONGEST: Final = 16 << 20  # bytes of a message, or of a list of refs
-_HINT: Final = "git gives a commit-msg hook the file with the message"
-_MESSAGE: Final = FileKind("a message", _LONGEST, Failures(hints={NotFoundError: _HINT}), _HINT)
+_HINT: Final = "pass the commit message file, as git does for a commit-msg hook"
+_MESSAGE: Final = FileKind("a commit message", _LONGEST, Failures(hints={NotFoundError: _HINT}), _HINT)
 
 
 def install(session: Session, options: Options) -> Result[Any]:
     """Write the hooks, with the options of `KEPT` that were chosen beside ``--install-hook``."""
     done = session.run(hook.install(_arguments(options), dry_run=options.dry_run))
     names = ", ".join(Path(path).name for path in done.paths)
-    promise = options.done("git searches", "make git search")
-    notes = [f"{promise} before each commit and push from now on ({names}): {Path(done.paths[0]).parent}"]
+    promise = options.done("installed", "install")
+    notes = [f"{promise} git hooks that scan every commit and push ({names}) in {Path(done.paths[0]).parent}"]
     notes += [f"{path}: another hook exists and was not changed; {hint}" for path, hint in done.left]
     if done.shared is not None:
-        notes.append(f"core.hooksPath names {done.shared}, so these hooks serve every repository that uses it")
+        notes.append(f"core.hooksPath is set to {done.shared}, so these hooks run in every repository that uses it")
     return Result(lambda: {"hook": done.paths[0], "hooks": done.paths}, note=notes)
 
 
@@ -64,7 +66,7 @@ def stage_of(session: Session, options: Options) -> git_changes.Stage | None:
     """
     if options.hook == "commit-msg":
         if len(options.paths) != 1:
-            raise ArgumentValueError("expected the file with the message", hint=_HINT)
+            raise ArgumentValueError("expected the path of the commit message file", hint=_HINT)
         deadline = Deadline(options.timeout)
         path = options.paths[0]
         raw = session.run(_read(path, deadline))
@@ -87,30 +89,31 @@ def _push(paths: Sequence[str], deadline: Deadline) -> git_changes.Push:
     raw, chunk = bytearray(), memoryview(bytearray(1 << 16))
     while not sys.stdin.isatty() and (size := read_into(0, chunk, deadline)) != 0:
         if size is None or len(raw) > _LONGEST:
-            raise ArgumentValueError("standard input did not end", hint="git lists what is pushed on it (githooks(5))")
+            raise ArgumentValueError(
+                "standard input was not closed",
+                hint="pass the list of pushed refs on standard input, as git does (see githooks(5))",
+            )
         raw += chunk[:size]
     if not raw.strip():  # nothing new is pushed, or another command of the hook has read the list
         return git_changes.Push(paths[0] if paths else "", ["HEAD"])
     return git_changes.pushed(paths[0] if paths else "", raw.decode("utf-8", "surrogateescape"))
 
 
-_IN_WORDS: Final = {"staged": "staged", "git": "pushed", "message": "message"}
-
-
-def summary(session: Session, report: Report) -> Iterator[str]:
-    """One line, since it stands above every commit."""
-    things = ", ".join(f"{_IN_WORDS.get(place, place)}: {number:,}" for place, number in report.searched.items())
+def summary(session: Session, report: Report) -> str | None:
+    """One line, since it is printed before every commit."""
     if report.searched and not report.values:
         session.output.warning(
-            "no value was searched for, so nothing was checked: `fw list --all` shows what the store holds"
+            "nothing was checked because there are no secrets to search for; run `fw list --all` to see what is stored"
         )
-        return
+        return None
+    if report.searched.keys() == {"message"} and not report.findings and not report.skipped:
+        return None  # the line about what is staged has just been printed
+    details = [f"searched {describe_places(report.searched)}"]
+    if report.skipped:
+        details.append(f"{count(len(report.skipped), 'path')} skipped")
+    details += [f"{count(each.files, 'file')} excluded by {each.by}" for each in report.excluded]
     chosen = ("configuration", "not asked for", "excepted")
     unsearched = sum(left.why not in chosen and (left.is_secret or not left.is_replaced) for left in report.left_out)
-    partly = f", {unsearched:,} not searched for (`fw scan --staged` names them)" if unsearched else ""
-    skipped = f", {len(report.skipped):,} skipped" if report.skipped else ""
-    if report.searched.keys() == {"message"} and not report.findings and not skipped:
-        return  # the line about what is staged stands above
-    left_out = "".join(f", {each.files:,} left out by {each.by}" for each in report.excluded)
-    found = f"{len(report.findings):,} found in {things or 'nothing'}{skipped}{left_out}"
-    yield f"factorywager: {found} (values: {report.values:,}{partly})"
+    if unsearched:
+        details.append(f"{count(unsearched, 'secret')} skipped, see `fw scan --staged`")
+    return f"fw scan: {state_outcome(report)} ({'; '.join(details)})."

@@ -1,12 +1,13 @@
-"""Searches PATHS as `scan` does, and prints a one-page report: what was searched, what was found, what to do.
+"""Scan for plaintext copies of your secrets and print a report that others can verify.
 
-Reports in `--json` and `--html` are sealed with one key of the store and signed with another; both keys are created
-if there are none.  `--public-key` prints the public key, which checks a signature without the store.
-Once you have used it, reports in text are signed too.  `--verify` checks a report.
+The one-page report lists what was searched, what was found and what to do next. The search is the same as in `fw scan`,
+except that .fwignore files apply only with `--fwignore`. Anything excluded is listed, and marks the report incomplete.
 
-Ignore files in the folders are followed only with `--fwignore`.  The report lists everything that options or rules
-left out, and is then not complete.  The exit status is 0 only if the report is clean; it is 20 if a copy was found, and
-21 if one may be left, as for `scan`.
+`--json` and `--html` reports are sealed (HMAC) and signed (Ed25519) with keys that are created in your store on first
+use. Text reports are signed once the signing key exists. Check a report with `--verify`. To let others check it without
+your store, give them the output of `--public-key`.
+
+The exit status is 0 if the report is clean, 20 if a copy was found, and 21 if the scan was incomplete.
 """
 
 from __future__ import annotations
@@ -39,13 +40,15 @@ class Options(ScopeOptions):
         ("verify", "places", "unknown", "only", "excepted", "since", "exclude", "gitignore", "largest", "html"),
         ("html", "json"),
     )
-    FORMER: ClassVar = {"--no-fwignore": ".fwignore files are followed only with --fwignore"}
+    FORMER: ClassVar = {"--no-fwignore": ".fwignore files apply only with --fwignore"}
 
-    fwignore: bool = flag("--fwignore", help="leave out files that .fwignore excludes")
-    html: bool = flag("--html", help="print an HTML page that contains the sealed report")
-    verify: str | None = option("--verify", "FILE", "check the seal and the signature of a report, and exit")
-    key: str | None = option("--key", "FILE", "with --verify: check the signature with this public key; needs no store")
-    public_key: bool = flag("--public-key", help="print the public key that checks this store's signatures, and exit")
+    fwignore: bool = flag("--fwignore", help="exclude files that match .fwignore")
+    html: bool = flag("--html", help="print the sealed report as an HTML page")
+    verify: str | None = option("--verify", "FILE", "verify a report's seal and signature, and exit")
+    key: str | None = option(
+        "--key", "FILE", "with --verify: check the signature against this public key instead of using the store"
+    )
+    public_key: bool = flag("--public-key", help="print the public key for verifying this store's reports, and exit")
 
 
 def run(session: Session, options: Options) -> Result[Proof]:
@@ -54,7 +57,7 @@ def run(session: Session, options: Options) -> Result[Proof]:
     if options.verify is not None:
         return _verify(session, options, options.verify)
     if options.key is not None:
-        raise ArgumentValueError("--key FILE is for --verify FILE")
+        raise ArgumentValueError("--key requires --verify")
     seals = options.html or options.json
     notes = _rehearsed(session, options) if options.dry_run else []
     report = proof.prove if seals and not options.dry_run else proof.review
@@ -73,16 +76,16 @@ def run(session: Session, options: Options) -> Result[Proof]:
 def _rehearsed(session: Session, options: Options) -> list[str]:
     """The notes of a dry run, which prints text in place of a page, and no seal."""
     if not (options.html or options.json):
-        return ["a report in text changes nothing, so this was the real run"]
+        return ["--dry-run has no effect: a text report changes nothing"]
     there = session.run(proof.rehearse(session.operations))
-    keys = "the store's keys" if there else "keys that this would store"
-    return [f"nothing was sealed: this would print {'a page' if options.html else 'a document'}, sealed with {keys}"]
+    keys = "the store's keys" if there else "new keys that would be saved in the store"
+    return [f"dry run: this would print {'an HTML' if options.html else 'a JSON'} report, sealed with {keys}"]
 
 
 def _status(made: dict[str, Any]) -> int:
     if made["scan"]["found"]:
         return FOUND
-    return 0 if made["clean"] and "nothing is proved" not in page.verdict(made) else UNSEARCHED
+    return 0 if made["clean"] and "Inconclusive" not in page.verdict(made) else UNSEARCHED
 
 
 def _public_key(session: Session, options: Options) -> Result[Proof]:
@@ -92,7 +95,9 @@ def _public_key(session: Session, options: Options) -> Result[Proof]:
         key = signer.public
     finally:
         signer.wipe()
-    return Result(text=key.pem.rstrip(), note=f"the key {key.id}, which signs the reports of this store")
+    return Result(
+        text=key.pem.rstrip(), note=f"this is public key {key.id}; others can use it to verify this store's reports"
+    )
 
 
 def _verify(session: Session, options: Options, path: str) -> Result[Proof]:
@@ -100,17 +105,17 @@ def _verify(session: Session, options: Options, path: str) -> Result[Proof]:
     sealed = session.run(sealing.read(path))
     if options.key is None:
         session.run(sealing.verify(session.operations, sealed))
-        matches = "the signature matches" if sealed.report is None else "the seal matches"
+        matches = "valid signature" if sealed.report is None else "valid seal"
     else:
         key = session.run(signing.read_public(options.key))
         sealing.verify_with(key, sealed)
-        matches = f"the signature of {key.id} matches"
+        matches = f"valid signature from key {key.id}"
     note = f"{matches}: {sealed.title[:1].lower()}{sealed.title[1:]}"
     report = sealed.report
     if sealed.is_page_open:
         session.output.warning(
-            "only the report inside this page is sealed, and not what the page shows: version 1.3 did not seal pages "
-            "(--json prints the report)"
+            "this page is from version 1.3, which sealed only the embedded report, not the visible text; add --json "
+            "to print the verified report"
         )
     return Result(None if report is None else lambda: cast("Proof", report), note=note)
 
@@ -121,7 +126,13 @@ def _text(session: Session, made: dict[str, Any]) -> str:
     signed = session.run(sealing.signed_text(session.operations, "\n".join(map(_indented, lines))))
     if signed is None:
         lines.append(
-            PageLine("line", ("not signed: --json and --html are; text is, once --public-key has made a key",))
+            PageLine(
+                "line",
+                (
+                    "This report is not signed. Use --json or --html, or run `fw prove --public-key` once to sign "
+                    "text reports too.",
+                ),
+            )
         )
     if signed is None or os.isatty(1):  # in a file, colours would be bytes that were not signed
         written = ((each.kind, _indented(each)) for each in lines)

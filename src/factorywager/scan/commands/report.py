@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from ...cli.results import Table
-from ...project.naming import words
+from ...errors import FactoryWagerError
+from ...project.naming import declared, words
 from ...transports.files.descriptor import BLOCKED_BY_MACOS
-from ..document import coverage, stated
+from ..document import coverage, describe_places, describe_reason, stated
 from ..exposure import Exposure
-from ..finding import SEEN_BY_OTHERS, Finding, entry_of
+from ..finding import SEEN_BY_OTHERS, Finding, Skipped, entry_of
 from ..stored_values import (
     CONFIGURATION_ONLY,
     FORGOTTEN,
@@ -27,22 +29,23 @@ if TYPE_CHECKING:
     from ..scan import Report
 
 _MOST_NAMED: Final = 10  # entries in one note
+_MOST_GAPS: Final = 3  # skipped paths that are named without --verbose
 
-_PLACES: Final = {"git": "git", "history": "history", "editor": "editor's copy"}
 _READERS: Final = {Exposure.PUSHED: "pushed", Exposure.USERS: "all users"}
 
 
-def table_of(findings: Sequence[Finding]) -> Table:
+def table_of(session: Session, findings: Sequence[Finding]) -> Table:
     """The copies, and who can read each."""
-    heads = ["WHERE", "KIND", "EXPOSURE", "ENTRY", "FINGERPRINT"]
-    return Table(heads, [_row(finding) for finding in findings], ("FINGERPRINT",))
+    heads = ["WHERE", "KIND", "EXPOSURE", "SECRET", "FINGERPRINT"]
+    return Table(heads, [_row(session, finding) for finding in findings], ("FINGERPRINT",))
 
 
-def _row(finding: Finding) -> list[str]:
+def _row(session: Session, finding: Finding) -> list[str]:
     where = finding.target.path if finding.line is None else f"{finding.target.path}:{finding.line}"
     commit = f" ({finding.commits[0][:12]})" if finding.commits else ""
     more = f" (and {finding.more} more)" if finding.more else ""
-    return [where + commit + more, finding.kind, exposure_of(finding), _entries(finding) or "-", finding.fingerprint]
+    secrets = _entries(session, finding) or "-"
+    return [where + commit + more, finding.kind, exposure_of(finding), secrets, finding.fingerprint]
 
 
 def exposure_of(finding: Finding) -> str:
@@ -52,15 +55,81 @@ def exposure_of(finding: Finding) -> str:
     return ", ".join(filter(None, (place, readers)))
 
 
-def _entries(finding: Finding) -> str:
-    members = finding.members or ("",) * len(finding.refs)
-    named = ", ".join(entry_of(ref, member) for ref, member in zip(finding.refs, members, strict=True))
-    old = "revoked value" if finding.is_revoked else "old value"
+def _name_secret(session: Session, ref: Ref, member: str = "") -> str:
+    """The variable, if the project declares one for this secret; otherwise its service and name."""
+    with suppress(FactoryWagerError):  # a broken manifest must not hide the findings
+        declaration = declared(session, ref.name) if ref.service == session.service else None
+        if declaration is not None and declaration.entry == ref.name:
+            return f"{declaration.variable} · {member}" if member else declaration.variable
+    return entry_of(ref, member)
+
+
+def _entries(session: Session, finding: Finding) -> str:
+    members = zip(finding.refs, finding.members or ("",) * len(finding.refs), strict=True)
+    named = ", ".join(_name_secret(session, ref, member) for ref, member in members)
+    old = "revoked value" if finding.is_revoked else "previous version"
     return named + f" ({old})" * finding.is_replaced
 
 
-def notes_of(session: Session, report: Report) -> Iterator[str]:
-    """Advice about the findings, and at the end the result."""
+def summarize_scan(report: Report, *, is_partial: bool, verbose: bool) -> str:
+    """The result in one line, which counts everything that was not searched."""
+    searched = f"searched {describe_places(report.searched)}"
+    gaps = ", ".join(count_gaps(report))
+    details = f"{searched}; {gaps}{'' if verbose else ', see --verbose'}" if gaps else searched
+    accepted = f"; {count(report.accepted, 'finding')} accepted by the baseline" if report.accepted else ""
+    return f"{state_outcome(report, is_partial=is_partial)} ({details}{accepted})."
+
+
+def state_outcome(report: Report, *, is_partial: bool = False) -> str:
+    """What was found, without what was searched."""
+    copies = sum(1 + each.more for each in report.findings if each.refs)
+    unknown = sum(1 + each.more for each in report.findings if not each.refs)
+    found = []
+    if copies:
+        secrets = count(len({ref for each in report.findings for ref in each.refs}), "secret")
+        found.append(f"{copies:,} plaintext {'copy' if copies == 1 else 'copies'} of {secrets}")
+    if unknown:
+        found.append(count(unknown, "possible secret"))
+    if found:
+        return f"Found {' and '.join(found)}"
+    new = "new " if report.accepted else ""
+    secrets = f" of {count(len(report.searched_for), 'secret')}" if report.searched_for else ""
+    return f"No {new}plaintext copies{secrets} found{', but the scan is incomplete' if is_partial else ''}"
+
+
+def count_gaps(report: Report) -> Iterator[str]:
+    """The numbers of paths and secrets that were not searched, whatever the reason."""
+    if report.skipped:
+        yield f"{count(len(report.skipped), 'path')} skipped"
+    if excluded := sum(each.files + each.directories for each in report.excluded):
+        yield f"{count(excluded, 'path')} excluded"
+    if any(each.by.startswith("--since") for each in report.excluded):
+        yield "older files and commits excluded"
+    if secrets := {left.ref for left in report.left_out if not left.is_replaced}:
+        yield f"{count(len(secrets), 'secret')} skipped"
+    if report.earlier or any(left.is_replaced for left in report.left_out):
+        yield "some previous versions skipped"
+
+
+def notes_of(session: Session, report: Report, *, verbose: bool = False) -> Iterator[str]:
+    """What to do about the findings, and what was not searched."""
+    yield from _advise(session, report)
+    _warn_of_secrets(session, report)
+    for each in report.unsearched:
+        session.output.warning(f"cannot search {each.path}: {describe_reason(each.why)}")
+    warned = {each.path for each in report.unsearched}
+    skipped = [each for each in report.skipped if each.path not in warned]
+    if verbose:
+        yield from _list_details(session, report, skipped)
+        return
+    gaps = [each for each in skipped if each.is_gap and each.why != BLOCKED_BY_MACOS]
+    yield from map(_describe_skipped, gaps[:_MOST_GAPS])
+    if blocked := list(dict.fromkeys(each.path for each in skipped if each.why == BLOCKED_BY_MACOS)):
+        more = f" and {len(blocked) - _MOST_NAMED:,} more" * (len(blocked) > _MOST_NAMED)
+        yield f"not searched: {', '.join(blocked[:_MOST_NAMED])}{more} ({BLOCKED_BY_MACOS})"
+
+
+def _advise(session: Session, report: Report) -> Iterator[str]:
     seen: set[Ref] = set()
     replaced: set[Ref] = set()
     ends: set[tuple[str, str]] = set()
@@ -70,76 +139,70 @@ def notes_of(session: Session, report: Report) -> Iterator[str]:
             continue
         seen.update(finding.refs if finding.target.place in SEEN_BY_OTHERS else ())
         if finding.revoke is not None:
-            ends.add((_entries(finding) or f"the {finding.kind}", finding.revoke))
+            ends.add((_entries(session, finding) or f"the {finding.kind}", finding.revoke))
     for ref in sorted(seen)[:_MOST_NAMED]:
-        yield f"others may have seen {ref}: `fw rotate {words(session, ref)} --leaked` replaces it"
+        name = _name_secret(session, ref)
+        yield f"{name} may have leaked; run `fw rotate {words(session, ref)} --leaked` to replace it"
     for subject, sentence in sorted(ends):
         yield f"to revoke {subject}: {sentence}"
     for ref in sorted(replaced)[:_MOST_NAMED]:
-        yield f"an old value of {ref} may still be valid: `fw revoke {words(session, ref)}` ends it"
-    if report.findings and report.key_id is None:
-        yield "the fingerprints are valid for this run only: they were made without the store's key"
-    yield from _left_out(session, report)
+        name = _name_secret(session, ref)
+        yield f"a previous version of {name} may still be valid; run `fw revoke {words(session, ref)}` to revoke it"
+
+
+def _describe_skipped(skipped: Skipped) -> str:
+    return f"skipped {skipped.path}: {describe_reason(skipped.why)}"
+
+
+def _list_details(session: Session, report: Report, skipped: Sequence[Skipped]) -> Iterator[str]:
+    """Everything that the summary only counts."""
+    yield from map(_describe_skipped, skipped)
     for by, files, directories in report.excluded:
-        yield f"left out by {by}: {count(files, 'file')}, {count(directories, 'folder')}"
-    yield from _explain_blocked(report)
-    for each in report.unsearched:
-        session.output.warning(f"{each.path} was not searched: {each.why}")
-    yield result_of(report)
-
-
-def _explain_blocked(report: Report) -> Iterator[str]:
-    """Name the paths that macOS's privacy protection denied, except those that get a warning of their own."""
-    warned = {each.path for each in report.unsearched}
-    blocked = [each.path for each in report.skipped if each.why == BLOCKED_BY_MACOS and each.path not in warned]
-    if blocked := list(dict.fromkeys(blocked)):
-        more = f" and {len(blocked) - _MOST_NAMED:,} more" * (len(blocked) > _MOST_NAMED)
-        yield f"not searched: {', '.join(blocked[:_MOST_NAMED])}{more} ({BLOCKED_BY_MACOS})"
+        yield f"excluded by {by}: {count(files, 'file')}, {directories:,} director{'y' if directories == 1 else 'ies'}"
+    for left in report.left_out:
+        what = "a previous version of " * left.is_replaced + _name_secret(session, left.ref, left.member)
+        advice = f"; use --only {left.ref.name} to include it" * (left.why == CONFIGURATION_ONLY)
+        yield f"did not search for {what}: {describe_reason(left.why)}{advice}"
+    if report.earlier:
+        secrets = count(report.earlier, "secret")
+        yield f"did not search for previous versions of {secrets}; use --earlier to include them"
+    if report.findings and report.key_id is None:
+        yield "fingerprints are valid for this run only, because the store has no fingerprint key yet"
+    yield f"searched {report.bytes / 1e6:,.1f} MB for {count(report.values, 'value')} in {report.seconds:.1f} s"
 
 
 def result_of(report: Report) -> str:
-    """The result, with everything that it does not cover."""
-    places = ", ".join(f"{place}: {number:,}" for place, number in sorted(report.searched.items()))
-    accepted = f", and {report.accepted:,} accepted by the baseline" if report.accepted else ""
-    return stated(
-        f"searched {places or 'nothing'} ({report.bytes / 1e6:,.1f} MB) for {count(report.values, 'value')} "
-        f"in {report.seconds:.1f} s: {len(report.findings):,} found{accepted}",
-        coverage(report),
-    )
+    """The result with the reasons for every gap, for output that has no ``--verbose``."""
+    accepted = f"; {count(report.accepted, 'finding')} accepted by the baseline" if report.accepted else ""
+    return stated(f"{state_outcome(report)} (searched {describe_places(report.searched)}{accepted})", coverage(report))
 
 
-def _left_out(session: Session, report: Report) -> Iterator[str]:
-    """The entries that were not searched for, with advice."""
+def _warn_of_secrets(session: Session, report: Report) -> None:
+    """Warn of the secrets that cannot be searched for."""
     by_reason: dict[str, list[SkippedEntry]] = {}
     for left in report.left_out:
         if left.is_secret or not left.is_replaced:
             by_reason.setdefault(left.why, []).append(left)
     for why, entries in by_reason.items():
-        named = ", ".join(entry_of(left.ref, left.member) for left in entries[:_MOST_NAMED])
+        named = ", ".join(_name_secret(session, left.ref, left.member) for left in entries[:_MOST_NAMED])
         named += f" and {len(entries) - _MOST_NAMED:,} more" * (len(entries) > _MOST_NAMED)
         if why == TOO_SHORT:
             session.output.warning(
-                f"not searched for, because a value of fewer than {SHORTEST} characters occurs everywhere by chance "
-                f"(a longer one can be found): {named}"
+                f"did not search for {named}: values shorter than {SHORTEST} characters match too much by chance"
             )
         elif why == ORDINARY:
             session.output.warning(
-                "not searched for, because the value is an ordinary word, which occurs everywhere by chance (a random "
-                f"one can be found; --only NAME searches for it nevertheless): {named}"
+                f"did not search for {named}: common words match too much by chance (use --only NAME to search anyway)"
             )
         elif why.startswith(UNREADABLE):
-            session.output.warning(f"{named} was not searched for: it {why}")
+            session.output.warning(f"did not search for {named}: the value {why}")
         elif why == FORGOTTEN:
             session.output.warning(
-                f"not searched for, because the store does not keep it: the leaked value of {named} (once it is "
-                f"revoked, run `fw revoke {words(session, entries[0].ref)}`)"
+                f"did not search for the leaked value of {named} because it is no longer stored; once it is revoked, "
+                f"run `fw revoke {words(session, entries[0].ref)}` to record that"
             )
-        elif why == CONFIGURATION_ONLY:
-            yield f"not searched for, because it is configuration (--only NAME includes it): {named}"
-    if report.earlier:
-        yield "a server is asked for earlier values only with --earlier"
     if not report.values and report.needs_values:
-        session.output.warning("no value was searched for: `fw list --all` shows what the store holds")
+        session.output.warning("there are no secrets to search for; run `fw list --all` to see what is stored")
 
 
 def count(number: int, noun: str) -> str:

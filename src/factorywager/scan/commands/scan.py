@@ -1,13 +1,13 @@
-"""Finds copies of your stored values below PATHS, in plain text or encoded.
+"""Find plaintext copies of your secrets in files, git history and logs.
 
-It searches for the values themselves, in all usual encodings, in one pass, and never prints one.  It also searches for
-old values, until `revoke` or a rotation has ended them.  Without PATHS it searches the current directory, and also
-shell histories, logs, editors' files, the trash and, on Linux, processes and systemd's journal.  It writes nothing to
-the store, except with `--write-baseline`.
+Searches for the actual values in your store, including encoded forms such as base64, and never prints them. Previous
+versions are included until they are revoked. Without PATHS, it searches the current directory, shell histories, logs,
+editor backups, the trash and, on Linux, running processes and the systemd journal. Only `--write-baseline` writes to
+the store.
 
-The last line names everything that was left out.  The exit status is 20 if a copy was found.  It is 21 if none was
-found, but one may be left: something below PATHS could not be searched, or a secret is too short to be searched for.
-What you leave out yourself does not count (`--exclude`, `--except`).
+The summary counts everything that was skipped, and `--verbose` lists it. The exit status is 20 if a copy was found. It
+is 21 if none was found but the scan was incomplete, for example because a path was unreadable or a secret is too short
+to search for. Your own exclusions (`--exclude`, `--except`) do not make a scan incomplete.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from ..finding import seen_by_others
 from ..hook import STAGES
 from ..scan import PLACES, Report, Scope, scan, scan_to_accept
 from . import hooks as scan_hooks
-from .report import count, notes_of, result_of, table_of
+from .report import count, notes_of, result_of, summarize_scan, table_of
 
 if TYPE_CHECKING:
     from .documents import Scanned
@@ -42,7 +42,11 @@ def _places(text: str) -> frozenset[str]:
         return frozenset(PLACES if text == "all" else ())
     places = frozenset(text.split(","))
     if not places <= set(PLACES):
-        raise ArgumentValueError(f"expected all, none, or some of {','.join(PLACES)}")
+        from ...model.suggestions import suggest_name
+
+        near = suggest_name(min(places - set(PLACES)), (*PLACES, "all", "none"))
+        guess = "" if near is None else f"; did you mean {near}?"
+        raise ArgumentValueError(f"expected all, none, or a comma-separated list of {', '.join(PLACES)}{guess}")
     return places
 
 
@@ -56,23 +60,31 @@ class ScopeOptions(RehearsedOptions):
     """The options for targets and values; `prove` takes the same."""
 
     paths: tuple[str, ...] = remaining(
-        "PATHS", "files and directories; - is standard input (default: ., and all places)"
+        "PATHS", "files and directories to search, or - for standard input (default: . and all places)"
     )
     places: frozenset[str] | None = option(
-        "--places", "LIST", f"any of {', '.join(PLACES)}; or all, or none", read=_places
+        "--places",
+        "LIST",
+        f"where else to search: all, none, or a comma-separated list of {', '.join(PLACES)}",
+        read=_places,
     )
     unknown: bool = flag("--unknown", help="also report values that look like secrets and are not in the store")
-    only: tuple[str, ...] = repeated("--only", "NAME", "only entries with this name; * and ? are wildcards")
-    excepted: tuple[str, ...] = repeated("--except", "NAME", "leave out entries with this name")
-    earlier: bool = flag("--earlier", help="also search for revoked values, and ask a server for all earlier ones")
+    only: tuple[str, ...] = repeated("--only", "NAME", "search only for secrets with this name; * and ? are wildcards")
+    excepted: tuple[str, ...] = repeated("--except", "NAME", "do not search for secrets with this name")
+    earlier: bool = flag(
+        "--earlier", help="also search for revoked values, and fetch previous versions from remote stores"
+    )
     since: float | None = option(
-        "--since", "WHEN", "only files and commits since this date or span: 2026-01-31, 12h, 7d, 4w", read=before_now
+        "--since",
+        "WHEN",
+        "search only files and commits newer than this date or duration: 2026-01-31, 12h, 7d, 4w",
+        read=before_now,
     )
     exclude: tuple[str, ...] = repeated(
-        "--exclude", "PATTERN", "leave out files that match this pattern, in the syntax of .gitignore"
+        "--exclude", "PATTERN", "exclude files that match this pattern (.gitignore syntax)"
     )
-    gitignore: bool = flag("--gitignore", help="leave out files that .gitignore excludes")
-    largest: int | None = option("--largest", "BYTES", "leave out larger files", read=_bytes)
+    gitignore: bool = flag("--gitignore", help="exclude files that match .gitignore")
+    largest: int | None = option("--largest", "BYTES", "skip files larger than this", read=_bytes)
 
 
 _ABOUT_FILES: Final = ("places", "since", "gitignore", "largest")
@@ -85,32 +97,33 @@ class Options(ScopeOptions):
         *(("hook", name) for name in ("install_hook", *_ABOUT_FILES)),
     )
     IGNORED = (
-        ("install_hook", "paths", "staged", "sarif", *_ABOUT_FILES),
+        ("install_hook", "paths", "staged", "sarif", "verbose", *_ABOUT_FILES),
         ("staged", *_ABOUT_FILES),
         ("sarif", "json"),
     )
 
-    no_fwignore: bool = flag("--no-fwignore", help="do not follow .fwignore files")
+    no_fwignore: bool = flag("--no-fwignore", help="do not apply .fwignore files")
     staged: bool = flag("--staged", help="search only staged changes")
     install_hook: bool = flag(
-        "--install-hook", help="install git hooks that search before each commit and push, with these options"
+        "--install-hook", help="install git hooks that scan every commit and push with these options"
     )
     hook: str | None = option(
         "--hook",
         "STAGE",
-        f"for git hooks: {', '.join(STAGES)}; PATHS are the hook's arguments",
+        f"run as a git hook ({', '.join(STAGES)}); PATHS are the hook's arguments",
         choices=STAGES,
     )
     baseline: str | None = option(
-        "--baseline", "FILE", "leave out the findings listed in FILE, even if their line has moved"
+        "--baseline", "FILE", "ignore the findings listed in FILE, even if they have moved to another line"
     )
     write_baseline: str | None = option(
         "--write-baseline",
         "FILE",
-        "accept all findings: write them to FILE, for --baseline, and exit with 0",
+        "accept all findings: write them to FILE for use with --baseline, and exit with 0",
         read=file_to_write,
     )
-    sarif: bool = flag("--sarif", help="print SARIF 2.1.0")
+    verbose: bool = flag("--verbose", help="list everything that was skipped or excluded, and why")
+    sarif: bool = flag("--sarif", help="print the results as SARIF 2.1.0")
 
 
 def run(session: Session, options: Options) -> Result[Scanned]:
@@ -126,30 +139,40 @@ def run(session: Session, options: Options) -> Result[Scanned]:
     search = scan if options.write_baseline is None else scan_to_accept
     with line.of_a_scan(session.output) as on_progress:
         report = session.run(search(session.operations, wanted, on_progress))
-    status = FOUND if report.findings else UNSEARCHED if _is_partial(report, options) else 0
-    made = notes_of(session, report) if options.hook is None else scan_hooks.summary(session, report)
-    notes = [] if options.sarif or options.json else list(made)
+    is_partial = _is_partial(report, options)
+    status = FOUND if report.findings else UNSEARCHED if is_partial else 0
+    answer: str | None = None
+    notes: list[str] = []
+    if not (options.sarif or options.json):
+        if options.hook is None or options.verbose:
+            answer = summarize_scan(report, is_partial=is_partial, verbose=options.verbose)
+            notes += notes_of(session, report, verbose=options.verbose)
+        else:
+            answer = scan_hooks.summary(session, report)
     if options.write_baseline is not None:
         if report.unsearched:
             first = report.unsearched[0]
             raise NotFoundError(
-                f"{first.path} was not searched ({first.why}): no baseline was written",
-                hint="name paths that exist and that you may read",
+                f"no baseline was written because {first.path} could not be searched ({first.why})",
+                hint="check that the paths exist and are readable",
             )
         if not options.dry_run:
             session.run(baseline.write(options.write_baseline, report))
         wrote = options.done("wrote", "write")
-        notes.append(f"{wrote} {options.write_baseline}, which accepts {count(len(report.findings), 'finding')}")
+        notes.append(
+            f"{wrote} baseline {options.write_baseline} with {count(len(report.findings), 'accepted finding')}"
+        )
         status = 0
     elif options.dry_run:
-        notes.append("a search changes nothing, so this was the real run")
+        notes.append("--dry-run has no effect: a scan changes nothing")
     else:
         notes += _due_at_once(session, report)
     if options.sarif:
         return Result(lambda: _sarif(report, status), json=True, note=notes, status=status)
     return Result(
         lambda: cast("Scanned", document.document(report)),
-        table=table_of(report.findings) if report.findings else None,
+        table=table_of(session, report.findings) if report.findings else None,
+        answer=answer,
         note=notes,
         status=status,
     )
@@ -179,7 +202,7 @@ def _due_at_once(session: Session, report: Report) -> list[str]:
     if not wanted.isdisjoint(found):
         noted = {ref: where for ref, where in found.items() if ref in wanted}
         session.run(leaks.note(session.operations, noted, int(time.time())))
-        return [f"{ref} is due now (on_leak): `fw rotate --due` replaces it" for ref in sorted(noted)]
+        return [f"{ref} is now due for rotation (on_leak); run `fw rotate --due`" for ref in sorted(noted)]
     return []
 
 

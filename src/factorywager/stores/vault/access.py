@@ -62,7 +62,7 @@ class VaultAccess:
         self._seen_copy = ""  # the generation whose copy was looked for
         self._without_copy: Header | None = None
         self._lock = OneAtATime("the vault")
-        self._opening = Lock("the vault, being opened by another thread,")
+        self._opening = Lock("the vault, which another thread is opening,")
 
     @property
     def is_open(self) -> bool:
@@ -139,7 +139,7 @@ class VaultAccess:
                         continue  # another caller has made it since
                     if was_there:
                         raise UnavailableError.for_now(
-                            f"the vault in {self.home.path} has vanished while it was open",
+                            f"the vault in {self.home.path} disappeared while it was open",
                             hint="mount its directory again, or restore it from a backup",
                             store=STORE,
                         )
@@ -273,11 +273,11 @@ class VaultAccess:
             raise deadline.error("the vault was not opened", unsent=True)
         lock = self._lock
         if not lock.take(deadline):
-            raise deadline.error("the vault was not free", unsent=True)
+            raise deadline.error("the vault was still busy", unsent=True)
         try:
             # After the lock: a thread that waits for that is in no stretch, and delays no fork.
             if not undivided.enter(deadline):
-                raise deadline.error("a fork of this process did not end", unsent=True)
+                raise deadline.error("a fork of this process did not finish", unsent=True)
             try:
                 yield
             finally:

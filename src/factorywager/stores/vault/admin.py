@@ -163,19 +163,21 @@ class VaultAdmin:
         if header.mode is not Mode.PASSPHRASE:
             raise ConflictError(
                 f"the vault has no passphrase (its key mode is {header.mode})",
-                hint="`fw vault rekey --mode passphrase` changes that",
+                hint="run `fw vault rekey --mode passphrase` to set one",
                 store=STORE,
             )
         return header
 
     def _none(self) -> NotFoundError:
-        return NotFoundError(f"there is no vault in {self._access.home.path}", hint="run `fw vault init`", store=STORE)
+        return NotFoundError(
+            f"no vault found in {self._access.home.path}", hint="run `fw vault init` to create one", store=STORE
+        )
 
 
 def already_there(path: str) -> ConflictError:
     return ConflictError(
-        f"there is already a vault in {path}",
-        hint="`fw vault rekey` changes its key and its mode",
+        f"a vault already exists in {path}",
+        hint="run `fw vault rekey` to change its key or key mode",
         store=STORE,
     )
 

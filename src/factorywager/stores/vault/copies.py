@@ -156,7 +156,10 @@ def is_damaged(home: Home) -> bool:
 def put_right(home: Home, in_force: InForce, engine: VaultEngine) -> Identity | None:
     """Write the header anew, of which a copy has opened the vault; returns the identity of the header's file."""
     path = home.file("vault.header")
-    warn(f"{path} was damaged or missing, and its copy has taken its place: check this disk", BestPracticeWarning)
+    warn(
+        f"{path} was damaged or missing and has been restored from its spare copy; check this disk for errors",
+        BestPracticeWarning,
+    )
     with suppress(StoreError, OSError):  # a home that cannot be written to, or a writer at work: another time
         engine.wait_until(Deadline(0))
         with engine.writing():  # a rekey needs the lock that this holds
@@ -179,7 +182,10 @@ def key_of_file(home: Home, header: Header) -> tuple[LockedBuffer, LockedBuffer]
         key.wipe()
         return None
     path = home.file(header.key_file)
-    warn(f"{path} was damaged or missing, and its copy has taken its place: check this disk", BestPracticeWarning)
+    warn(
+        f"{path} was damaged or missing and has been restored from its spare copy; check this disk for errors",
+        BestPracticeWarning,
+    )
     with suppress(StoreError, OSError):
         set_aside(home, header.key_file)
         create_private(path, key.view, FAILURES)

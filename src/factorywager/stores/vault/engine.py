@@ -66,8 +66,8 @@ class VaultEngine:
     def _connect(self, key: LockedBuffer | None) -> None:
         if undivided.broken:
             raise UnavailableError.for_now(
-                "this process was forked in the middle of a call to the vault",
-                hint="start it with multiprocessing's forkserver or spawn method, or let it run another program",
+                "this process was forked during a vault operation, so it cannot use the vault",
+                hint="use multiprocessing's forkserver or spawn start method, or exec a new program after forking",
                 store=STORE,
             )
         while _unclosed:
@@ -140,9 +140,9 @@ class VaultEngine:
                     from ...model.stored_format import StoredFormat  # no read of a vault of today needs it
 
                     StoredFormat("the vault's database", _SCHEMA_VERSION).checked(marks[1], STORE)
-                raise CorruptError(f"{self.path} is not a vault's database", hint=REPAIR, store=STORE)
+                raise CorruptError(f"{self.path} is not a vault database", hint=REPAIR, store=STORE)
             if self.value("select identity from vault") != identity:
-                raise CorruptError(f"{self.path} belongs to another vault", hint=REPAIR, store=STORE)
+                raise CorruptError(f"{self.path} belongs to a different vault", hint=REPAIR, store=STORE)
         except BaseException:
             self.close()
             raise
@@ -297,7 +297,7 @@ forks.call_in_child(_keep_unclosed)
 
 def _belongs_to_parent() -> UnavailableError:
     return UnavailableError.for_now(
-        "the call began in the parent process, before this process was forked", hint="call again", store=STORE
+        "this operation was started in the parent process, before the fork", hint="retry the call", store=STORE
     )
 
 
@@ -326,7 +326,9 @@ def imported_apsw() -> Any:
         from ...model.installation import replacing
 
         raise UnavailableError(
-            "the vault's engine is not installed" if apsw is None else "apsw is installed without encryption",
+            "the vault requires the apsw-sqlite3mc package, which is not installed"
+            if apsw is None
+            else "the installed apsw package does not support encryption",
             hint=replacing("apsw", "apsw-sqlite3mc"),
             store=STORE,
         )

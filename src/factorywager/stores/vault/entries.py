@@ -253,7 +253,7 @@ class Entries:
             sealed = other._sealed(ref, revision, value)
             value.wipe()
             engine.execute("insert into versions values (?, ?, ?, ?, ?, ?)", (*ref, number, revision, written, sealed))
-            progress(Progress("encrypting values again", done, len(rows)))
+            progress(Progress("re-encrypting secrets", done, len(rows)))
 
     # --- checking -----------------------------------------------------------------------------
 
@@ -346,7 +346,7 @@ def check_length(ref: Ref, view: memoryview) -> None:
     if len(view) > LONGEST_VALUE:
         raise TooLongError(
             f"the value is longer than {LONGEST_VALUE >> 20} MiB",
-            hint="encrypt it in a file, and keep the file's key here",
+            hint="keep the data in an encrypted file, and store only that file's key",
             store=STORE,
             service=ref.service,
             name=ref.name,

@@ -28,20 +28,24 @@ def examine(access: VaultAccess, terms: Terms) -> Flow[list[Diagnosis]]:
         findings.append(Diagnosis("ok", "path", status.path))
         aside = copies.aside(access.home)
         if aside is not None:
-            hint = "remove it once everything is there again"
-            findings.append(Diagnosis("note", "damaged files", f"{aside} has what a repair has replaced", hint))
+            hint = "delete it once you have recovered all your secrets"
+            findings.append(
+                Diagnosis("note", "damaged files", f"{aside} contains the files replaced by a repair", hint)
+            )
         if not status.exists:
-            findings.append(Diagnosis("ok", "vault", "there is none yet", "the first `fw set` makes one"))
+            findings.append(
+                Diagnosis("ok", "vault", "not created yet", "run `fw set NAME` to store a secret and create the vault")
+            )
             return findings
         findings.append(Diagnosis("ok", "key mode", str(status.mode)))
         # reading the header has checked the directory, opening checks the other files
         damage = yield from contents(access, terms)
-        findings.append(Diagnosis("ok", "permissions", "only this user can use the vault's files"))
+        findings.append(Diagnosis("ok", "permissions", "only you can access the vault's files"))
         findings += damage
         if not damage:
             count = yield from access.read(lambda entries: entries.count(), terms, 0)
-            entries = "one entry" if count == 1 else f"{count} entries"
-            findings.append(Diagnosis("ok", "contents", f"{entries}, every page and value verified"))
+            entries = "1 secret" if count == 1 else f"{count} secrets"
+            findings.append(Diagnosis("ok", "contents", f"{entries}, integrity check passed"))
         findings += yield Work(lambda: _others(access.home), terms.deadline)
     except LockedError as error:
         findings.append(Diagnosis("note", "vault", str(error), error.hint))
@@ -64,7 +68,7 @@ def contents(access: VaultAccess, terms: Terms) -> Flow[list[Diagnosis]]:
     nothing: tuple[list[str], list[Lost]] = ([], [])
     damage, lost = yield from access.read(look, terms, nothing)
     if (yield Work(lambda: copies.is_damaged(access.home), terms.deadline)):
-        damage.append("the copy of the vault's header is damaged")
+        damage.append("the spare copy of the vault's header is damaged")
     return [
         *(Diagnosis("problem", "contents", found, REPAIR, True) for found in damage),
         *(Diagnosis("problem", "contents", f"{each.ref} has no value", remedy(each), True) for each in lost),
@@ -76,7 +80,12 @@ def _others(home: Home) -> list[Diagnosis]:
     in_force = home.read()
     names = [] if in_force is None else strays.found(home, in_force.header)
     return [
-        Diagnosis("note", "another database", f"{home.file(name)} may have entries that the vault lacks", strays.ADVICE)
+        Diagnosis(
+            "note",
+            "another database",
+            f"{home.file(name)} may contain secrets that are missing from the vault",
+            strays.ADVICE,
+        )
         for name in names
     ]
 
@@ -85,5 +94,5 @@ def remedy(lost: Lost) -> str:
     """The hint for an entry whose value is lost."""
     entry = typed(lost.ref)
     if lost.versions:
-        return f"`fw restore --store vault {entry} {max(lost.versions)}` takes the value before"
-    return f"`fw set --store vault {entry}` sets it again"
+        return f"run `fw restore --store vault {entry} {max(lost.versions)}` to restore the previous version"
+    return f"run `fw set --store vault {entry}` to set it again"

@@ -199,8 +199,8 @@ class Home:
             ):
                 return CorruptError(
                     f"{self.file(_HEADER)} is missing, and {name} cannot be opened without it",
-                    hint="restore vault.header from a copy of this directory; if there is none, "
-                    "`fw vault repair --start-anew` moves the rest aside",
+                    hint="restore vault.header from a copy of this directory; if you have none, run `fw vault repair "
+                    "--start-anew` to set the old files aside and start an empty vault",
                     store=STORE,
                 )
         return None
@@ -320,9 +320,9 @@ def read_key_file(path: str) -> LockedBuffer | None:
         is_key = KEY_BYTES <= found.st_size <= KEY_BYTES + 2
         if not is_key or bytes(key.view[KEY_BYTES : found.st_size]) not in (b"", b"\n", b"\r\n"):
             raise CorruptError(
-                f"{path} holds {found.st_size} bytes, and a key has {KEY_BYTES}",
-                hint="restore the key file from a backup, because nothing else opens the vault; if there is none, "
-                "`fw vault repair --start-anew` moves the rest aside",
+                f"invalid key file {path}: expected {KEY_BYTES} bytes, found {found.st_size}",
+                hint="restore the key file from a backup, because the vault cannot be opened without it; if you have "
+                "none, run `fw vault repair --start-anew` to set the old files aside and start an empty vault",
                 store=STORE,
             )
         key.shrink(KEY_BYTES)
@@ -354,5 +354,7 @@ def provided_key(path: str) -> LockedBuffer:
     finally:
         fresh.wipe()
     if key is None:
-        raise UnavailableError(f"the key file {path} vanished", hint="another program has removed it", store=STORE)
+        raise UnavailableError(
+            f"the key file {path} disappeared", hint="check whether another process deleted it", store=STORE
+        )
     return key

@@ -72,9 +72,9 @@ def require_linux() -> None:
     """
     if sys.platform != "linux":
         raise UnavailableError(
-            "keeping the vault unlocked needs Linux's kernel keyring, which this system does not have",
-            hint="to avoid the passphrase prompt, keep the key in the system's keyring with `fw vault rekey "
-            "--mode sealed`, or set FACTORYWAGER_VAULT_PASSPHRASE_FILE",
+            "keeping the vault unlocked requires the Linux kernel keyring",
+            hint="to avoid the passphrase prompt, run `fw vault rekey --mode sealed` to keep the key in the system "
+            "keyring, or set FACTORYWAGER_VAULT_PASSPHRASE_FILE",
             store=STORE,
         )
 
@@ -144,9 +144,9 @@ def _add_key(description: bytes, payload: ctypes.Array[ctypes.c_char]) -> int:
 
 def _unavailable(number: int) -> UnavailableError:
     if number == errno.EDQUOT:
-        return UnavailableError("the kernel's keyring is full for this user", hint="see keyctl(1)", store=STORE)
+        return UnavailableError("your kernel keyring quota is full", hint="see keyctl(1)", store=STORE)
     return UnavailableError(
-        f"there is no kernel keyring to keep the key in ({os.strerror(number).lower()})",
-        hint="containers often forbid it; set FACTORYWAGER_VAULT_PASSPHRASE_FILE instead",
+        f"the kernel keyring is not available ({os.strerror(number).lower()})",
+        hint="set FACTORYWAGER_VAULT_PASSPHRASE_FILE instead; containers often block the kernel keyring",
         store=STORE,
     )

@@ -48,7 +48,7 @@ Ask: TypeAlias = Callable[[], Secret]
 
 _SALT_BYTES = 16
 _TRY_AGAIN = "nothing was changed; try again"
-WRONG_PASSPHRASE = "the passphrase is wrong"  # noqa: S105 - a message
+WRONG_PASSPHRASE = "incorrect passphrase"  # noqa: S105 - a message
 
 
 class VaultKeys:
@@ -102,7 +102,7 @@ class VaultKeys:
             self.pin.check(header.mode)
         if header.mode is Mode.SEALED:
             key = yield from self._from_os_store(header, terms)
-            return _opened(header, key, "the key in the OS store does not open this vault")
+            return _opened(header, key, "the key in the keyring does not open this vault")
         if header.mode is Mode.KEY_FILE:
             found: tuple[LockedBuffer, LockedBuffer] = yield Work(
                 lambda: self._from_file(header, moving), terms.deadline
@@ -179,7 +179,7 @@ class VaultKeys:
         directory, name = os.path.split(path)
         if directory == self._home.path and name.startswith("vault"):
             raise ArgumentValueError(
-                f"{path} has the name of one of the vault's own files",
+                f"{path}: this name is reserved for the vault's own files",
                 hint="choose another name, or a path outside the vault's directory",
             )
 
@@ -239,7 +239,7 @@ class VaultKeys:
                 if path == configured:
                     self.pin.opened(Mode.KEY_FILE)
                 elif configured and not moving:
-                    self.pin.warn(f"its key file is {recorded}, and {configured} is not used")
+                    self.pin.warn(f"its key file is {recorded}, so {configured} is ignored")
                 return key, master
             key.wipe()
         if not only and not os.path.isabs(header.key_file):
@@ -254,13 +254,13 @@ class VaultKeys:
             raise NotFoundError(
                 f"the vault's key file {paths[0]} is missing",
                 hint="restore it from a backup, or set FACTORYWAGER_VAULT_KEY_FILE to its new path; if it is lost, "
-                "`fw vault repair --start-anew` begins an empty vault",
+                "run `fw vault repair --start-anew` to start an empty vault",
                 store=STORE,
             )
         raise AuthenticationError(
             f"the key file {paths[0]} does not open this vault",
-            hint=f"the vault names {recorded} as its key file; if that is yours, FACTORYWAGER_VAULT_KEY_FILE can "
-            "name it; if the key is lost, `fw vault repair --start-anew` begins an empty vault",
+            hint=f"the vault expects the key file {recorded}; if you trust that file, set FACTORYWAGER_VAULT_KEY_FILE "
+            "to it; if the key is lost, run `fw vault repair --start-anew` to start an empty vault",
             store=STORE,
         )
 
@@ -278,7 +278,7 @@ class VaultKeys:
         if passphrase is None and self._ask is not None and terms.interactive:
             passphrase = self._ask()
         if passphrase is None:
-            step = "`fw vault unlock`" if sys.platform == "linux" else "this in a terminal, which asks for it"
+            step = "`fw vault unlock`" if sys.platform == "linux" else "this command in a terminal to be prompted"
             raise LockedError(
                 "the vault is locked with a passphrase",
                 hint=f"run {step}, or set FACTORYWAGER_VAULT_PASSPHRASE_FILE",
@@ -302,19 +302,19 @@ class VaultKeys:
         passphrase: Secret | None = yield Work(ask, terms.deadline)
         if passphrase is None:
             raise InteractionNotAllowedError(
-                "a new passphrase is needed, and there is no user to ask for it",
-                hint="set FACTORYWAGER_VAULT_PASSPHRASE_FILE to a file that holds it",
+                "a new passphrase is required, but prompting is not possible",
+                hint="set FACTORYWAGER_VAULT_PASSPHRASE_FILE to a file that contains the passphrase",
                 store=STORE,
             )
         if passphrase.empty:
-            raise ArgumentValueError("the new passphrase is empty", hint="choose several words")
+            raise ArgumentValueError("the new passphrase is empty", hint="use a passphrase of several words")
         if after is not None and after.mode is Mode.PASSPHRASE:
             present = yield from _stretched(Secret(passphrase.bytes), after, terms)
             if _opens(after, present):
                 passphrase.wipe()
                 raise ConflictError(
-                    "the new passphrase is the present one, so all who know it could still open the vault",
-                    hint="choose another; `fw vault rekey --new-passphrase-file PATH` reads it from a file",
+                    "the new passphrase is the same as the current one",
+                    hint="choose a different one, for example with `fw vault rekey --new-passphrase-file PATH`",
                     store=STORE,
                 )
         header = header._replace(salt=os.urandom(_SALT_BYTES))
@@ -336,16 +336,16 @@ class VaultKeys:
                     yield from self.store(header, copied, terms, made=False)
                 return copied
             raise damage or NotFoundError(
-                f"the entry that opens the vault, {ref}, is not in the {os_store.name} store",
-                hint="it was deleted, or is in another user's store; restore it, because nothing else opens the vault",
+                f"the vault's key ({ref}) was not found in the {os_store.name} store",
+                hint="the vault cannot be opened without it; restore it, or log in as the user who has it",
                 store=STORE,
             )
         with digits.lease() as view:
             key = of_digits(view)
         if key is None:
             raise CorruptError(
-                f"the entry {ref} in the {os_store.name} store is not a key",
-                hint="restore it, because nothing else opens the vault",
+                f"the entry {ref} in the {os_store.name} store is not a valid vault key",
+                hint="restore that entry; the vault cannot be opened without it",
                 store=STORE,
             )
         return key
@@ -368,7 +368,7 @@ def _stretched(passphrase: Secret, header: Header, terms: Terms) -> Flow[LockedB
         with undivided, passphrase.lease() as view:
             return stretch(view, header)
 
-    key: LockedBuffer = yield Abandonable(work, terms.deadline, "the key was not derived from the passphrase")
+    key: LockedBuffer = yield Abandonable(work, terms.deadline, "key derivation from the passphrase did not finish")
     return key
 
 
@@ -385,8 +385,8 @@ def _opens(header: Header, key: LockedBuffer) -> bool:
 
 def _not_new(path: str) -> ConflictError:
     return ConflictError(
-        f"there is a file {path} already, and a rekey makes a new key: copies of the present one may have leaked",
-        hint="`fw vault rekey --new-key-file PATH` makes it at a path where there is nothing yet",
+        f"{path} already exists; rekeying always creates a new key file, in case the old key has leaked",
+        hint="run `fw vault rekey --new-key-file PATH` with a path that does not exist yet",
         store=STORE,
     )
 

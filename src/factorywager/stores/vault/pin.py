@@ -59,9 +59,9 @@ class Pin:
             return
         said = self._said()
         if not self.binds():
-            self.warn(f"its key mode is {mode}, and {said} is not used")
+            self.warn(f"its key mode is {mode}, so {said} is ignored")
             return
-        raise self._refusal(f"the key mode of the vault in {self._home.path} is {mode}, and {said} requires {modes[0]}")
+        raise self._refusal(f"the vault in {self._home.path} uses key mode {mode}, but {said} requires {modes[0]}")
 
     def check_new(self, mode: Mode) -> None:
         """Refuse to make a vault of a mode that the user has excluded.
@@ -70,7 +70,7 @@ class Pin:
             AuthenticationError: ``FACTORYWAGER_VAULT_MODE`` names another one.
         """
         if self._home.settings.vault_mode and mode not in self.modes():
-            raise self._refusal(f"the new vault's key mode would be {mode}, and {self._said()} requires {self.mode()}")
+            raise self._refusal(f"the new vault would use key mode {mode}, but {self._said()} requires {self.mode()}")
 
     def binds(self) -> bool:
         """Whether a vault that contradicts the settings is refused: they name the mode, or it has matched them
@@ -83,8 +83,8 @@ class Pin:
     def warn(self, finding: str) -> None:
         """Warn of a vault that contradicts the settings, and is opened because they do not bind."""
         warn(
-            f"the vault in {self._home.path}: {finding}; if this is new, another program may have replaced the vault "
-            f"({VAULT_MODE.variable} makes sure of its key mode)",
+            f"the vault in {self._home.path}: {finding}; if this is unexpected, the vault may have been replaced (set "
+            f"{VAULT_MODE.variable} to enforce a key mode)",
             BestPracticeWarning,
         )
 
@@ -121,7 +121,7 @@ class Pin:
     def _refusal(self, finding: str) -> AuthenticationError:
         return AuthenticationError(
             finding,
-            hint="another program may have replaced the vault: compare it with a backup; if you changed its mode "
-            f"yourself, change {self._said()} too",
+            hint=f"if you changed the key mode, update {self._said()} too; otherwise the vault may have been "
+            f"replaced, so compare it with a backup",
             store=STORE,
         )

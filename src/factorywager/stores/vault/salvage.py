@@ -130,8 +130,8 @@ def mend(path: str, master: LockedBuffer, deadline: Deadline) -> bool:
     finally:
         key.wipe()
     if pages:
-        places = "one place" if pages == 1 else f"{pages} places"
-        warn(f"{path} was damaged in {places}, and is right again: check this disk", BestPracticeWarning)
+        places = "1 damaged page" if pages == 1 else f"{pages} damaged pages"
+        warn(f"repaired {places} in {path}; check this disk for errors", BestPracticeWarning)
     return pages > 0
 
 
@@ -176,7 +176,7 @@ def save(source: DamagedDatabase, old: Sealer, engine: VaultEngine, new: Sealer,
                     (*row[:5], sealed),
                 )
                 latest = max(latest, revision)
-                progress(Progress("saving values", done, max(done, source.count)))
+                progress(Progress("recovering secrets", done, max(done, source.count)))
             case (str(), str(), int(), int(), int() | None, int(revision)):
                 engine.execute(
                     "insert into entries values (?, ?, ?, ?, ?, ?) on conflict do update set"

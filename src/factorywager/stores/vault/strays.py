@@ -13,7 +13,7 @@ from . import copies
 from .home import Home, generation_of
 from .wire import STORE, Header
 
-ADVICE = "docs/stores/vault.md shows how to bring its entries into the vault; then remove it"
+ADVICE = "merge its secrets into the vault (see docs/stores/vault.md), then delete it"
 
 
 def found(home: Home, in_force: Header) -> list[str]:
@@ -34,7 +34,7 @@ def refuse(home: Home, in_force: Header) -> None:
     for name in found(home, in_force):
         if name.startswith(f"vault-{in_force.generation}"):
             raise ConflictError(
-                f"{home.file(name)} is another version of the vault, which only the present key opens",
+                f"{home.file(name)} is a conflicting copy of the vault, and would be unreadable after a key change",
                 hint=ADVICE,
                 store=STORE,
             )

@@ -21,17 +21,17 @@ from ...transports.files.descriptor import Failures
 from ...transports.files.private import denial
 from .wire import STORE
 
-REPAIR = "`fw vault repair` saves what can be read, and names the rest"
+REPAIR = "run `fw vault repair` to recover what is readable and list what is lost"
 _LOOK_HINT = "run `fw doctor`"
-_BUSY_HINT = "another process is writing to it; try again, or raise the limit (timeout=)"
+_BUSY_HINT = "another process is writing to the vault; try again, or increase the timeout (timeout=)"
 
 FAILURES = Failures(
     STORE,
     {
-        AccessDeniedError: "FACTORYWAGER_HOME moves the vault elsewhere",
-        NotFoundError: "check the path for a slip",
+        AccessDeniedError: "check the permissions, or set FACTORYWAGER_HOME to a different directory",
+        NotFoundError: "check the path for typos",
         PlatformError: _LOOK_HINT,
-        StorageFullError: "free some space, or move the vault with FACTORYWAGER_HOME; nothing was changed",
+        StorageFullError: "free some space, or move the vault and set FACTORYWAGER_HOME; nothing was changed",
     },
 )
 
@@ -59,13 +59,13 @@ def translate(error: Exception, path: str, number: int = 0) -> StoreError:  # no
             return found
     match kind:
         case "NotADBError" | "CorruptError" | "FormatError" | "EmptyError" | "MismatchError":
-            return CorruptError(f"{path} is damaged, or belongs to another vault", hint=REPAIR, store=STORE)
+            return CorruptError(f"{path} is damaged or belongs to a different vault", hint=REPAIR, store=STORE)
         case "FullError":
             return _from_number(errno.ENOSPC, path)
         case "BusyError" | "LockedError" if number in _NO_LOCKS:  # SQLite reports it as another process's lock
             return PlatformError(
-                f"the file system of {path} has no file locks",
-                hint="move the vault to another file system with FACTORYWAGER_HOME",
+                f"{path} is on a file system that does not support file locks",
+                hint="move the vault to another file system and set FACTORYWAGER_HOME",
                 store=STORE,
                 native=number,
             )
@@ -76,18 +76,16 @@ def translate(error: Exception, path: str, number: int = 0) -> StoreError:  # no
         case "ReadOnlyError" | "PermissionsError" | "AuthError":
             return _from_number(denial(path), path)
         case "CantOpenError":
-            return UnavailableError(
-                f"{path} cannot be opened", hint="run `fw doctor` to see what is there", store=STORE
-            )
+            return UnavailableError(f"cannot open {path}", hint="run `fw doctor` to diagnose the problem", store=STORE)
         case "TooBigError":
             return TooLongError(
-                "the value is longer than the vault can hold", hint="keep it in a file, and its key here", store=STORE
+                "the value is too large for the vault",
+                hint="keep the data in an encrypted file, and store only that file's key",
+                store=STORE,
             )
     # Only the class and SQLite's code: the engine's message may quote a value.
     result = getattr(error, "extendedresult", None)
-    return PlatformError(
-        f"the vault's engine failed with {kind} on {path}", hint=_LOOK_HINT, store=STORE, native=result
-    )
+    return PlatformError(f"database error {kind} in {path}", hint=_LOOK_HINT, store=STORE, native=result)
 
 
 def _from_number(number: int, path: str) -> StoreError:

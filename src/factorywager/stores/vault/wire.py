@@ -126,8 +126,8 @@ def decode_header(data: bytes) -> Header:
     except (ValueError, IndexError, CorruptError):
         raise CorruptError(
             "the vault's header is damaged",
-            hint="restore vault.header from a copy of its directory; if there is none, "
-            "`fw vault repair --start-anew` moves the rest aside",
+            hint="restore vault.header from a copy of the vault's directory; if you have none, run `fw vault repair "
+            "--start-anew` to set the old files aside and start an empty vault",
             store=STORE,
         ) from None
 
@@ -370,8 +370,8 @@ class Sealer:
         except self._damaged:
             value.wipe()
             raise CorruptError(
-                "the stored value is damaged, or belongs to another entry",
-                hint="set it again, or take it from a backup: `fw vault restore FILE`",
+                "the stored value is damaged or belongs to a different secret",
+                hint="set it again, or run `fw vault restore FILE` to restore it from a backup",
                 store=STORE,
                 service=ref.service,
                 name=ref.name,

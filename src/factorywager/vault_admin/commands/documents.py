@@ -11,9 +11,11 @@ class VaultStatus(TypedDict):
     path: str
     exists: bool
     mode: Literal["key-file", "passphrase", "sealed"] | None
-    locked: Annotated[bool, Schema(description="opening it needs a passphrase")]
-    seconds_left: Annotated[int | None, Schema(description="how long the kernel still keeps the key")]
-    entries: Annotated[int | None, Schema(description="null if it cannot be opened without a prompt")]
+    locked: Annotated[bool, Schema(description="whether a passphrase is needed to open the vault")]
+    seconds_left: Annotated[int | None, Schema(description="seconds until the vault locks again")]
+    entries: Annotated[
+        int | None, Schema(description="number of secrets; null if the vault cannot be opened without a prompt")
+    ]
     size: Annotated[int, Schema(description="bytes")]
     format: int
     id: str | None
@@ -22,13 +24,15 @@ class VaultStatus(TypedDict):
 class LostEntry(TypedDict):
     service: str
     name: str
-    versions: Annotated[list[int], Schema(description="earlier values that are still there")]
+    versions: Annotated[list[int], Schema(description="previous versions that are still readable")]
 
 
 class VaultRepair(TypedDict):
-    entries: Annotated[int, Schema(description="how many can be read")]
+    entries: Annotated[int, Schema(description="number of readable secrets")]
     lost: list[LostEntry]
-    unreadable_parts: Annotated[int, Schema(description="entries that were only there cannot be named")]
-    damaged_files: Annotated[str | None, Schema(description="the folder that has them now")]
-    records: Annotated[list[str], Schema(description="what is lost of the records of runs, and of former values")]
+    unreadable_parts: Annotated[
+        int, Schema(description="number of unreadable pages; secrets stored only in those pages cannot be listed")
+    ]
+    damaged_files: Annotated[str | None, Schema(description="the directory that the damaged files were moved to")]
+    records: Annotated[list[str], Schema(description="run records and previous versions that were lost")]
     dry_run: DryRun

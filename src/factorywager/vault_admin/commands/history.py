@@ -1,6 +1,6 @@
-"""Lists the versions of an entry in the vault, without their values.
+"""List the versions of a secret in the vault, without their values.
 
-This is a former name of `history --store vault`.
+This is a deprecated alias for `fw history --store vault`.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
-"""Creates the vault, and chooses where its key is kept.
+"""Create the vault, and choose how its key is protected.
 
-key-file     in a file beside the vault that only you can read: protects against other users, not against your programs
-passphrase   nowhere: it is derived from a passphrase that you type, or that FACTORYWAGER_VAULT_PASSPHRASE_FILE holds
-sealed       in one entry of the operating system's store
+key-file     a file that only you can read: protects against other users, but not against software running as you
+passphrase   derived from a passphrase that you type, or that is read from FACTORYWAGER_VAULT_PASSPHRASE_FILE
+sealed       an entry in the system keyring
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ MODES: Final = tuple(str(mode) for mode in Mode)
 
 class Options(RehearsedOptions):
     mode: str | None = option(
-        "--mode", "MODE", "key-file, passphrase or sealed (default: that of the settings, else key-file)", choices=MODES
+        "--mode", "MODE", "key-file, passphrase or sealed (default: the configured mode, or key-file)", choices=MODES
     )
 
 

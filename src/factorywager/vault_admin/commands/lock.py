@@ -1,4 +1,7 @@
-"""Locks the vault now: removes its key from the kernel, so that the next command asks for the passphrase."""
+"""Lock the vault, so that the next command asks for the passphrase.
+
+This removes the vault's key from the kernel keyring.
+"""
 
 from __future__ import annotations
 
@@ -21,5 +24,5 @@ class Options(RehearsedOptions):
 def run(session: Session, options: Options) -> Result[VaultStatus]:
     forgotten = session.run(current.vault(session).lock())
     status = session.run(current.vault(session).status())
-    note = options.done("the vault is locked", "lock the vault") if forgotten else "the vault was locked already"
+    note = options.done("locked the vault", "lock the vault") if forgotten else "the vault is already locked"
     return changed(status, note)

@@ -39,5 +39,7 @@ def weighed(session: Session, passphrase: Secret, opened: str = "the vault's fil
     """
     # NIST SP 800-63B 5.1.1.2: at least eight characters
     if 0 < len(passphrase) < 8:
-        session.output.warning(f"the passphrase is short, and can be guessed with {opened}; use several words")
+        session.output.warning(
+            f"this passphrase is short, so anyone with a copy of {opened} could guess it; use several words"
+        )
     return passphrase

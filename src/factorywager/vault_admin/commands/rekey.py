@@ -1,6 +1,6 @@
-"""Gives the vault a new key, and with `--mode` another way to keep it.  Every entry is encrypted again.
+"""Re-encrypt the vault with a new key, and optionally change the key mode.
 
-The old key cannot open the new vault.  It still opens backups and copies that were made before.
+The old key cannot open the rekeyed vault, but it still opens earlier copies of the vault's files.
 """
 
 from __future__ import annotations
@@ -49,8 +49,8 @@ def run(session: Session, options: Options) -> Result[VaultStatus]:
         session.output.warning(line)
     return changed(
         status,
-        f"{options.done('gave', 'give')} the vault in {status.path} a new key (key mode: {into}); older backups open "
-        "with the old one",
+        f"{options.done('rekeyed', 'rekey')} the vault in {status.path} (key mode: {into}); earlier copies of the "
+        f"vault still need the old key",
     )
 
 
@@ -64,8 +64,8 @@ def _mode(options: Options) -> Mode | None:
     modes |= {Mode.PASSPHRASE} if options.new_passphrase_file else set()
     if len(modes) > 1:
         raise ArgumentValueError(
-            "--mode, --new-key-file and --new-passphrase-file name different key modes",
-            hint="--new-key-file is for key-file mode, --new-passphrase-file for passphrase mode",
+            "conflicting key modes in --mode, --new-key-file and --new-passphrase-file",
+            hint="use --new-key-file only with key-file mode, and --new-passphrase-file only with passphrase mode",
         )
     return modes.pop() if modes else None
 
@@ -91,9 +91,9 @@ def _to_change(session: Session, options: Options, mode: Mode | None) -> list[st
         ),
     ):
         if setting and mode is not its:
-            lines.append(f"unset {variable}: the key mode is {mode} now, and nothing uses it")
+            lines.append(f"unset {variable}: it is not used in {mode} mode")
         elif setting and new and os.path.realpath(setting) != os.path.realpath(new):
-            lines.append(f"set {variable} to {shown(os.path.realpath(new))}: it still names the old file")
+            lines.append(f"set {variable} to {shown(os.path.realpath(new))}: it still points to the old file")
     if settings.vault_mode and settings.vault_mode != mode:
-        lines.append(f"set {VAULT_MODE.variable} to {mode}: a vault of another mode is refused")
+        lines.append(f"set {VAULT_MODE.variable} to {mode}, or the vault will be rejected")
     return lines

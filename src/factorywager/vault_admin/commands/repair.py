@@ -1,7 +1,7 @@
-"""Saves what can be read of a damaged vault, and names the entries that are lost.
+"""Recover what is readable from a damaged vault, and list the secrets that are lost.
 
-It also repairs what the program keeps beside the vault: the records of migrations, rotations, syncs and leaks, and
-former values.  The damaged files are moved to the folder `damaged`.  If something is lost, the exit status is 14.
+Also repairs the data kept next to the vault: previous versions, and the records of migrations, rotations, syncs and
+leaks. Damaged files are moved to the `damaged` directory. The exit status is 14 if anything was lost.
 """
 
 from __future__ import annotations
@@ -26,7 +26,9 @@ if TYPE_CHECKING:
 
 
 class Options(RehearsedOptions):
-    start_anew: bool = flag("--start-anew", help="if nothing opens the vault, move it aside and begin an empty one")
+    start_anew: bool = flag(
+        "--start-anew", help="if the vault cannot be opened at all, set it aside and start an empty one"
+    )
 
 
 def run(session: Session, options: Options) -> Result[VaultRepair]:
@@ -44,16 +46,16 @@ def run(session: Session, options: Options) -> Result[VaultRepair]:
     lines = [*_of_entries(saved), *(line for each in records for line in _of_records(each))]
     failure = None
     if lines:
-        hint = "`fw vault restore FILE` takes it from a backup; a team's file or a synced store may too"
+        hint = "run `fw vault restore FILE` to restore it from a backup, or recover it from a team file or a remote"
         if any(each.failure for each in records) and not options.start_anew:
-            hint = "`fw vault repair --start-anew` moves aside what nothing opens"
-        failure = CorruptError("something is lost", hint=hint, store="vault")
-    entries = "one entry" if saved.entries == 1 else f"{saved.entries} entries"
-    answer = f"this would save {entries}" if options.dry_run else f"{entries} of the vault can be read"
+            hint = "run `fw vault repair --start-anew` to set aside the files that cannot be opened"
+        failure = CorruptError("some data could not be recovered", hint=hint, store="vault")
+    entries = "1 secret" if saved.entries == 1 else f"{saved.entries} secrets"
+    answer = f"this would recover {entries}" if options.dry_run else f"the vault has {entries} intact"
     if not is_there:
-        answer = f"there is no vault; {'some' if lines else 'all'} records can{'not' * bool(lines)} be read"
+        answer = f"no vault found; {'some run records are unreadable' if lines else 'all run records are intact'}"
     if saved.aside:
-        answer += f"; the damaged files are in {saved.aside}"
+        answer += f"; the damaged files were moved to {saved.aside}"
     return Result(
         lambda: _document(saved, records, dry_run=options.dry_run),
         answer=answer,
@@ -66,8 +68,8 @@ def _of_entries(saved: Saved) -> list[str]:
     """The losses of the vault, with remedies."""
     lines = [f"lost: {shown(str(each.ref))}{f' ({remedy(each)})' * bool(each.versions)}" for each in saved.lost]
     if saved.pages:
-        parts = "one part" if saved.pages == 1 else f"{saved.pages} parts"
-        lines.append(f"{parts} of the file cannot be read: entries that were only there cannot be named")
+        parts = "1 page" if saved.pages == 1 else f"{saved.pages} pages"
+        lines.append(f"{parts} of the database cannot be read, so more secrets may be lost than are listed here")
     return lines
 
 

@@ -1,4 +1,4 @@
-"""Shows where the vault is, how its key is kept and whether it is locked.  It opens nothing and never prompts."""
+"""Show the vault's location, key mode and lock state, without prompting."""
 
 from __future__ import annotations
 

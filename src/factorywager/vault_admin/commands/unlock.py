@@ -1,6 +1,6 @@
-"""Asks for the vault's passphrase once, and keeps the vault open for a while.
+"""Enter the vault's passphrase once, and keep the vault unlocked for a while.
 
-Linux only: the kernel keyring keeps the key until then.
+Linux only: the key is held in the kernel keyring until it expires or you run `fw vault lock`.
 """
 
 from __future__ import annotations
@@ -20,7 +20,9 @@ if TYPE_CHECKING:
 
 
 class Options(RehearsedOptions):
-    span: int = option("--for", "SPAN", "how long: 90s, 15m, 8h, 2d (default: 8h)", read=span, default=8 * 3600)
+    span: int = option(
+        "--for", "SPAN", "how long to stay unlocked: 90s, 15m, 8h, 2d (default: 8h)", read=span, default=8 * 3600
+    )
 
 
 def run(session: Session, options: Options) -> Result[VaultStatus]:
