@@ -1,7 +1,7 @@
 """Print the project's variables for a shell or another tool.
 
-eval "$(fw export --secrets || echo exit 1)"                in a script; exits if the export fails
-fw export --secrets --format dotenv > /run/user/1000/app.env          for tools that only read files
+eval "$(fw export --secrets || echo exit 1)"    # in a script; exits on failure
+fw export --secrets --format dotenv > /run/user/1000/app.env    # as a file
 
 By default, only settings (variables declared with `secret = false`) are printed. Add `--secrets` to include secrets,
 and `--force` to print them to a terminal. `--unset` prints the commands that remove the variables.

@@ -1,11 +1,17 @@
 """Print a shell hook that loads a project's variables when you enter its directory.
 
-eval "$(fw hook bash)"                                      in ~/.bashrc
-eval "$(fw hook zsh)"                                       in ~/.zshrc
-fw hook fish | source                                       in ~/.config/fish/config.fish
-factorywager hook powershell | Out-String | Invoke-Expression   in $PROFILE
-fw hook direnv > ~/.config/direnv/lib/factorywager.sh       once; then add `use factorywager` to .envrc
-mkdir $nu.user-autoload-dirs.0                              once, in Nushell; then:
+eval "$(fw hook bash)"        # in ~/.bashrc
+eval "$(fw hook zsh)"         # in ~/.zshrc
+fw hook fish | source         # in ~/.config/fish/config.fish
+factorywager hook powershell | Out-String | Invoke-Expression    # in $PROFILE
+
+For direnv, run this once, then add `use factorywager` to .envrc:
+
+fw hook direnv > ~/.config/direnv/lib/factorywager.sh    # once
+
+For Nushell:
+
+mkdir $nu.user-autoload-dirs.0    # run these two lines once
 fw hook nushell | save -f ($nu.user-autoload-dirs.0 | path join factorywager.nu)
 
 The hook loads only variables declared with `deliver = "shell"`, and only after you have run `fw allow`. When you leave
