@@ -1,4 +1,4 @@
-"""Every error this library raises, and every warning.
+"""The errors and warnings that FactoryWager raises.
 
 ::
 
@@ -27,16 +27,16 @@
         ├── UnrecordedError                      ERR_SECRETS_UNRECORDED              18
         └── UnrevokedError                       ERR_SECRETS_UNREVOKED               19
 
-    BestPracticeWarning   (UserWarning)   the entry was stored against a best practice
+    BestPracticeWarning   (UserWarning)   a stored secret does not follow a best practice
     UnreadableWarning     (UserWarning)   safe_get returned None because the store failed
-    ExpiredWarning        (UserWarning)   the entry is past its expiry date
-    FallbackWarning       (UserWarning)   the vault is used because no OS store answered
-    ObserverWarning       (UserWarning)   an observer failed; the operation's own outcome stands
-    HistoryWarning        (UserWarning)   a former value was not kept, or not removed
-    OfflineWarning        (UserWarning)   a copy serves in place of a server, or could not be made
+    ExpiredWarning        (UserWarning)   the secret is past its expiry date
+    FallbackWarning       (UserWarning)   the vault is used because no keyring is available
+    ObserverWarning       (UserWarning)   an observer failed; the result is not affected
+    HistoryWarning        (UserWarning)   a previous version could not be saved or removed
+    OfflineWarning        (UserWarning)   a cached value was used, or a value could not be cached
 
-Codes that Bun has too are Bun's (semantics of ``Bun.secrets``); the others have the same form.  A message names the
-store and the entry and never contains a byte of a secret; ``hint`` names the next step.
+Where ``Bun.secrets`` defines an error code, the same code is used here. Messages identify the store and the secret, but
+never contain its value. ``hint`` suggests what to do next.
 """
 
 from __future__ import annotations
@@ -48,14 +48,14 @@ from typing import Any, ClassVar, Final, TypeVar
 
 
 class FactoryWagerError(Exception):
-    """Base class of all errors of this library.  It is abstract: raise one of its leaves.
+    """Abstract base class of all FactoryWager errors.
 
     Attributes:
-        code: a stable identifier for programs; it never changes between releases.
-        exit_status: the command line's exit status.
-        hint: what to do, in one line, or ``None``.  A traceback shows it too, as a note (PEP 678; new in 1.4).
+        code: a machine-readable identifier that never changes between releases.
+        exit_status: the exit status of ``fw`` for this error.
+        hint: a suggested next step, or ``None``. Tracebacks show it as a note (PEP 678; new in 1.4).
         store: the store's name, or ``None``.
-        service, name: the entry, or ``None``.
+        service, name: the affected secret, or ``None``.
         native: the platform's own error code, or ``None``.
     """
 
@@ -125,7 +125,7 @@ def _rebuild(kind: type[FactoryWagerError], message: str, state: dict[str, objec
 
 
 class ArgumentError(FactoryWagerError):
-    """The call itself is wrong; raised at the call, before anything is awaited.  Abstract."""
+    """Abstract base class for invalid arguments. Raised immediately, before anything is awaited."""
 
     exit_status = 2
 
@@ -137,40 +137,40 @@ class ArgumentTypeError(ArgumentError, TypeError):
 
 
 class ArgumentValueError(ArgumentError, ValueError):
-    """An argument has the right type and an invalid value."""
+    """An argument has the right type but an invalid value."""
 
     code = "ERR_INVALID_ARG_VALUE"
 
 
 class SecretReleasedError(FactoryWagerError):
-    """A secret was used after it was wiped, or in a forked child, whose copy is wiped."""
+    """A secret was used after it was wiped, or in a forked child process, where secrets are wiped."""
 
     code = "ERR_SECRETS_RELEASED"
 
 
 class StoreError(FactoryWagerError):
-    """A store could not do what it was asked to.  Abstract; ``safe_get`` returns ``None`` instead.
+    """Abstract base class for failed store operations. ``safe_get`` returns ``None`` instead of raising these.
 
     Attributes:
-        stored: if ``set_many`` failed in part, the names that are stored; otherwise empty.
+        stored: the names that were stored before ``set_many`` failed; otherwise empty.
     """
 
     stored: tuple[str, ...] = ()
 
 
 class NotFoundError(StoreError, LookupError):
-    """Something that must exist does not.  ``get`` never raises this: it returns ``None``."""
+    """A required secret, version or file was not found. ``get`` returns ``None`` instead of raising this."""
 
     code = "ERR_SECRETS_NOT_FOUND"
     exit_status = 3
 
 
 class AccessError(StoreError):
-    """The store exists and did not grant access.  Abstract."""
+    """Abstract base class for errors where the store is available but did not grant access."""
 
 
 class AccessDeniedError(AccessError):
-    """The store, or the file system under it, refused this user."""
+    """The store or the file system denied permission."""
 
     code = "ERR_SECRETS_ACCESS_DENIED"
     exit_status = 4
@@ -198,25 +198,25 @@ class AuthenticationError(AccessError):
 
 
 class InteractionNotAllowedError(AccessError):
-    """A prompt is required, and this caller does not allow one (macOS -25308)."""
+    """A prompt is required, but prompting is disabled (macOS -25308)."""
 
     code = "ERR_SECRETS_INTERACTION_NOT_ALLOWED"
     exit_status = 8
 
 
 class InteractionRequiredError(AccessError):
-    """The store requires the user's presence (macOS -25315)."""
+    """The store requires user interaction (macOS -25315)."""
 
     code = "ERR_SECRETS_INTERACTION_REQUIRED"
     exit_status = 9
 
 
 class UnavailableError(StoreError):
-    """There is no such store here, or it went away.
+    """The store does not exist on this machine, or cannot be reached.
 
     Attributes:
-        absent: whether this machine has none; false for a store that went away, or does not answer now.  ``auto`` takes
-            the vault only in place of a store that is absent (new in 1.4).
+        absent: true if the store does not exist on this machine, false if it is temporarily unreachable. ``auto`` only
+            falls back to the vault if the keyring is absent (new in 1.4).
     """
 
     absent: bool = True
@@ -226,17 +226,17 @@ class UnavailableError(StoreError):
 
     @classmethod
     def for_now(cls, message: str, *, hint: str | None = None, store: str | None = None) -> UnavailableError:
-        """The error for a store that exists, or did a moment ago, and does not answer now."""
+        """Create the error for a store that is temporarily unreachable."""
         error = cls(message, hint=hint, store=store)
         error.absent = False
         return error
 
 
 class DeadlineError(StoreError, TimeoutError):
-    """The store did not answer, or the prompt was not answered, before the deadline.
+    """Timed out waiting for the store or for a prompt.
 
     Attributes:
-        unsent: whether the store was never asked, so that it has certainly changed nothing (new in 1.4).
+        unsent: true if the request was never sent, so the store is definitely unchanged (new in 1.4).
     """
 
     unsent: bool = False
@@ -253,14 +253,14 @@ class ConflictError(StoreError):
 
 
 class AmbiguousError(ConflictError):
-    """Several items with different values match one entry, and nothing decides between them."""
+    """Several entries with different values match the same secret."""
 
     code = "ERR_SECRETS_AMBIGUOUS"
     exit_status = 13
 
 
 class CorruptError(StoreError):
-    """The store's contents are damaged, or are not what they claim to be."""
+    """The store's contents are damaged or have an invalid format."""
 
     code = "ERR_SECRETS_CORRUPT"
     exit_status = 14
@@ -281,14 +281,14 @@ class StorageFullError(StoreError):
 
 
 class PlatformError(StoreError):
-    """Any other failure of the platform, with its native code where there is one."""
+    """Any other platform failure. ``native`` holds the error code, if there is one."""
 
     code = "ERR_SECRETS_PLATFORM_ERROR"
     exit_status = 17
 
 
 class UnrecordedError(StoreError):
-    """The audit log must have a record of every operation, and could not be written, so this one was refused.
+    """The operation was rejected because the audit log is required and could not be written.
 
     .. versionadded:: 1.4
     """
@@ -298,7 +298,7 @@ class UnrecordedError(StoreError):
 
 
 class UnrevokedError(StoreError):
-    """A credential stays valid until its end, because its issuer cannot revoke it.
+    """The issuer cannot revoke a credential, so it stays valid until it expires.
 
     .. versionadded:: 1.4
     """
@@ -345,37 +345,37 @@ def understood(error: BaseException) -> BaseException:
 
 
 class BestPracticeWarning(UserWarning):
-    """The entry was stored against a best practice; the text names a better way."""
+    """A stored secret does not follow a best practice. The message suggests an alternative."""
 
 
 class UnreadableWarning(UserWarning):
-    """``safe_get`` returned ``None`` because the store failed, not because the entry is missing."""
+    """``safe_get`` returned ``None`` because the store failed, not because the secret is missing."""
 
 
 class ExpiredWarning(UserWarning):
-    """The value was read after its expiry date, or is a token that ends within two weeks."""
+    """The value was read after its expiry date, or is a token that expires within two weeks."""
 
 
 class FallbackWarning(UserWarning):
-    """No OS store answered, so the embedded vault is used."""
+    """No keyring is available, so the vault is used."""
 
 
 class ObserverWarning(UserWarning):
-    """An observer, or a link of the chain, failed after the store had answered; the operation's own outcome stands.
+    """An observer or middleware link failed after the store responded. The operation's result is not affected.
 
     .. versionadded:: 1.4
     """
 
 
 class HistoryWarning(UserWarning):
-    """An entry was written or deleted, but its history was not: the previous value is lost, or was not removed.
+    """A secret was written or deleted, but its previous version could not be saved or removed.
 
     .. versionadded:: 1.4
     """
 
 
 class OfflineWarning(UserWarning):
-    """The server cannot be reached, so the value that was last read serves; or a value could not be kept for that.
+    """The server is unreachable, so a cached value was used; or a value could not be cached.
 
     .. versionadded:: 1.4
     """

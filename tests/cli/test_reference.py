@@ -18,7 +18,7 @@ from factorywager.transports.launch import NOT_EXECUTABLE, NOT_FOUND
 from harness.backups import back_up
 from harness.command_line import CommandLine
 from harness.lender import leave
-from harness.reference import ENTRY, PAGE, PATH, REHEARSED, SCHEMA, SECTIONS, SHARED, generated, problems, schema_file
+from harness.reference import ENTRY, PAGE, PATH, SCHEMA, SECTIONS, SHARED, generated, problems, schema_file
 from harness.team import SOMEBODY, pair
 
 _COMMON = PAGE.partition("## Common options")[2].partition("\n## ")[0]
@@ -82,11 +82,11 @@ def test_the_shared_options_are_documented_and_no_others() -> None:
 def test_every_option_and_argument_is_documented_and_no_other(name: str) -> None:
     text = SECTIONS[name]
     fields = _fields(name)
-    own = [field for field in fields if field not in CommonOptions.FIELDS and field is not REHEARSED]
+    own = [field for field in fields if field not in CommonOptions.FIELDS]
     assert [field.label for field in own if field.help != ENTRY and f"`{field.label}" not in text] == []
     assert _mentioned(text) <= _flags(fields) | _HELP
     # the section explains them, or the one that it names
-    linked = [SECTIONS[other] for other in re.findall(r"^As for \[`([a-z -]+)`\]", text, re.M)]
+    linked = [SECTIONS[other] for other in re.findall(r"^Same as \[`([a-z -]+)`\]", text, re.M)]
     shared = [_SHARED] if "(#shared-options)" in text else []
     explained = _mentioned("".join(re.findall(r"^\| .*", "\n".join([text, *linked, *shared]), re.M)))
     assert _flags(own) <= explained

@@ -20,7 +20,7 @@ ROOT: Final = Path(__file__).parents[2]
 DIRECTORY: Final = ROOT / "docs" / "man"
 
 _PROGRAM: Final = "factorywager"
-_ABOUT: Final = "keeps credentials in the operating system's own store"
+_ABOUT: Final = "keep development secrets in the system keyring instead of .env files"
 _SHARED: Final = {field.name for field in CommonOptions.FIELDS}
 _DATE: Final = re.compile(r'^(\.TH \S+ 1 )"[\d-]*"', re.M)
 _SPAN: Final = re.compile(r"`([^`]+)`")
@@ -93,11 +93,11 @@ def _command(name: str) -> str:
     parts += [
         ".SH COMMON OPTIONS\n",
         *map(_field, CommonOptions.FIELDS),
-        _item("\\fB\\-h\\fP, \\fB\\-\\-help\\fP", "show this command\\(aqs help"),
+        _item("\\fB\\-h\\fP, \\fB\\-\\-help\\fP", "show help for this command"),
     ]
     family = name.partition(" ")[0]
     others = [other for other in NAMES if other != name and " " in other and other.startswith(family + " ")]
-    parts += [".SH EXIT STATUS\n", escaped("0 if it is done. Others are explained in "), "\n.BR factorywager (1).\n"]
+    parts += [".SH EXIT STATUS\n", escaped("0 on success. For other statuses, see "), "\n.BR factorywager (1).\n"]
     parts += [".SH SEE ALSO\n", _see(["", *others])]
     return "".join(parts)
 
@@ -108,7 +108,7 @@ def _family(family: str) -> str:
         [
             _head(family, FAMILIES[family]),
             ".SH SYNOPSIS\n",
-            f".B {_PROGRAM} {family}\n.I COMMAND\n.RI [ OPTIONS ]\n",
+            f".B fw {family}\n.I COMMAND\n.RI [ OPTIONS ]\n",
             ".SH COMMANDS\n",
             *(_item(f"\\fB{escaped(name)}\\fP", escaped(_summary(name))) for name in members),
             ".SH SEE ALSO\n",
@@ -119,14 +119,14 @@ def _family(family: str) -> str:
 
 def _overview() -> str:
     parts = [_head("", _ABOUT), ".SH SYNOPSIS\n"]
-    parts += [f".B {_PROGRAM}\n.I COMMAND\n.RI [ OPTIONS ]\n.br\n.B fw\n.I COMMAND\n.RI [ OPTIONS ]\n"]
+    parts += [f".B fw\n.I COMMAND\n.RI [ OPTIONS ]\n.br\n.B {_PROGRAM}\n.I COMMAND\n.RI [ OPTIONS ]\n"]
     parts += [".SH DESCRIPTION\n", _paragraphs(_DESCRIPTION), ".SH COMMANDS\n"]
     for title, group in GROUPS.items():
         parts += [f".SS {escaped(title)}\n"]
         parts += [_item(f"\\fB{escaped(name)}\\fP", escaped(summary)) for name, summary in group.items()]
     parts += [
         ".SH OPTIONS\n",
-        "Every command takes these, before its name or after it.\n",
+        "These options can go before or after the command name.\n",
         *map(_field, CommonOptions.FIELDS),
     ]
     parts += [".SH EXIT STATUS\n", *(_item(status, text) for status, text in _statuses())]
@@ -136,17 +136,17 @@ def _overview() -> str:
 
 
 _DESCRIPTION: Final = """\
-FactoryWager keeps a developer's credentials in the operating system's own store (the Linux Secret Service, the macOS
-Keychain, Windows Credential Manager) or in an encrypted vault, instead of a `.env` file.  Its entries are those of
+FactoryWager keeps your development secrets in the system keyring (Secret Service on Linux, Keychain on macOS,
+Credential Manager on Windows) or in an encrypted vault, instead of `.env` files.  It shares its keyring entries with
 `Bun.secrets`.
 
-`fw` is the same program.  `fw help COMMAND` explains a command.  A value comes from a pipe, or is typed at a
-hidden prompt.  Data goes to standard output, and everything for people to standard error.
+`fw` and `factorywager` are the same command.  Run `fw help COMMAND` for details on a command.  To enter a secret, pipe
+it in or type it at the hidden prompt.  Data is written to standard output, and messages to standard error.
 """
 
 
 def _synopsis(name: str, arguments: Iterable[Field]) -> str:
-    words = [f"\\fB{escaped(f'{_PROGRAM} {name}')}\\fP", "[\\fIOPTIONS\\fP]"]
+    words = [f"\\fB{escaped(f'fw {name}')}\\fP", "[\\fIOPTIONS\\fP]"]
     for field in arguments:
         word = f"\\fI{field.metavar}\\fP{' ...' * field.many}"
         words.append(word if field.required else f"[{word}]")

@@ -1,7 +1,7 @@
 """docs/reference/cli.md, which is made of the commands themselves, but for its head and its notes.
 
 A command's section has its usage if it takes arguments, what its help begins with, and a table of its own options.
-Notes follow the mark.  The page says once that NAME is an entry, and that whatever changes something has ``--dry-run``.
+Notes follow the mark.  The page says once that NAME is the name of a secret.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from typing import Any, Final
 from jsonschema import Draft202012Validator, FormatChecker
 
 from factorywager.cli import options
-from factorywager.cli.options import CommonOptions, Field, RehearsedOptions
+from factorywager.cli.options import CommonOptions, Field
 from factorywager.cli.registry import GROUPS, NAMES, load
 from factorywager.cli.schemas import documents_schema
 
@@ -48,8 +48,7 @@ SHARED: Final = tuple(
     )
 )
 
-ENTRY: Final = "the entry"  # what most commands call NAME
-REHEARSED: Final = next(field for field in RehearsedOptions.FIELDS if field not in _COMMON)
+ENTRY: Final = "name of the secret"  # what most commands call NAME
 
 
 def generated(page: str) -> str:
@@ -105,7 +104,7 @@ def _section(name: str) -> str:
 def _two_columns(text: str) -> str:
     """Command lines with a comment; a table of anything else."""
     rows: list[tuple[str, str]] = _COLUMNS.findall(text)
-    if "factorywager" in rows[0][0]:
+    if re.search(r"\b(fw|factorywager) ", rows[0][0]):
         return "".join(f"    {line}  # {comment}\n" for line, comment in rows)
     return "\n".join(["| | |", "|---|---|", *(f"| `{left}` | {right} |" for left, right in rows), ""])
 
@@ -115,7 +114,7 @@ def _fields(name: str) -> Sequence[Field]:
 
 
 def _usage(name: str, fields: Iterable[Field]) -> str:
-    words = ["factorywager", name]
+    words = ["fw", name]
     for field in fields:
         if not field.flags:
             word = f"{'[OPTIONS] ' * field.verbatim}{field.metavar}{'…' * field.many}"
@@ -125,14 +124,14 @@ def _usage(name: str, fields: Iterable[Field]) -> str:
 
 def _rows_of(name: str, fields: Sequence[Field]) -> Iterator[str]:
     """A table of the command's own options, and a line for those that are explained elsewhere on the page."""
-    shared = [field for field in fields if field in SHARED and field is not REHEARSED]
+    shared = [field for field in fields if field in SHARED]
     own = [field for field in fields if field not in SHARED]
     before = next((each for each in NAMES if sum(field in _fields(each) for field in own) > _FEW), name)
     same = [field for field in own if before != name and field in _fields(before)]
     if rows := [field for field in own if field not in same and field.help != ENTRY]:
         yield _table(rows)
     if same:
-        yield _line(f"As for [`{before}`](#{before.replace(' ', '-')})", same)
+        yield _line(f"Same as [`{before}`](#{before.replace(' ', '-')})", same)
     if shared:
         yield _line("[Shared options](#shared-options)", shared)
 
@@ -144,7 +143,7 @@ def _line(where: str, fields: Iterable[Field]) -> str:
 def _table(fields: Iterable[Field]) -> str:
     ordered = sorted(fields, key=lambda field: bool(field.flags))  # arguments first
     rows = [f"| {_spelling(field)} | {_escaped(field.help)} |" for field in ordered]
-    return "\n".join(["| | |", "|---|---|", *rows, ""])
+    return "\n".join(["| Argument or option | Description |", "|---|---|", *rows, ""])
 
 
 def _spelling(field: Field) -> str:

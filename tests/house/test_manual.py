@@ -60,7 +60,7 @@ def _shown(name: str) -> str:
 @pytest.mark.parametrize("name", NAMES)
 def test_a_page_shows_what_the_help_shows(name: str) -> None:
     page = " ".join(_shown(f"factorywager-{name.replace(' ', '-')}.1").split())
-    assert f"factorywager {name} [OPTIONS]" in page
+    assert f"fw {name} [OPTIONS]" in page
     for field in load(name).Options.FIELDS:
         for flag in field.flags or (str(field.metavar),):
             assert flag in page

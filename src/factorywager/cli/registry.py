@@ -41,7 +41,7 @@ GROUPS: Final = MappingProxyType(
             "status": "show leaked, expiring and unused secrets",
             "purge": "permanently delete a secret and its history",
             "adopt": "copy in secrets that other tools stored in the keyring",
-            "rotate": "replace a secret, in the store and in the system that uses it",
+            "rotate": "replace a secret, both in the store and at its issuer",
             "revoke": "revoke a secret's previous values",
         },
         "Projects": {
@@ -64,7 +64,7 @@ GROUPS: Final = MappingProxyType(
         },
         "Apps, agents and tools": {
             "run": "run a command with secrets as environment variables",
-            "mcp": "run an MCP server that lets agents use secrets unseen",
+            "mcp": "let coding agents use secrets without seeing them (MCP server)",
             "integrate": "make git, Docker, npm and other tools use the store",
             "helper": "act as a credential helper for another tool",
         },

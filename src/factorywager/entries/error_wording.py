@@ -42,7 +42,10 @@ def _reword_not_found(session: Session, error: NotFoundError, ref: Ref) -> None:
     rest = error.message.removeprefix(NOT_FOUND)
     stored = _list_quietly(session) if error.store == session.store else None
     if stored is not None and ref in stored and rest.startswith(_OR_IT):
-        error.hint = f"run `fw history {words(session, ref)}` to see its versions"
+        typed = find_variable(session, ref) if ref.service == session.service else None
+        error.hint = (
+            f"run `fw history {typed + session.store_option if typed else words(session, ref)}` to see its versions"
+        )
         _replace_message(error, f"{label_secret(session, ref)} {rest.removeprefix(_OR_IT)}")
         return
     name = find_variable(session, ref) or ref.name

@@ -54,5 +54,5 @@ def run(session: Session, options: Options) -> Result[Purged]:
             "dry_run": options.dry_run,
         },
         text="\n".join(["Not removed:", *(f"  {each}" for each in UNREACHED)]),
-        note=f"{options.done('removed', 'remove')} {label} from the {session.store} store: {versions}{runs}",
+        answer=f"{options.done('removed', 'remove')} {label} from the {session.store} store: {versions}{runs}",
     )

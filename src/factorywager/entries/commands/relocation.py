@@ -136,7 +136,9 @@ def _runs(session: Session, old: EntryLocation) -> Sequence[str]:
     from ..purging import runs_about
 
     found = session.run(runs_about(session.operations, old.ref))
-    return [f"{number} of its {name} can no longer be undone" for name, number in found.items()]
+    return [
+        f"{number} of the {name} that involved this secret can no longer be undone" for name, number in found.items()
+    ]
 
 
 def _demand_leave(

@@ -92,7 +92,7 @@ def latest_two(session: Session, ref: Ref) -> tuple[int, int]:
     """
     numbers = _every(session, ref)
     if len(numbers) == 1:
-        raise session.operations.error(NotFoundError, "this secret has no previous version", ref)
+        raise session.operations.error(NotFoundError, "no previous version exists", ref)
     return numbers[-2], numbers[-1]
 
 
