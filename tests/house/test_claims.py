@@ -1,4 +1,4 @@
-"""SECURITY.md claims nothing that no test shows: every claim has a line in its table, and every test there runs."""
+"""SECURITY.md claims nothing that no test shows: every claim has a row in security-tests.md, whose tests exist."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def _rows(section: str) -> list[list[str]]:
     return [[cell.strip() for cell in re.split(r"(?<!\\)\|", line)[1:-1]] for line in lines[2:]]
 
 
-TABLE = dict(_rows(SECTIONS["Which test shows which claim"]))
+TABLE = dict(_rows((ROOT / "docs/reference/security-tests.md").read_text()))
 CLAIMS = [row[0] for row in _rows(PROTECTED)]
 PARAGRAPHS = re.findall(r"^- (.*)", UNPROTECTED, re.MULTILINE)
 LEADS = [re.sub(r"\.$", "", lead[1]) for lead in map(re.compile(r"\*\*(.+?)\*\*").match, PARAGRAPHS) if lead]
