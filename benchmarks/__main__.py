@@ -55,7 +55,7 @@ def main() -> int:
     if options.svg:
         options.svg.write_text(pages.picture(results))
     if options.pages:
-        pages.write(results, outcomes)
+        pages.write(results)
     _print(results, outcomes, absent)
     return 0
 
@@ -70,7 +70,7 @@ def _options() -> argparse.Namespace:
     parser.add_argument("--pages", action="store_true", help="update the tables and the picture of the docs")
     options = parser.parse_args()
     if options.pages and options.only:
-        parser.error("--pages shows a whole run: leave --only away")
+        parser.error("--pages needs a complete run, so it cannot be used with --only")
     return options
 
 

@@ -16,7 +16,7 @@ import questions
 import remote
 import running
 import vaults
-from judge import GOAL_HEADS, Outcome, goal_rows, markdown
+from judge import markdown
 from readiness import MEMORY as WAITING
 
 from bench import COMMAND_LINE, MEMORY
@@ -32,31 +32,44 @@ _ROOT: Final = Path(__file__).parents[1]
 _COMMANDS: Final = {
     COMMAND_LINE: "`fw get`",
     running.TIME: "`fw run` with 50 secrets",
-    questions.GIT: "git asks for a login",
-    questions.DOCKER: "docker asks for a login",
-    fetching.NEAR: "`git fetch`, nothing new",
-    fetching.FAR: "the same, from a server that answers after 50 ms",
-    prompts.SAME: "the shell's prompt, nothing has changed",
-    prompts.ENTER: "the same, in a project with 50 secrets",
-    prompts.LEAVE: "the same, out of it again",
+    questions.GIT: "git credential lookup",
+    questions.DOCKER: "Docker credential lookup",
+    fetching.NEAR: "`git fetch` with nothing to fetch",
+    fetching.FAR: "`git fetch` with 50 ms of server latency",
+    prompts.SAME: "shell hook: nothing changed",
+    prompts.ENTER: "shell hook: entering a project with 50 secrets",
+    prompts.LEAVE: "shell hook: leaving it",
 }
 _LIBRARY: Final = {
     "one secret": "one secret",
     "50 secrets": "50 secrets",
-    "1,000 secrets asked for at once": "1,000 secrets, asked for at once",
-    "one secret among 10,000": "one secret of 10,000",
-    "set": "one secret, stored",
+    "1,000 secrets asked for at once": "1,000 concurrent reads",
+    "one secret among 10,000": "one secret in a keyring of 10,000",
+    "set": "store one secret",
     auditing.GROUP: "one secret, with the audit log",
 }
 _MORE: Final = {
     **{group: group for group in (*vaults.GROUPS, *remote.GROUPS, *brokering.GROUPS)},
-    hiding.PIPE: "`fw run --mask`: 500 MB of a log through a pipe",
+    hiding.PIPE: "`fw run --mask`: 500 MB of logs through a pipe",
     hiding.SHORT: "`fw run --mask`: 5 MB",
     hiding.TERMINAL: "`fw run --mask`: 20 MB on a terminal",
     MEMORY: "peak memory of `fw get`",
     running.MEMORY: "peak memory of `fw run`",
-    WAITING: "memory of the process that is ready",
+    WAITING: "memory of the daemon",
 }
+# Against a tool that has a daemon, both daemons are on or both are off.
+_HEADLINE: Final = (
+    ("read one secret in Python", "library.get", "`Bun.secrets`", "bun.get"),
+    ("read one secret in Python", "library.get", "python-keyring", "keyring.get"),
+    ("`fw get`, with our daemon", "library.ready_command", "`secret-tool`", "secret_tool.command"),
+    (
+        "`fw run` with 50 secrets, with our daemon",
+        "library.ready_run_50",
+        "fnox with its daemon, which caches the values",
+        "fnox_daemon.process",
+    ),
+    ("`fw run` with 50 secrets, without a daemon", "library.run_50.process", "fnox without a daemon", "fnox.process"),
+)
 _UNSEEN: Final = frozenset(
     {"imports.command", "imports.memory", "library.audited_cached_get", "library.audited_cached_get_many_50"}
 )
@@ -71,19 +84,17 @@ def terminal(results: Sequence[Measurement]) -> str:
     return "\n".join(chart.bars(shown)) if shown else ""
 
 
-def write(results: Sequence[Measurement], outcomes: Sequence[Outcome]) -> None:
+def write(results: Sequence[Measurement]) -> None:
     """Rewrite docs/performance.svg, and the text between each ``<!-- NAME -->`` and ``<!-- end of NAME -->``."""
     _ROOT.joinpath("docs/performance.svg").write_text(picture(results))
-    judged = [outcome for outcome in outcomes if outcome.reached is not None]
-    short = [outcome for outcome in judged if not outcome.reached]
     parts = {
         "machine": report.machine_line() + "\n",
         "headline": _headline({result.case.key: result.undisturbed for result in results}),
-        "commands": _table(results, _COMMANDS, {"ready": _is_ready, "starts Python": _is_plain, "others": _is_other}),
+        "commands": _table(
+            results, _COMMANDS, {"with the daemon": _is_ready, "without": _is_plain, "others": _is_other}
+        ),
         "library": _table(results, _LIBRARY, {"this library": report.is_ours, "others": _is_other}),
         "more": _table(results, _MORE, {"FactoryWager": report.is_ours, "others": _is_other}),
-        "goals": f"{len(judged) - len(short)} of {len(judged)} goals are reached. These are not:\n\n"
-        + markdown(GOAL_HEADS[:-1], [row[:-1] for row in goal_rows(short)]),
     }
     for page in (_ROOT / "README.md", _ROOT / "docs/performance.md"):
         text = page.read_text()
@@ -99,19 +110,11 @@ def write(results: Sequence[Measurement], outcomes: Sequence[Outcome]) -> None:
 
 
 def _headline(figures: Mapping[str, float]) -> str:
-    """The sentences of the README."""
-
-    def times(ours: str, theirs: str) -> str:
-        return f"{figures[ours] / figures[theirs]:.2g} {report.TIMES}"
-
-    ready = "[a process is ready](docs/guides/daily.md#commands-that-answer-at-once)"
-    return (
-        f"One read from GNOME Keyring takes {times('library.get', 'bun.get')} the time of `Bun.secrets` and "
-        f"{times('library.get', 'keyring.get')} that of python-keyring, fifty together\n"
-        f"{times('library.get_many_50', 'bun.all_50')} that of `Bun.secrets`. Once {ready},\n"
-        f"`fw get` takes {times('library.ready_command', 'secret_tool.command')} the time of `secret-tool`, and "
-        f"`fw run` with 50 secrets {times('library.ready_run_50', 'fnox.process')} that of fnox.\n"
-    )
+    """The README's table."""
+    rows = [
+        [task, peer, f"{figures[ours] / figures[theirs]:.2g} {report.TIMES}"] for task, ours, peer, theirs in _HEADLINE
+    ]
+    return markdown(["task", "compared with", "time"], rows)
 
 
 # --- tables -----------------------------------------------------------------------------------
