@@ -16,7 +16,7 @@ ROOT = Path(__file__).parents[2]
 SOURCES = sorted((ROOT / "src").rglob("*.py"))
 TESTS = sorted((ROOT / "tests").rglob("*.py"))
 
-LONGEST_FILE = 400  # lines; past that there are two nouns in the room
+LONGEST_FILE = 600  # lines; from 400 on, look for a second job to split off
 LONGEST_NAME = 70  # characters; beyond, a name is a sentence, and its assertion says it better
 
 

@@ -7,6 +7,7 @@ import os
 import re
 import subprocess
 import sys
+import tomllib
 from pathlib import Path
 
 import pytest
@@ -95,3 +96,27 @@ def test_the_architecture_names_files_that_are_there() -> None:
     example = {"entries/commands/count.py", "tests/cli/test_count.py"}
     roots = (ROOT, ROOT / "src/factorywager")
     assert [path for path in paths if path not in example and not any((root / path).exists() for root in roots)] == []
+
+
+def test_the_architecture_has_the_layers_that_are_enforced() -> None:
+    rows = re.findall(r"^\| (`.*?`) \|", (ROOT / "ARCHITECTURE.md").read_text(), re.M)
+    contracts = tomllib.loads((ROOT / "pyproject.toml").read_text())["tool"]["importlinter"]["contracts"]
+    (layers,) = [contract["layers"] for contract in contracts if contract["type"] == "layers"]
+    assert [" | ".join(re.findall(r"`(\w+)", row)) for row in rows] == layers
+
+
+@pytest.mark.parametrize(
+    ("word", "page"),
+    [
+        ("daemon", "guides/daily.md"),
+        ("monorepo", "guides/monorepos.md"),
+        ("sandbox", "guides/agents.md"),
+        ("profile", "guides/profiles.md"),
+        ("docker", "guides/containers.md"),
+        ("debugger", "guides/editors.md"),
+        ("upgrade", "installation.md"),
+        ("troubleshooting", "troubleshooting.md"),
+    ],
+)
+def test_a_common_search_term_is_in_a_heading_of_its_page(word: str, page: str) -> None:
+    assert re.search(rf"^#+ .*{word}", (ROOT / "docs" / page).read_text(), re.M | re.I)
