@@ -35,10 +35,8 @@ REASONS: Final = {
     "`integrate git`, `pip` and `npm`": [
         r"^a3c7766 .* .  ~/\.(gitconfig|local/bin/keyring|npmrc|config/factorywager/npmrc)"
     ],
-    "`6cf2ae4` named some entries differently": [
-        r"^6cf2ae4 .* .  (com\.example\.project/|\S+example\.com\"?\.password)"
-    ],
-    "changes the project's entry": [
+    "R1 named some secrets differently": [r"^6cf2ae4 .* .  (com\.example\.project/|\S+example\.com\"?\.password)"],
+    "changes the project's secret": [
         # a3c7766 migrated to the project's service, but `get` and `set` used the shared one
         r"^a3c7766 README\.md inside a project .(T=|  \$T|psql)",
         r"^a3c7766 .* inside a project -  local\.shop/api-token",
