@@ -40,54 +40,63 @@ validation:
 nav:  # docs/site.py adds the pages that are not named here
   - Start:
       - index.md
+      - Installation and upgrade: installation.md
       - A project with a .env file: start/project.md
       - A Python tool: start/tool.md
       - A team: start/team.md
       - My token leaked: start/leaked.md
       - CI: start/ci.md
       - Move to a new laptop: start/laptop.md
-      - A security review: start/security.md
-      - How do I leave?: start/leave.md
+      - Security review: start/security.md
+      - Troubleshooting: troubleshooting.md
+      - Stop using FactoryWager: start/leave.md
   - Guides:
       - Import a project: guides/import.md
       - Move secrets out of other files: guides/migrate.md
-      - Declare what a project needs: guides/projects.md
-      - Use secrets every day: guides/daily.md
-      - Run programs with their secrets: guides/run.md
-      - Use PowerShell: guides/powershell.md
-      - Run agents without your secrets: guides/agents.md
-      - Use the library: guides/library.md
-      - Use it in frameworks: guides/frameworks.md
-      - Find what is left: guides/scan.md
-      - Rotate: guides/rotate.md
+      - The manifest: guides/projects.md
+      - Profiles: guides/profiles.md
+      - Monorepos: guides/monorepos.md
+      - Everyday commands: guides/daily.md
+      - Terminal UI: guides/ui.md
+      - Run a command with secrets: guides/run.md
+      - Editors and debuggers: guides/editors.md
+      - Docker and containers: guides/containers.md
+      - GitHub Actions: guides/github-actions.md
+      - PowerShell: guides/powershell.md
+      - Coding agents and the sandbox: guides/agents.md
+      - Python library: guides/library.md
+      - Python frameworks: guides/frameworks.md
+      - Scan for leaks: guides/scan.md
+      - Rotate and revoke: guides/rotate.md
       - Share with a team: guides/teams.md
-      - Keep two stores in step: guides/sync.md
-      - Have credentials made for one run: guides/leases.md
-      - Read without the server: guides/offline.md
+      - Sync two stores: guides/sync.md
+      - Short-lived credentials: guides/leases.md
+      - Offline cache: guides/offline.md
       - Back up and restore: guides/backup.md
-      - Keep an audit log: guides/audit.md
-      - Work in containers, CI and WSL: guides/places.md
+      - Audit log: guides/audit.md
+      - SSH, WSL and headless machines: guides/places.md
       - Test your program: guides/testing.md
       - Add a store: guides/providers.md
   - Reference:
       - Command line: reference/cli.md
       - Library: reference/library.md
-      - Tools: reference/tools.md
-      - A project's file: reference/manifest.md
+      - Credential helpers: reference/tools.md
+      - factorywager.toml: reference/manifest.md
       - Environment: reference/environment.md
       - Database TLS: reference/database-tls.md
       - Errors: reference/errors.md
       - File formats: reference/formats.md
-      - Forms of a value: reference/forms.md
+      - Encodings that scan finds: reference/forms.md
       - Limits: reference/limits.md
       - Platforms: reference/platforms.md
       - Compatibility: reference/compatibility.md
       - Concepts: concepts.md
       - Glossary: glossary.md
       - Security: SECURITY.md
-      - Programs that share entries: interop.md
+      - Security tests: reference/security-tests.md
+      - Bun and other keyring clients: interop.md
       - Performance: performance.md
-      - Compared with others: comparison.md
+      - Comparison: comparison.md
       - Stores:
           - stores/index.md
           - Secret Service: stores/secret-service.md
@@ -109,4 +118,4 @@ nav:  # docs/site.py adds the pages that are not named here
   - Development:
       - Contributing: CONTRIBUTING.md
       - Architecture: ARCHITECTURE.md
-      - Changes: CHANGELOG.md
+      - Changelog: CHANGELOG.md

@@ -57,8 +57,8 @@ jobs:
           PIP_FIND_LINKS: ${{ github.workspace }}/wheels
           PIPX_DEFAULT_PYTHON: ${{ steps.python.outputs.python-path }}
         run: |
-          python3 -m venv .venv && .venv/bin/pip install -q . && .venv/bin/factorywager --store vault demo
-          pipx install ".[ui]"
+          python3 -m venv .venv && .venv/bin/pip install -q . && .venv/bin/fw --store vault demo
+          pipx install ".[cli]"
           export PATH="$(pipx environment --value PIPX_BIN_DIR):$PATH"
           cp -R .github/project ~/project
           cd ~/project
@@ -98,7 +98,7 @@ jobs:
           python -m venv .venv
           .venv\Scripts\pip install -q .
           .venv\Scripts\factorywager --store vault demo
-          pipx install ".[ui]"
+          pipx install ".[cli]"
           $env:PATH = "$(pipx environment --value PIPX_BIN_DIR)$([IO.Path]::PathSeparator)$env:PATH"
           factorywager hook powershell | Out-String | Invoke-Expression
           Copy-Item -Recurse .github/project ~/project

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import subprocess
 import sys
 from collections.abc import Mapping
@@ -15,7 +16,7 @@ from packaging.utils import canonicalize_name
 from harness.requirements import PROJECT, closure
 
 ROOT = Path(__file__).parents[2]
-EXTRAS = PROJECT["optional-dependencies"].keys() - {"test"}
+EXTRAS = PROJECT["optional-dependencies"].keys() - {"cli", "test", "test-quick"}
 
 _BEFORE = """
 import os, sys
@@ -164,6 +165,14 @@ def directory(tmp_path: Path) -> Path:
 def modules() -> Mapping[str, set[str]]:
     """The distributions that have each top-level module."""
     return {name: {canonicalize_name(each) for each in owners} for name, owners in packages_distributions().items()}
+
+
+def test_the_cli_extra_has_all_but_keepass_and_the_library_s() -> None:
+    assert closure("cli") == closure(*EXTRAS - {"keepass", "settings", "django", "testing"}) | {"factorywager"}
+
+
+def test_the_installation_page_lists_every_extra() -> None:
+    assert set(re.findall(r"^\| `(\w+)` \|", (ROOT / "docs/installation.md").read_text(), re.M)) == EXTRAS
 
 
 def test_every_extra_has_a_program() -> None:

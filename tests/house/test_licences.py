@@ -48,7 +48,7 @@ def _strange(names: set[str]) -> dict[str, list[str]]:
 
 
 def test_what_users_install_is_permissive() -> None:
-    extras = PROJECT["optional-dependencies"].keys() - {"test", "keepass"}
+    extras = PROJECT["optional-dependencies"].keys() - {"test", "test-quick", "keepass"}
     assert _strange(closure(*extras)) == {}
 
 

@@ -16,7 +16,9 @@ ROOT = Path(__file__).parents[2]
 LOCKS = {path.stem: path.read_text() for path in (ROOT / "requirements").glob("*.txt")}
 SETTINGS = tomllib.loads((ROOT / "pyproject.toml").read_text())
 EXTRAS = SETTINGS["project"]["optional-dependencies"]
-USED = [*SETTINGS["project"]["dependencies"], *(text for name in EXTRAS if name != "test" for text in EXTRAS[name])]
+FOR_USERS = [name for name in EXTRAS if not name.startswith("test-") and name != "test"]
+USED = [*SETTINGS["project"]["dependencies"], *(text for name in FOR_USERS for text in EXTRAS[name])]
+FOR_TESTS = [*EXTRAS["test"], *EXTRAS["test-quick"]]
 
 
 def _pinned(lock: str) -> dict[str, set[Version]]:
@@ -43,8 +45,8 @@ def test_everything_in_a_lock_has_a_hash(lock: str) -> None:
 @pytest.mark.parametrize(
     ("lock", "texts"),
     [
-        ("ci", [*USED, *EXTRAS["test"], *SETTINGS["dependency-groups"]["coverage"], "hatchling"]),
-        ("lowest", [*USED, *EXTRAS["test"], "hatchling"]),
+        ("ci", [*USED, *FOR_TESTS, *SETTINGS["dependency-groups"]["coverage"], "hatchling"]),
+        ("lowest", [*USED, *FOR_TESTS, "hatchling"]),
         ("users", USED),
         ("release", ["hatchling", "build", "uv", "cyclonedx-bom", "pypi-attestations"]),
     ],

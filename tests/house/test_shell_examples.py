@@ -53,10 +53,11 @@ _UNTYPED: Final = {
     "aws iam put-role-policy": "needs an account at AWS",
     "factorywager edit smtp-password": "needs a person; tests/entries/test_edit.py types",
     "factorywager otp github": "needs an account; tests/entries/test_one_time.py has one",
-    "python3 -m venv .venv && .venv/bin/pip install -q . && .venv/bin/factorywager --store vault demo": "installs from "
+    "python3 -m venv .venv && .venv/bin/pip install -q . && .venv/bin/fw --store vault demo": "installs from "
     "an index; test_package.py installs the wheel, and tests/demo runs the demo",
-    "python3 -m venv .venv && .venv/bin/pip install -q -e '.[test]' && .venv/bin/python -m pytest": "this is that run",
-    'pipx install ".[ui]"': "installs from an index",
+    "python3 -m venv .venv && .venv/bin/pip install -q -e '.[test-quick]'": "this is that run",
+    'pipx install ".[cli]"': "installs from an index",
+    'pipx install --force ".[cli]"': "installs from an index",
     ".ci/prepare python3": "installs what the benchmarks measure, as do the next ones",
     ".venv/bin/uv pip install --python .venv --group peers": "the same",
     "sudo apt install golang-docker-credential-helpers": "the same",

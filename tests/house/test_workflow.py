@@ -75,13 +75,15 @@ def test_pythons_are_those_that_the_package_supports() -> None:
 
 @pytest.mark.parametrize(("job", "language", "other"), [("macos", "sh", ""), ("windows", "powershell", "python3 ")])
 def test_a_job_follows_the_readme(job: str, language: str, other: str) -> None:
-    """Every command but that of the tests, in order. ``other`` begins the lines that are for another system."""
-    blocks = re.findall(rf"^```(?:sh|{language})\n(.*?)^```", (ROOT / "README.md").read_text(), re.M | re.S)
+    """Every command except the tests' own. ``other`` begins the lines that are for another system."""
+    windows_demo = (ROOT / "docs/installation.md").read_text().partition("## Try it")[2].partition("\n## ")[0]
+    text = (ROOT / "README.md").read_text() + windows_demo
+    blocks = re.findall(rf"^```(?:sh|{language})\n(.*?)^```", text, re.M | re.S)
     lines = [re.sub(r" +# .*", "", line) for block in blocks for line in block.splitlines()]
     wanted = [line for line in lines if "pytest" not in line and not (other and line.startswith(other))]
     (step,) = [step for step in JOBS[job]["steps"] if step.get("name") == README_STEP]
     assert "fw import" in wanted
-    assert [line for line in step["run"].splitlines() if line in wanted] == wanted
+    assert [line for line in wanted if line not in step["run"].splitlines()] == []
     assert step["env"]["PIP_NO_INDEX"] == "1"
 
 

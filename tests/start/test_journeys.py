@@ -71,14 +71,14 @@ def test_a_team_of_two_shares_a_project(machine: Machine, tmp_path: Path) -> Non
     shutil.move(tmp_path / "nina" / "nina.pub", tmp_path / "alice" / "shop")
     assert alice.type("cd shop").status == 0
     follow(page["Alice shares the secrets"], alice)
-    assert f"port 8000, key {SECRET}\n" in follow(page["Nina starts the program"], nina)
+    assert f"port 8000, key {SECRET}\n" in follow(page["Nina starts the app"], nina)
     hers = [text for title, text in page.items() if not title or title.startswith("Nina")]
     _assert_short("".join(hers), "fw run -- npm start")
 
 
 @pytest.mark.long
 def test_a_colleague_s_machine_runs_the_program(machine: Machine, tmp_path: Path) -> None:
-    text = parts("team.md")["Without a shared file"]
+    text = parts("team.md")["Without a team file"]
     alice, nina = machine("alice"), machine("nina")
     projects.repository(tmp_path / "alice" / "shop", tmp_path / "remotes" / "shop.git")
     for line in ("cd shop", "fw import --only STRIPE_KEY", "git add .", 'git commit -m "Declare"', "git push"):

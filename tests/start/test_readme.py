@@ -25,8 +25,8 @@ pytestmark = pytest.mark.long
 Machine = Callable[..., Shell]
 
 
-def _find_block(language: str, containing: str) -> str:
-    blocks = re.findall(rf"^```{language}\n(.*?)^```$", README.read_text(), re.M | re.S)
+def _find_block(language: str, containing: str, page: Path = README) -> str:
+    blocks = re.findall(rf"^```{language}\n(.*?)^```$", page.read_text(), re.M | re.S)
     (block,) = [block for block in blocks if containing in block]
     return block
 
@@ -37,16 +37,16 @@ def test_a_project_is_imported_run_and_restored(machine: Machine, tmp_path: Path
     projects.node(env_file.parent)
     before = env_file.read_bytes()
     shell = machine("ada", "project")
-    _, importing, running = _find_block("sh", "fw import").splitlines()
+    importing, running, undoing = _find_block("sh", "fw import").splitlines()
     follow(f"```sh\n{importing}\n```\n```console\n…\n…[Y/n/choose]: ⏎\n…\n```\n", shell)
     assert SECRET not in env_file.read_text()
     assert f"port 3000, key {SECRET}\n" in shell.type(running).text
-    assert shell.type("fw import --undo").status == 0
+    assert shell.type(undoing).status == 0
     assert env_file.read_bytes() == before
 
 
 def test_the_demo_runs(machine: Machine) -> None:
-    shown = machine("ada").type(_find_block("sh", " demo").rpartition(".venv/bin/")[2].strip())
+    shown = machine("ada").type(_find_block("sh", " demo").splitlines()[0].rpartition(".venv/bin/")[2].strip())
     assert shown.status == 0, shown.text
     assert "API_TOKEN = made-up-to…" in shown.text
 
@@ -55,7 +55,7 @@ def test_the_library_and_the_command_line_share_an_entry(machine: Machine, tmp_p
     shell = machine("ada")
     (tmp_path / "ada" / "example.py").write_text(_find_block("python", "Secrets"))
     assert shell.type("python example.py").status == 0
-    assert shell.type("fw get --service com.example.deploy api-token").text == "made-up-token\n"
+    assert shell.type("fw get --service com.example.deploy api-token").text == "example-token\n"
 
 
 def test_a_value_is_replaced(machine: Machine) -> None:
@@ -80,5 +80,6 @@ def test_the_windows_commands_install_and_run_the_demo(machine: Machine, tmp_pat
     download = [sys.executable, "-m", "pip", "download", "-q", "-d", wheels, *PLATFORM, *wanted]
     subprocess.run(download, check=True, timeout=300)
     shell = machine("ada", "clone", PIP_NO_INDEX="1", PIP_FIND_LINKS=f"Z:{wheels}".replace(os.sep, "\\"))
-    shown = follow(f"```sh\n{_find_block('powershell', ' demo')}```\n", shell)
+    commands = _find_block("powershell", " demo", README.parent / "docs/installation.md")
+    shown = follow(f"```sh\n{commands}```\n", shell)
     assert "API_TOKEN = made-up-to…" in shown

@@ -35,7 +35,7 @@ def with_extra(extra: str) -> str:
     try:
         installed = distribution(_PACKAGE)
     except PackageNotFoundError:
-        return f"install {_PACKAGE} with its extra `{extra}`"
+        return f"install {_PACKAGE} with the `{extra}` extra"
     required = _required(installed)
     packages = [text.partition(";")[0].strip() for text, _ in required.get(extra, ())]
     owner = next((each for each, file in _OWNERS if os.path.exists(os.path.join(sys.prefix, file))), None)
@@ -43,7 +43,7 @@ def with_extra(extra: str) -> str:
     source = _source(installed, {extra, *extras})
     if _is_the_systems():
         if not source:
-            return f"install {' and '.join(name for _, name in required.get(extra, ()))} with your system's packages"
+            return f"install {' and '.join(name for _, name in required.get(extra, ()))} with your system's package manager"
         return f"run: {_line('pipx', 'install', *source)}"
     if source and owner is not None:
         return f"run: {_line(*owner, 'install', '--force', *source)}"
@@ -69,7 +69,7 @@ def for_every_program() -> str:
     from importlib.metadata import PackageNotFoundError, distribution
 
     try:
-        source = _source(distribution(_PACKAGE), ())
+        source = _source(distribution(_PACKAGE), ("cli",))
     except PackageNotFoundError:
         source = []
     if not source:
