@@ -51,6 +51,15 @@ _STATUSES: Final = {
 _UNTYPED: Final = {
     "factorywager get smtp-password --copy": "needs a desktop; tests/entries has some",
     "aws iam put-role-policy": "needs an account at AWS",
+    "fw run -- docker run --rm -e API_TOKEN": "needs a Docker engine; tests/places runs it against a mock",
+    "docker run -it --init -v fw-data": "the same",
+    "fw run -- docker compose up": "needs a Docker engine; tests/places resolves the files with Compose",
+    "fw run -- docker build --secret": "needs a Docker engine",
+    "fw get API_TOKEN | gh secret set": "needs a GitHub repository; tests/places runs the page with a mock of gh",
+    'ssh-keygen -q -t ed25519 -N "" -C ci': "the same",
+    "fw team add ci ~/ci-key.pub": "the same",
+    "gh secret set FW_TEAM_KEY": "the same",
+    "rm ~/ci-key": "the same",
     "factorywager edit smtp-password": "needs a person; tests/entries/test_edit.py types",
     "factorywager otp github": "needs an account; tests/entries/test_one_time.py has one",
     "python3 -m venv .venv && .venv/bin/pip install -q . && .venv/bin/fw --store vault demo": "installs from "
