@@ -1,4 +1,4 @@
-"""The commands of docs/guides/sync.md, typed as they stand there, with a real server in place of the company's."""
+"""The commands of docs/guides/sync.md, run unchanged against a real OpenBao server."""
 
 from __future__ import annotations
 
@@ -19,7 +19,6 @@ PAGE = Path(__file__).parents[2] / "docs/guides/sync.md"
 def test_the_page_s_commands(company: OpenBaoStore, command: CommandLine) -> None:
     text = PAGE.read_text()
     (declared,) = re.findall(r"^```toml\n(.*?)^```", text, re.M | re.S)
-    declared = declared.replace("openbao://bao.example/kv", "openbao")
-    (command.directory / "factorywager.toml").write_text(f'[project]\nname = "shop"\n{declared}')
+    (command.directory / "factorywager.toml").write_text(declared)
     command.env["PATH"] = f"{Path(program()).parent}:{os.environ['PATH']}"
     replay_guide("".join(re.findall(r"^```console\n(.*?)^```", text, re.M | re.S)), command)

@@ -1,6 +1,6 @@
-"""Abilities of stores beyond get, set and delete: small protocols, each of which a store has or lacks.
+"""Optional abilities of a store, beyond get, set and delete. Each is a small protocol that a store may implement.
 
-Every method is a flow, and fails as ``store.py`` defines.
+Every method is a flow, and follows the error rules in ``store.py``.
 """
 
 from __future__ import annotations
@@ -22,47 +22,47 @@ if TYPE_CHECKING:
 
 @runtime_checkable
 class Reachable(Protocol):
-    """A store that may not be there, and can find out without a prompt."""
+    """Can check whether it is available on this machine, without prompting."""
 
     def reach(self, terms: Terms) -> Flow[str]:
-        """Check that the store answers, without a prompt.
+        """Check that the store is available, without prompting.
 
         Returns:
-            Text for a sentence, such as "a secret service answers".
+            A short description for `fw doctor`, such as "found a default keychain".
 
         Raises:
-            UnavailableError: the store is not there; with ``absent`` false, it is there and does not serve now.
+            UnavailableError: the store does not exist here or, if ``absent`` is false, is temporarily unavailable.
         """
         ...
 
 
 @runtime_checkable
 class Remote(Protocol):
-    """Has its entries on a server, which may be out of reach.
+    """Keeps its secrets on a server, which may be unreachable.
 
     .. versionadded:: 1.4
     """
 
     def where(self) -> str | None:
-        """A string that identifies this location; ``None`` if only the server knows it.
+        """Return a string that identifies the store's location, or ``None`` if that would require a request.
 
-        It is found without a question to the user or the server, and contains nothing secret.
+        This must not prompt or contact the server, and the result must not contain a secret.
         """
         ...
 
 
 @runtime_checkable
 class Lists(Protocol):
-    """Can list what it holds, from the store itself and not from a list of known names."""
+    """Can list its secrets by querying the store itself, not a separate index of names."""
 
     def list(self, service: str | None, terms: Terms) -> Flow[list[Info]]: ...
 
 
 @runtime_checkable
 class ReadsMany(Protocol):
-    """Can read a whole service in fewer steps than one by one; names that are absent are left out.
+    """Can read many secrets of a service in bulk. Names that are not found are omitted from the result.
 
-    A `Several` also reports the entries that exist and cannot be read; an error raised concerns all of them.
+    Return a `Several` to also report individual secrets that are unreadable. An exception fails the whole read.
     """
 
     def get_many(self, service: str, names: Sequence[str] | None, terms: Terms) -> Flow[dict[str, Secret]]: ...
@@ -70,39 +70,39 @@ class ReadsMany(Protocol):
 
 @runtime_checkable
 class WritesMany(Protocol):
-    """Can write several entries of a service as one change: all of them, or none."""
+    """Can write several secrets of a service atomically."""
 
     def set_many(self, service: str, values: Mapping[str, Secret], terms: Terms, options: Options) -> Flow[None]: ...
 
 
 @runtime_checkable
 class WritesEach(Protocol):
-    """Can write several entries at a time, each for itself: some may be stored when others are not."""
+    """Can write several secrets in bulk, but not atomically: some writes may succeed while others fail."""
 
     def set_each(
         self, service: str, values: Mapping[str, Secret], terms: Terms, options: Options
     ) -> Flow[dict[str, StoreError | None]]:
-        """The result for each name: ``None`` if the store has acknowledged the entry, else its error."""
+        """Return the result for each name: ``None`` if the store acknowledged the write, otherwise the error."""
         ...
 
 
 @runtime_checkable
 class Probes(Protocol):
-    """Can find out whether an entry exists without reading its value."""
+    """Can check whether a secret exists without reading its value."""
 
     def exists(self, ref: Ref, terms: Terms) -> Flow[bool]: ...
 
 
 @runtime_checkable
 class Creates(Protocol):
-    """Can write an entry only if it is absent, as one step; returns whether it did."""
+    """Can atomically create a secret unless it already exists. Returns whether it was created."""
 
     def create(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[bool]: ...
 
 
 @runtime_checkable
 class CreatesMany(Protocol):
-    """Can write those of several entries that are absent, as one change; returns the names of those that were there."""
+    """Can atomically create several secrets, skipping existing ones. Returns the names that already existed."""
 
     def create_many(
         self, service: str, values: Mapping[str, Secret], terms: Terms, options: Options
@@ -111,9 +111,9 @@ class CreatesMany(Protocol):
 
 @runtime_checkable
 class DeletesMany(Protocol):
-    """Can delete several entries of a service in fewer steps than one by one; absent names are not an error.
+    """Can delete several secrets of a service in bulk. Names that are not found are ignored.
 
-    As one change if the store's `set_many` is one; else the other entries are gone when one cannot be deleted.
+    This is atomic if the store's `set_many` is. Otherwise, if one deletion fails, the others still take effect.
 
     .. versionadded:: 1.4
     """
@@ -123,23 +123,23 @@ class DeletesMany(Protocol):
 
 @runtime_checkable
 class Lasting(Protocol):
-    """Keeps its entries after the process has ended."""
+    """Persists its secrets after the process exits."""
 
     lasting: bool
 
 
 @runtime_checkable
 class KeepsExpiry(Protocol):
-    """Keeps ``Options.expires`` with an entry, and reports it in ``Secret.expires``."""
+    """Stores ``Options.expires`` with a secret, and returns it in ``Secret.expires``."""
 
     keeps_expiry: bool
 
 
 @runtime_checkable
 class TextOnly(Protocol):
-    """Cannot keep bytes that are not UTF-8 text, so they are refused (`check_value`).
+    """Supports only UTF-8 text. Other values are rejected by `check_value`.
 
-    A store without this ability keeps every byte exactly.
+    A store without this attribute must preserve arbitrary bytes exactly.
 
     .. versionadded:: 1.4
     """
@@ -149,12 +149,12 @@ class TextOnly(Protocol):
 
 @runtime_checkable
 class Limited(Protocol):
-    """Cannot hold every entry, and refuses what it cannot hold before it changes anything.
+    """Has size or naming limits, and rejects a secret that exceeds them before changing anything.
 
     Attributes:
-        longest_value: bytes; a longer value is a `TooLongError`.
-        shares_places: whether two entries have one place when ``service/name`` differs in capitals only, or in where
-            the slash stands; while the one is there, every verb on the other is a `ConflictError`.
+        longest_value: the maximum size in bytes. A longer value raises `TooLongError`.
+        shares_places: whether two secrets collide if their ``service/name`` differs only in case or in the position
+            of the slash. While one of them exists, every operation on the other raises `ConflictError`.
     """
 
     longest_value: int
@@ -163,33 +163,33 @@ class Limited(Protocol):
 
 @runtime_checkable
 class Revises(Protocol):
-    """Can tell each state of an entry from every other without its value, and change an entry only from a known state.
+    """Supports compare-and-swap: reports each secret's revision without reading its value, and writes conditionally.
 
     .. versionadded:: 1.4
     """
 
     def revisions(self, service: str, terms: Terms) -> Flow[dict[str, str]]:
-        """A text for the present state of each entry of a service, which differs whenever the value does, also if the
-        entry was deleted in between.
+        """Return the current revision of each secret in a service. A revision must change whenever the value does,
+        even if the secret was deleted and created again.
 
-        Fails as a whole if it cannot see all of them.
+        Raises an error instead of returning an incomplete result.
         """
         ...
 
     def revise(self, ref: Ref, value: Secret | None, revision: str | None, terms: Terms) -> Flow[str | None]:
-        """Write a value, or delete the entry, if its state is still ``revision`` (``None``: it is absent).
+        """Write or delete a secret if it is still at ``revision``. A revision of ``None`` means "does not exist".
 
         Returns:
-            The state after that, in which the entry holds this value.
+            The new revision, at which the secret holds this value.
 
         Raises:
-            ConflictError: its state is different; nothing was changed.
+            ConflictError: the revision has changed; nothing was changed.
         """
         ...
 
 
 def revised(store: str, ref: Ref) -> ConflictError:
-    """The error of `Revises.revise` for an entry whose state is different.
+    """Return the error that `Revises.revise` raises when the revision has changed.
 
     .. versionadded:: 1.4
     """
@@ -200,42 +200,42 @@ def revised(store: str, ref: Ref) -> ConflictError:
 
 @runtime_checkable
 class KnowsOwners(Protocol):
-    """Keeps a mark of the program in charge with an entry, so that programs do not undo each other's work.
+    """Can record which tool manages a secret, so that tools do not overwrite each other's changes.
 
     .. versionadded:: 1.4
     """
 
     def owners(self, service: str, terms: Terms) -> Flow[dict[str, str]]:
-        """The marks of a service's entries; those without one are not in it."""
+        """Return the owner of each secret in a service, omitting secrets that have none."""
         ...
 
     def own(self, ref: Ref, owner: str, terms: Terms) -> Flow[None]:
-        """Mark an entry, which may not be there yet."""
+        """Set the owner of a secret, which does not have to exist yet."""
         ...
 
 
 @runtime_checkable
 class KnowsRights(Protocol):
-    """Can find out what users may do with an entry before they do it.
+    """Can check the user's permissions on a secret in advance.
 
     .. versionadded:: 1.4
     """
 
     def refused(self, service: str, names: Sequence[str], terms: Terms, *, deletes: bool) -> Flow[set[str]]:
-        """The entries that the user may not write, or not delete; none if the store does not report that."""
+        """Return the names that the user may not write (or delete, with ``deletes``). Empty if this is unknown."""
         ...
 
 
 Stamp: TypeAlias = int | tuple[int, ...]
-"""The state of a store, as a value that is compared and never read."""
+"""An opaque token for the state of a store. It is only compared for equality."""
 
 
 class Stamps(Protocol):
-    """Stamps a store's state, so that two equal stamps mean: nothing has changed in between.
+    """Tracks the state of a store: two equal stamps mean that nothing changed in between.
 
     Attributes:
-        stamp: differs after every change to the store from every stamp before it, also from those of an earlier
-            `Stamps` of the same store; ``None`` while the store cannot report changes.
+        stamp: takes a new value after every change, and never repeats one, even from an earlier `Stamps` of the
+            same store. It is ``None`` while the store cannot report changes.
     """
 
     @property
@@ -246,74 +246,74 @@ class Stamps(Protocol):
 
 @runtime_checkable
 class Coherent(Protocol):
-    """Reports changes so cheaply that a cache may keep values between them."""
+    """Can detect changes cheaply enough for its values to be cached until the next change."""
 
     def stamps(self, terms: Terms) -> Flow[Stamps | None]:
-        """Stamps from now on; ``None`` if this store does not reliably report its changes."""
+        """Start tracking changes. Returns ``None`` if this store cannot report them reliably."""
         ...
 
 
 class Watch(Protocol):
-    """A running subscription."""
+    """An active subscription to a store's changes."""
 
     def next(self) -> Flow[Change]:
-        """The next change, however long that takes.
+        """Wait for the next change, with no timeout.
 
         Raises:
-            UnavailableError: the watch was closed, also while this waits.
+            UnavailableError: the watch was closed before or during the wait.
         """
         ...
 
     def close(self) -> None:
-        """End the subscription; any thread may call this."""
+        """Close the subscription. Safe to call from any thread."""
         ...
 
 
 @runtime_checkable
 class Watches(Protocol):
-    """Can report changes that others make."""
+    """Can report changes made by other processes."""
 
     def watch(self, service: str | None, terms: Terms) -> Flow[Watch]: ...
 
 
 @runtime_checkable
 class KeepsVersions(Protocol):
-    """Keeps earlier values of an entry."""
+    """Keeps previous versions of a secret."""
 
     def versions(self, ref: Ref, terms: Terms) -> Flow[list[Version]]:
-        """The versions that it keeps, the oldest first; an empty list if there is no such entry."""
+        """Return the stored versions, oldest first, or an empty list if the secret does not exist."""
         ...
 
     def get_version(self, ref: Ref, number: int, terms: Terms) -> Flow[Secret | None]: ...
 
     def restore(self, ref: Ref, number: int, terms: Terms) -> Flow[None]:
-        """Make an earlier value the current one again, as a new version; the expiry date stays.
+        """Store a previous version's value as a new, current version. The expiry date is unchanged.
 
         Raises:
-            NotFoundError: there is no such version (any more).
+            NotFoundError: the version does not exist, or is no longer kept.
         """
         ...
 
 
 @runtime_checkable
 class TakesHistory(Protocol):
-    """Can give an entry the history of another one, whose value it has.
+    """Can transfer previous versions to a secret that was copied or renamed from another one.
 
     .. versionadded:: 1.4
     """
 
     def inherit(self, ref: Ref, former: Sequence[Former], since: datetime | None, terms: Terms) -> Flow[None]:
-        """Put values before the present one, as one change.  The oldest go if there are too many.
+        """Atomically insert versions before the current one, dropping the oldest if there are too many.
 
         Args:
-            former: the oldest first.
-            since: since when the other entry had the present value; a store that dates its entries itself ignores it.
+            former: the versions to insert, oldest first.
+            since: when the original secret got its current value. Ignored by stores that set timestamps themselves.
         """
         ...
 
 
 class Former(NamedTuple):
-    """A value that an entry had, and when it was written, if that is known."""
+    """A previous value of a secret, and when it was written, if known."""
 
     value: Secret
     written: datetime | None
@@ -324,7 +324,7 @@ Formers: TypeAlias = list[tuple[str, Version, Secret | None]]
 
 @runtime_checkable
 class HasFormer(Protocol):
-    """Has the earlier values of many entries at hand: by name, the oldest first; ``None`` for an unreadable one.
+    """Can read the previous versions of many secrets in bulk: by name, oldest first, ``None`` if unreadable.
 
     .. versionadded:: 1.4
     """
@@ -334,18 +334,18 @@ class HasFormer(Protocol):
 
 @runtime_checkable
 class KeepsDeleted(Protocol):
-    """Keeps what `delete` has removed, and can remove an entry for good.
+    """Implements `delete` as a soft delete, and can also remove a secret permanently.
 
     .. versionadded:: 1.4
     """
 
     def purge(self, ref: Ref, terms: Terms) -> Flow[None]:
-        """Remove an entry, which may be deleted already, with every value that it had."""
+        """Permanently remove a secret and all its versions, even if it is already soft-deleted."""
         ...
 
 
 def no_version(store: str, ref: Ref, number: int) -> NotFoundError:
-    """The error of `KeepsVersions.restore` for a version that is not there.
+    """Return the error that `KeepsVersions.restore` raises when a version is not found.
 
     .. versionadded:: 1.4
     """
@@ -360,17 +360,17 @@ def no_version(store: str, ref: Ref, number: int) -> NotFoundError:
 
 @runtime_checkable
 class KnowsWriters(Protocol):
-    """Recognizes what other programs wrote in it; reads and removes it, and never writes as they do."""
+    """Can list, read and delete entries stored by other libraries, but never writes in their formats."""
 
     def list_foreign(self, service: str | None, terms: Terms) -> Flow[list[Foreign]]:
-        """Entries in other writers' forms, of one service or of all; ours and Bun's are not among them."""
+        """List other libraries' entries in one service or in all. FactoryWager's and Bun's are excluded."""
         ...
 
     def get_foreign(self, wanted: Foreign, terms: Terms) -> Flow[Secret | None]:
-        """The value as UTF-8, whatever encoding its writer uses; ``None`` if the entry is gone.
+        """Return the value converted to UTF-8, or ``None`` if the entry no longer exists.
 
         Raises:
-            CorruptError: the value is not what that writer writes.
+            CorruptError: the value is not in the format that the library uses.
         """
         ...
 
@@ -378,12 +378,12 @@ class KnowsWriters(Protocol):
 
 
 class Diagnosis(NamedTuple):
-    """One finding of `factorywager doctor` about a store.
+    """One result that `fw doctor` reports for a store.
 
     Attributes:
         state: ``ok``, ``note`` (worth knowing), ``problem`` (something will not work).
-        what, detail: the thing looked at, in a word or two (``key mode``), and what was seen.
-        hint, damaged: what to do about notes and problems; whether something stored cannot be read.
+        what, detail: a short label for the check, such as ``key mode``, and its result.
+        hint, damaged: the suggested fix for a note or a problem, and whether stored data is unreadable.
     """
 
     state: Literal["ok", "note", "problem"]
@@ -395,6 +395,6 @@ class Diagnosis(NamedTuple):
 
 @runtime_checkable
 class Diagnoses(Protocol):
-    """Can examine itself; never raises for what it finds, and changes nothing."""
+    """Can run health checks. Returns problems instead of raising them, and changes nothing."""
 
     def examine(self, terms: Terms) -> Flow[list[Diagnosis]]: ...

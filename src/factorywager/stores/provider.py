@@ -1,4 +1,4 @@
-"""`Provider`, which opens a store of one kind: the interface for installed packages, and the built-in ones."""
+"""The `Provider` interface for adding a store, and the built-in providers."""
 
 from __future__ import annotations
 
@@ -44,49 +44,49 @@ if TYPE_CHECKING:
 
 
 class Provider(Protocol):
-    """Opens a store of one kind.
+    """A factory for one kind of store.
 
-    A package adds one as a class in the entry-point group ``factorywager.stores``: see ``docs/guides/providers.md``.
-    The class is imported and called, without arguments, when its store is chosen, and not before.
+    To add one, register a class in the entry-point group ``factorywager.stores``; see ``docs/guides/providers.md``.
+    The class is imported and instantiated, without arguments, only when its store is selected.
 
     .. versionadded:: 1.4
     """
 
     @property
     def name(self) -> str:
-        """The name that ``--store`` uses, and the store's own ``name``: lower case, digits and dashes."""
+        """The name for ``--store``: lower-case letters, digits and dashes. Must match the store's ``name``."""
         ...
 
     @property
     def scheme(self) -> str:
-        """Its name in references; usually the same."""
+        """The store's name in ``fw://`` references, usually the same as `name`."""
         ...
 
     @property
     def summary(self) -> str:
-        """The kind of store, in a few words, for help and ``doctor``."""
+        """A description in a few words, shown in help and by ``fw doctor``."""
         ...
 
     @property
     def platforms(self) -> tuple[str, ...]:
-        """The values of `sys.platform` on which it can work; empty for all."""
+        """The supported values of `sys.platform`; empty for all platforms."""
         ...
 
     def open(self, settings: Settings) -> Store:
-        """The store.  It must not connect, unlock or prompt: that is for the first operation, under its deadline."""
+        """Create the store. Do not connect, unlock or prompt here; do that in the first operation, with its timeout."""
         ...
 
 
 class BuiltIn:
-    """A provider of this package.
+    """A provider that ships with FactoryWager.
 
     Args:
-        store: its class, as ``MODULE:CLASS`` within this package, or a function that opens it.  Nothing is imported
-            before the store is chosen.
+        store: the store class, as ``MODULE:CLASS`` relative to this package, or a function that opens the store.
+            Nothing is imported until the store is selected.
 
     Attributes:
-        native: whether it is the store of the operating system, or of its desktop.
-        placed: whether a place may follow its name: ``openbao://HOST/MOUNT``.  The class is called with it.
+        native: whether this is a system keyring.
+        placed: whether an address may follow the name, as in ``openbao://HOST/MOUNT``. It is passed to the class.
     """
 
     def __init__(
@@ -116,12 +116,12 @@ class BuiltIn:
         return store
 
     def replacing(self, make: Callable[[Settings], Store]) -> BuiltIn:
-        """The same provider, with another way to open its store."""
+        """Return a copy of this provider that opens its store with ``make``."""
         return BuiltIn(self.name, self.summary, make, self.platforms, native=self.native, placed=self.placed)
 
 
 def works_here(provider: Provider) -> bool:
-    """Whether a provider's store can work on this platform."""
+    """Return whether a provider supports the current platform."""
     return not provider.platforms or sys.platform in provider.platforms
 
 
@@ -151,7 +151,7 @@ def _team(settings: Settings) -> Store:
 
 
 def place_of(name: str, settings: Settings) -> str:
-    """The place after ``NAME://`` in the settings, for a store that can be in more than one; else an empty text."""
+    """Return the address that follows ``NAME://`` in the store setting, or an empty string if there is none."""
     named, _, place = settings.store.partition("://")
     return place if named == name else ""
 
@@ -196,7 +196,7 @@ BY_NAME: Final[Mapping[str, BuiltIn]] = MappingProxyType({provider.name: provide
 
 
 def is_native(store: str) -> bool:
-    """Whether the store of that name is an operating system's own.
+    """Return whether the named store is a system keyring.
 
     .. versionadded:: 1.4
     """
@@ -205,7 +205,7 @@ def is_native(store: str) -> bool:
 
 
 def is_alone(store: str) -> bool:
-    """Whether a user has only one store of that name, in any directory.
+    """Return whether the name refers to the same store for this user in every directory.
 
     .. versionadded:: 1.4
     """

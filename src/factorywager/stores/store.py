@@ -1,12 +1,13 @@
-"""The interface of a store: three methods, and the conditions and options of a call; `abilities.py` has the rest.
+"""The interface that every store implements. Optional methods are in `abilities.py`.
 
-Every method is a flow.  Every failure is one of ``errors.py``, named after what happened to *this* call:
+``get``, ``set`` and ``delete`` are flows: generators that yield each blocking step, so that one implementation serves
+both synchronous and asyncio callers. They raise only exceptions from ``errors.py``, and follow these rules:
 
-- ``get`` returns ``None`` only if the store was readable and the entry is not in it.
-- ``set`` returns only when the store has acknowledged the value.
+- ``get`` returns ``None`` only if the store was readable and does not contain the secret.
+- ``set`` returns only after the store has acknowledged the value.
 - ``delete`` returns ``True`` if it removed something, ``False`` if there was nothing to remove.
-- a locked store is `LockedError`, `InteractionNotAllowedError` or `CanceledError`, never "missing";
-- past ``terms.deadline`` every method raises `DeadlineError`.
+- A locked store raises `LockedError`, `InteractionNotAllowedError` or `CanceledError`; it never reports "not found".
+- After ``terms.deadline``, every method raises `DeadlineError`.
 """
 
 from __future__ import annotations
@@ -27,11 +28,11 @@ T = TypeVar("T")
 
 
 class Terms(NamedTuple):
-    """The conditions that an operation runs under.
+    """The deadline and the prompt policy of one operation.
 
     Attributes:
-        deadline: when it gives up.
-        interactive: whether the store may put a prompt before the user.
+        deadline: when the operation times out.
+        interactive: whether the store may prompt the user.
     """
 
     deadline: Deadline
@@ -39,12 +40,12 @@ class Terms(NamedTuple):
 
 
 class Option(Generic[T]):
-    """An option of ``set`` that a store declares in its ``options``, for what only its platform has.
+    """A store-specific option of ``set``. A store lists the ones it supports in its ``options`` attribute.
 
     Attributes:
-        name: as callers spell it: ``persist``.
-        default: its value if it is not given.
-        read: checks a given value, and returns it; raises `ArgumentValueError` or `ArgumentTypeError`.
+        name: the name that callers use, such as ``persist``.
+        default: the value to use if the option is omitted.
+        read: validates a value and returns it, or raises `ArgumentValueError` or `ArgumentTypeError`.
 
     .. versionadded:: 1.4
     """
@@ -55,19 +56,19 @@ class Option(Generic[T]):
         self.read = read
 
     def of(self, options: Options) -> T:
-        """Its value in one call of ``set``."""
+        """Return this option's value for one ``set`` call."""
         given = options.specific.get(self.name, self)
         return self.default if given is self else self.read(given)
 
 
 class Options(NamedTuple):
-    """The arguments of ``set`` besides the value.
+    """The optional arguments of ``set``.
 
     Attributes:
-        expires: a time with a zone, after which reading warns (see `checked_expiry`); only stores that are
-            `KeepsExpiry` keep it.
-        specific: options of one kind of store, by name.  Bun's two, ``persist`` (Windows) and ``unrestricted``
-            (macOS), are ignored by stores that do not declare them; any other is refused (`check_options`).
+        expires: a timezone-aware time after which reading the secret emits a warning. Only stores that implement
+            `KeepsExpiry` support it.
+        specific: store-specific options, by name. Bun's ``persist`` (Windows) and ``unrestricted`` (macOS) are
+            ignored by stores that do not declare them. Any other undeclared option is rejected (`check_options`).
     """
 
     expires: datetime | None = None
@@ -75,7 +76,7 @@ class Options(NamedTuple):
 
     @property
     def persist(self) -> object:
-        """Bun's option, for stores that read it here, as in version 1.3."""
+        """Bun's ``persist`` option. Kept for stores written for version 1.3."""
         return self.specific.get("persist", "enterprise")
 
     @property
@@ -85,15 +86,15 @@ class Options(NamedTuple):
 
 
 PLAIN: Final = Options()
-"""Nothing besides the value."""
+"""The default: no expiry date and no store-specific options."""
 
 
 def checked_expiry(expires: object) -> datetime | None:
-    """Check a time after which reading warns, and return it in UTC, as a plain `datetime`.
+    """Validate an expiry time and return it as a plain `datetime` in UTC.
 
     Raises:
-        ArgumentTypeError: it is neither ``None`` nor a `datetime`.
-        ArgumentValueError: it has no time zone, or lies outside of the years 1 to 9999 in UTC.
+        ArgumentTypeError: ``expires`` is neither ``None`` nor a `datetime`.
+        ArgumentValueError: ``expires`` has no time zone, or is outside the years 1 to 9999 in UTC.
 
     .. versionadded:: 1.4
     """
@@ -113,16 +114,16 @@ def checked_expiry(expires: object) -> datetime | None:
 
 
 VERSIONS_KEPT: Final = 10
-"""How many values of an entry are kept, with the current one."""
+"""The number of versions kept for each secret, including the current one."""
 
 BUNS_OPTIONS: Final = frozenset({"persist", "unrestricted"})
 
 
 def check_options(store: Store, options: Options) -> None:
-    """Refuse what the store cannot do, before anything is written.
+    """Reject options that the store does not support. Call this before writing anything.
 
     Raises:
-        ArgumentValueError: the store does not declare an option, or cannot use its value; or it keeps no expiry dates.
+        ArgumentValueError: an option is unknown or has an invalid value, or the store does not support expiry dates.
         ArgumentTypeError: an option's value has the wrong type.
     """
     if checked_expiry(options.expires) is not None and not getattr(store, "keeps_expiry", False):
@@ -144,7 +145,7 @@ def check_options(store: Store, options: Options) -> None:
 
 
 def check_value(store: Store, value: Secret) -> None:
-    """Refuse what the store would not return as it is, before anything is written.
+    """Reject a value that the store could not return unchanged. Call this before writing anything.
 
     Raises:
         ArgumentValueError: the value is not UTF-8 text, and the store is `TextOnly`.
@@ -162,15 +163,15 @@ def check_value(store: Store, value: Secret) -> None:
 
 
 class Store(Protocol):
-    """The least a store can do.
+    """The methods that every store must implement.
 
-    On the way to a secret an ability is looked for by its attribute, because `isinstance` with a protocol imports
-    `inspect` from Python 3.12 on.
+    When reading a secret, optional abilities are detected by attribute, because on Python 3.12 and later `isinstance`
+    with a protocol imports `inspect`, which slows down startup.
     """
 
     @property
     def name(self) -> str:
-        """The name that ``--store`` and errors use: ``vault``, ``secret-service``."""
+        """The name used by ``--store`` and in error messages, such as ``vault``."""
         ...
 
     def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]: ...
@@ -180,14 +181,14 @@ class Store(Protocol):
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]: ...
 
     def close(self) -> None:
-        """Close connections and wipe keys.  The store opens again when it is next used."""
+        """Close connections and wipe keys. The store reopens on its next use."""
         ...
 
 
 if not TYPE_CHECKING:
 
     def __getattr__(name):
-        """The names that this module had in version 1.3."""
+        """Resolve the names that this module exported in version 1.3."""
         if not name.startswith("_"):
             from . import earlier
 
