@@ -54,10 +54,12 @@ def overview(**parts: Any) -> Overview:
         "variables": {
             Ref(SHOP, name): name.upper().replace("-", "_") for name, *_ in _ENTRIES[SHOP] if name != "mail-password"
         },
-        "leaked": {token: "`fw rotate github-token --leaked` replaces it; others may have seen it: notes.md:3"},
-        "refused": [(payment, f"`fw rule add PAYMENT_KEY '{request}'` allows it; {request} was refused twice")],
+        "leaked": {token: "leaked on 2026-11-29 (notes.md:3); run `fw rotate GITHUB_TOKEN --leaked` to replace it"},
+        "refused": [
+            (payment, f"{request} was blocked twice; run `fw rule add PAYMENT_KEY '{request}'` to allow it"),
+        ],
         "usage": usage,
-        "unused": {search: "no program has read it since 2026-09-01"},
+        "unused": {search: "not read since 2026-09-01"},
     }
     return Overview(NOW, **{**made, **parts})
 
@@ -70,5 +72,5 @@ DETAILS = Details(
     ],
     sources=["env", "store (vault: com.example.shop/github-token)"],
     places=["factorywager.toml:9"],
-    rotation=["github, which accepts the value", "the old value stays valid for 1h"],
+    rotation=["updates github", "the old value stays valid for 1h"],
 )

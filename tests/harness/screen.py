@@ -69,7 +69,7 @@ def driven(app: OverviewApp, test: Test, size: tuple[int, int] = (100, 30)) -> N
 
     async def run() -> None:
         async with app.run_test(size=size) as pilot:
-            await until(pilot, lambda: "reading" not in text_of(app))
+            await until(pilot, lambda: "Loading" not in text_of(app))
             await test(pilot)
 
     asyncio.run(run())

@@ -101,10 +101,10 @@ def test_a_leaked_value_is_told_from_the_next_one(shop: CommandLine) -> None:
         run(leaks.note(operations, {token: "a public page"}, int(time.time())))
     (needy,) = _overview().needy
     assert (needy.why, needy.ref) == (AttentionReason.LEAKED, token)
-    assert "`fw rotate api-token --leaked`" in needy.detail
+    assert "`fw rotate API_TOKEN --leaked`" in needy.detail
     assert main(["set", "api-token", "made-up-5Tr8wQ27", "--quiet"]) == 0
     (needy,) = _overview().needy
-    assert "`fw revoke api-token`" in needy.detail
+    assert "`fw revoke API_TOKEN`" in needy.detail
 
 
 def test_a_refused_request_names_the_rule_that_allows_it(shop: CommandLine) -> None:
@@ -146,8 +146,30 @@ def test_a_part_that_fails_leaves_the_others(shop: CommandLine) -> None:
             except FactoryWagerError as error:
                 gathering.miss(name, error)
     assert len(gathering.overview.entries) == 2
-    assert gathering.overview.unknown[0] == "the project: the project's file is not valid"
+    assert gathering.overview.unknown[0] == "could not check the manifest: the project's file is not valid"
 
 
 def test_outside_of_a_project(command: CommandLine, tmp_path: Path) -> None:
-    assert command("status").err.startswith("0 entries in com.factorywager.cli (vault): nothing needs you")
+    assert command("status").err.splitlines() == [
+        "com.factorywager.cli: 0 secrets, no problems found.",
+        "Not checked: plaintext copies, unused secrets (see --verbose).",
+    ]
+
+
+def test_status_leads_with_the_result(shop: CommandLine) -> None:
+    assert shop("status").err.splitlines() == [
+        "shop: 1 secret, no problems found.",
+        "Required but not in this store: MISSING. Run `fw check` to see what is missing.",
+        "Not checked: plaintext copies, unused secrets, other services (see --verbose).",
+    ]
+    verbose = shop("status", "--verbose").err
+    assert all(text in verbose for text in ("`fw status .`", "`fw audit on`", "com.example.other (1)"))
+    Uses(os.path.realpath(shop.directory)).note("refused", "API_TOKEN", "POST api.example.com/orders")
+    done = shop("status")
+    assert done.err.startswith("shop: 1 secret, 1 needs attention.\n")
+    assert done.out.splitlines()[-1].split()[:2] == [b"API_TOKEN", b"blocked"]
+
+
+def test_doctor_suggests_the_setting_that_was_meant(command: CommandLine) -> None:
+    command.env["FACTORYWAGER_STOER"] = "vault"
+    assert b"did you mean FACTORYWAGER_STORE?" in command("doctor").out

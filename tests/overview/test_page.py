@@ -37,7 +37,7 @@ def test_the_page_says_what_the_command_says() -> None:
     found = _Tags(page)
     for text in ("3 need you", "github-token", "it expires on 2026-12-03", "state-password", "GITHUB_TOKEN"):
         assert text in found.text
-    assert "<code>factorywager rotate github-token --leaked</code>" in page
+    assert "<code>fw rotate GITHUB_TOKEN --leaked</code>" in page
 
 
 def test_the_page_loads_nothing() -> None:
@@ -58,7 +58,7 @@ def test_a_name_is_no_markup() -> None:
 def test_the_command_writes_it(command: CommandLine) -> None:
     assert command("set", "token", stdin=_VALUE.encode()).status == 0
     done = command("status", "--html", "page.html")
-    assert (done.status, "wrote page.html" in done.err) == (0, True)
+    assert (done.status, "Wrote page.html" in done.err) == (0, True)
     page = (command.directory / "page.html").read_text()
     assert "token" in page
     assert _VALUE not in page

@@ -31,19 +31,19 @@ from harness.made_up import SHOP, overview
 from harness.screen import driven, screen, text_of, until
 
 _WORDS = {
-    "m": "rotate github-token --leaked",
-    "c": "get github-token --copy",
-    "v": "get github-token",
-    "s": "set github-token",
-    "g": "set github-token --generate",
-    "r": "rotate github-token",
-    "b": "restore github-token",
-    "n": "rename github-token",
-    "d": "delete github-token",
+    "f": "rotate GITHUB_TOKEN --leaked",
+    "c": "get GITHUB_TOKEN --copy",
+    "v": "get GITHUB_TOKEN",
+    "s": "set GITHUB_TOKEN",
+    "R": "set GITHUB_TOKEN --generate",
+    "r": "rotate GITHUB_TOKEN",
+    "z": "restore GITHUB_TOKEN",
+    "m": "rename GITHUB_TOKEN",
+    "d": "delete GITHUB_TOKEN",
     "a": "rule add GITHUB_TOKEN",
-    "k": "check",
+    "C": "check",
     "x": "doctor",
-    "f": "scan . --json",
+    "S": "scan . --json",
     "+": "set",
 }
 
@@ -77,8 +77,11 @@ def test_a_key_runs_what_it_shows(action: Action, monkeypatch: pytest.MonkeyPatc
         assert f"$ fw {_WORDS[action.key]}" in text_of(app)
         if action.way != "at once":
             assert ran == []  # nothing runs before it was read
-            await pilot.press(*more, "enter")
-        is_set = words in ("set github-token", "set other")
+            await pilot.press(*more, *["enter"] * bool(more))
+            await until(pilot, lambda: app.is_asking)
+            assert ran == []
+            await pilot.press("y")
+        is_set = words in ("set GITHUB_TOKEN", "set other")
         if is_set:
             await pilot.pause()
             await pilot.press(*"typed", "enter")
@@ -95,22 +98,24 @@ def test_a_rotation_by_hand_asks_for_the_value(command: CommandLine, monkeypatch
 
         async def test(pilot: Pilot[None]) -> None:
             await until(pilot, lambda: app.selected)
-            await pilot.press("r")
+            await pilot.press("r", "o")
             app.query_one(Line).value = "--driver by-hand"
-            await pilot.press("enter", *"newer", "enter")
-            await until(pilot, lambda: "done" in text_of(app))
+            await pilot.press("enter")
+            await until(pilot, lambda: app.is_asking)
+            await pilot.press("y", *"newer", "enter")
+            await until(pilot, lambda: "Done." in text_of(app))
 
         driven(app, test)
     assert command("get", "token").out == b"newer\n"
 
 
 def test_a_reason_names_the_command_that_mends_it() -> None:
-    (mend,) = (each for each in ACTIONS if each.label == "mend")
+    (mend,) = (each for each in ACTIONS if each.label == "fix")
     said = overview()
     assert mend.words(Selection(said, ref=Ref(SHOP, "payment-key"))) == (
         "rule add PAYMENT_KEY 'POST api.example.com/refunds'"
     )
-    assert mend.words(Selection(said, ref=Ref(SHOP, "search-key"))) == "delete search-key"
+    assert mend.words(Selection(said, ref=Ref(SHOP, "search-key"))) == "delete SEARCH_KEY"
     assert mend.words(Selection(said, ref=Ref(SHOP, "session-key"))) is None
 
 
@@ -128,7 +133,7 @@ def test_any_name_can_be_an_argument(name: str, service: str) -> None:
 
 
 def test_a_value_is_no_argument() -> None:
-    with pytest.raises(ArgumentValueError, match="does not belong here"):
+    with pytest.raises(ArgumentValueError, match="do not type the value here"):
         checked("set token made-up-9Xc4bY81")
     assert checked("set token --generate 24")[0] == "set"
     for words, does_print in (("get x", True), ("get x --copy", False), ("set x --generate --show", True)):
@@ -159,17 +164,17 @@ def test_a_vault_is_shown_and_changed(command: CommandLine, monkeypatch: pytest.
             await until(pilot, lambda: app.selected)
             await pilot.press("v")
             await until(pilot, lambda: "made-up-1" in text_of(app))
-            await pilot.press("escape", "s", "enter")
+            await pilot.press("escape", "s", "y")
             line = app.query_one(Line)
             line.post_message(events.Paste("two\nlines"))
             await until(pilot, lambda: line.value == "two\nlines")
             assert "two" not in text_of(app)
             await pilot.press("enter")
-            await until(pilot, lambda: "done" in text_of(app))
+            await until(pilot, lambda: "Done." in text_of(app))
             assert _get(command, "token")() == b"two\nlines"
             assert command("set", "by-another", stdin=b"made-up-2").status == 0
             await until(pilot, lambda: "by-another" in text_of(app))  # by itself
-            await pilot.press("g", "enter")
+            await pilot.press("R", "y")
             assert not app.query_one(ValueView).is_shown
 
         driven(app, test)
@@ -183,7 +188,7 @@ def test_a_project_with_a_mistake_hides_no_entry(command: CommandLine, monkeypat
     with _inside(command, monkeypatch) as app:
 
         async def test(pilot: Pilot[None]) -> None:
-            await until(pilot, lambda: "the project: " in text_of(app))
+            await until(pilot, lambda: "could not check the manifest: " in text_of(app))
             assert app.selected == Ref("com.factorywager.cli", "token")
 
         driven(app, test, (160, 40))

@@ -18,7 +18,7 @@ from textual.widgets import Static
 from harness.screen import driven, screen, until
 
 _PICTURE = Path(__file__).parents[2] / "docs/screen.svg"
-_SIZE = (104, 30)
+_SIZE = (112, 32)
 
 
 @pytest.fixture
@@ -36,9 +36,8 @@ def _drawn() -> str:
     app = screen()
 
     async def test(pilot: Pilot[None]) -> None:
-        await pilot.press("m")
-        await until(pilot, lambda: app.focused and app.focused.id == "line")
-        app.focused.cursor_blink = False  # type: ignore[union-attr]
+        await pilot.press("f")
+        await until(pilot, lambda: app.is_asking)
         await until(pilot, lambda: "rotation" in app.query_one("#about", Static).render().plain)
         found.append(app.export_screenshot(title="fw ui"))
 

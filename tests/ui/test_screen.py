@@ -37,10 +37,10 @@ def test_what_needs_somebody_stands_on_top(size: tuple[int, int]) -> None:
     async def test(pilot: Pilot[None]) -> None:
         lines = text_of(app).splitlines()
         assert len(lines) == size[1]
-        assert "3 need you" in lines[0]
-        assert "needs you" in lines[1]
-        assert "github-token" in lines[2]
-        assert "others may have seen" in lines[2]
+        assert "3 need attention" in lines[0]
+        assert "Needs attention" in lines[1]
+        assert "GITHUB_TOKEN" in lines[2]
+        assert "leaked on 2026-11-29" in lines[2]
         assert ("com.factorywager.cli" in lines[4]) is (size[0] == 200)
         assert "q quit" in lines[-1]
 
@@ -53,8 +53,8 @@ def test_without_colours(monkeypatch: pytest.MonkeyPatch) -> None:
     app = screen()
 
     async def test(pilot: Pilot[None]) -> None:
-        (row,) = (line for line in text_of(app).splitlines() if "● github-token" in line)
-        assert "others may" in row
+        (row,) = (line for line in text_of(app).splitlines() if "● GITHUB_TOKEN" in line)
+        assert "leaked on" in row
         styles = {style for strip in app.screen._compositor.render_strips() for _, style, _ in strip if style}
         assert {style.color.name for style in styles if style.color} <= {"default"}
 
@@ -72,12 +72,12 @@ def test_keys_and_the_mouse_select() -> None:
         assert app.selected == Ref(SHOP, "github-token")
         await pilot.press("end")
         assert app.selected == Ref("com.example.cloud", "state-password")
-        await pilot.press("tab", "down")
+        await pilot.press("h", "down")
         await until(pilot, lambda: "npm-token" not in text_of(app))
-        await pilot.press("tab", "slash", *"mail", "enter")
+        await pilot.press("l", "slash", *"mail", "enter")
         assert app.selected == Ref(SHOP, "mail-password")
         await pilot.press("escape")
-        assert "database-url" in text_of(app)
+        assert "DATABASE_URL" in text_of(app)
 
     driven(app, test)
 
@@ -87,7 +87,7 @@ def test_a_thousand_entries() -> None:
     app = screen(overview(entries=infos, leaked={}, refused=[], unused={}))
 
     async def test(pilot: Pilot[None]) -> None:
-        assert "1,000 entries" in text_of(app)
+        assert "1,000 secrets" in text_of(app)
         await pilot.press("end")
         assert app.selected == Ref(SHOP, "token-0999")
         assert "token-0999" in text_of(app)
@@ -120,7 +120,7 @@ def test_nothing_is_said_to_be_well_before_all_is_read(command: CommandLine, mon
     source = Source(Options(store="vault"))
     source.gather(lambda found: said.append(summary(found)[-1][0]), anew=False)
     source.close()
-    assert said == [*["reading …"] * (len(said) - 1), "nothing needs you"]
+    assert said == [*["Loading…"] * (len(said) - 1), "no problems found"]
     assert len(said) > 1
 
 
@@ -134,14 +134,14 @@ def test_an_entry_that_disappears() -> None:
         left = [info for info in overview().entries if info.name != "payment-key"]
         app.source.overview = overview(entries=left, refused=[])  # type: ignore[attr-defined]
         app.gather(anew=False)
-        await until(pilot, lambda: "payment-key" not in text_of(app))
+        await until(pilot, lambda: "PAYMENT_KEY" not in text_of(app))
         assert app.selected == Ref(SHOP, "search-key")
 
     driven(app, test)
 
 
 def test_a_locked_store_names_the_command_that_opens_it() -> None:
-    error = LockedError("the vault is locked", hint="`fw vault unlock` opens it", store="vault")
+    error = LockedError("the vault is locked", hint="run `fw vault unlock` to unlock it", store="vault")
     app = screen(error)
 
     async def test(pilot: Pilot[None]) -> None:
@@ -198,7 +198,7 @@ def test_a_value_that_was_typed_is_forgotten(monkeypatch: pytest.MonkeyPatch) ->
 
     async def test(pilot: Pilot[None]) -> None:
         before = _holders()
-        await pilot.press("s", "enter")
+        await pilot.press("s", "y")
         line = app.query_one(Line)
         line.post_message(events.Paste(VALUE))
         await until(pilot, lambda: len(line.value) == len(VALUE))
@@ -235,8 +235,8 @@ def test_rows_stay_aligned_over_time() -> None:
     app = screen(overview(entries=infos, leaked={}, refused=[], unused={}))
 
     async def test(pilot: Pilot[None]) -> None:
-        assert "1 needs you" in text_of(app)
-        assert len(app.query_one("#entries", RowList).rows) == 3
+        assert "1 needs attention" in text_of(app)
+        assert len(app.query_one("#entries", RowList).rows) == 2
 
     driven(app, test)
 
@@ -275,9 +275,9 @@ def test_a_store_that_goes_away_and_comes_back(tmp_path: Path, monkeypatch: pyte
             await until(pilot, lambda: app.selected)
             monkeypatch.setenv("DBUS_SESSION_BUS_ADDRESS", f"unix:path={tmp_path}/nobody")
             await pilot.press("f5")
-            await until(pilot, lambda: "nothing can be shown" in text_of(app))
+            await until(pilot, lambda: "Cannot load secrets" in text_of(app))
             monkeypatch.setenv("DBUS_SESSION_BUS_ADDRESS", fake.address)
             await pilot.press("f5")
-            await until(pilot, lambda: "1 entry in secret-service" in text_of(app))
+            await until(pilot, lambda: "1 secret in secret-service" in text_of(app))
 
         driven(app, test)

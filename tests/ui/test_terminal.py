@@ -28,7 +28,7 @@ def test_nothing_stays_on_the_terminal(command: CommandLine) -> None:
     terminal.expect("\x1b[?1049h")  # xterm's second screen, which has no scroll-back
     terminal.expect("token")
     terminal.type("v")
-    terminal.expect("hidden in")
+    terminal.expect("hides in")
     assert "fw get token" in terminal.screen
     terminal.type("q")
     assert terminal.end() == 0
@@ -53,10 +53,16 @@ def test_in_tmux(command: CommandLine, tmp_path: Path) -> None:
     run("new-session", "-d", "-x", "80", "-y", "24", "sh")
     try:
         run("send-keys", f"{' '.join(_PROGRAM)} ui; echo left", "Enter")
-        eventually(lambda: "1 entry in vault" in run("capture-pane", "-p"), "the screen")
+        eventually(lambda: "1 secret in vault" in run("capture-pane", "-p"), "the screen")
+        run("send-keys", "gGjkhln", "Enter", "hd")  # in one burst; only the last key is an action
+        eventually(lambda: "Delete the secret? [y/N]" in run("capture-pane", "-p"), "the question")
+        run("send-keys", "Enter", "/dy")
+        eventually(lambda: "No matches" in run("capture-pane", "-p"), "the filter")
+        run("send-keys", "Escape")
+        eventually(lambda: "stored as" in run("capture-pane", "-p"), "the details")
         run("send-keys", "v")
         eventually(lambda: _VALUE in run("capture-pane", "-p"), "the value")
-        run("send-keys", "q")
+        run("send-keys", "C-c")
         eventually(lambda: "left\n" in run("capture-pane", "-p"), "the end")
         assert _VALUE not in run("capture-pane", "-p", "-S", "-")
     finally:

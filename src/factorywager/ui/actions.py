@@ -10,7 +10,7 @@ import shlex
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeAlias
 
-from ..health.attention import AttentionReason
+from ..health.attention import AttentionReason, Needy
 from ..model import Ref
 
 if TYPE_CHECKING:
@@ -18,9 +18,10 @@ if TYPE_CHECKING:
     from ..overview.overview import Overview
 
 Way: TypeAlias = Literal["at once", "asks", "completed", "terminal"]
-"""How a command runs: at once; after the user has read it; after the user has completed it; or with the terminal."""
+"""How a command runs: at once; once confirmed; once completed and confirmed; or, once confirmed, with the terminal."""
 
 _COMMAND: Final = re.compile(r"`fw ([^`]+)`")
+_FIX: Final = re.compile(r"(.*); run `fw (.+)` to \w+ it", re.DOTALL)  # how `Gathering` ends a reason
 _PERSON: Final = ("rule add", "vault unlock", "allow", "setup", "edit")  # these ask at a terminal
 
 
@@ -28,7 +29,7 @@ class Action(NamedTuple):
     """
     Attributes:
         label: for the line of keys.
-        explanation: for the help.
+        explanation: for the help, and as the question that confirms it.
         words: the command, without the program's name; ``None`` if it does not apply.
         of_entry: whether an entry must be selected.
     """
@@ -59,10 +60,11 @@ class Selection(NamedTuple):
         """A command about the selected entry."""
         ref = self.ref or Ref("", "")
         words = [command]
+        name = shlex.quote(self.overview.get_argument(ref))
         if self.has_named_service or ref.service not in self.overview.services[:1]:
             words.append(f"--service {shlex.quote(ref.service)}")
+            name = shlex.quote(ref.name)
         words += [*self.given, *options]
-        name = shlex.quote(ref.name)
         if ref.name.startswith("-"):
             return " ".join([*words, "--", name])
         return " ".join([command, name, *words[1:]])
@@ -81,11 +83,17 @@ def mending(selection: Selection) -> str | None:
     """The command that a reason for a look at the entry names, or else suggests."""
     reasons = [each for each in selection.overview.needy if each.ref == selection.ref]
     for needy in reasons:
-        if (named := command_in(needy.detail)) is not None:
+        if (named := split_fix(needy)[1]) is not None:
             return " ".join([named, *selection.given])
     if not reasons or reasons[0].why is AttentionReason.DIFFERS:  # the user has to choose a side
         return None
     return selection.of("delete" if reasons[0].why is AttentionReason.UNUSED else "rotate")
+
+
+def split_fix(needy: Needy) -> tuple[str, str | None]:
+    """The reason, and the command that it suggests; none for a difference, where the user has to choose a side."""
+    found = None if needy.why is AttentionReason.DIFFERS else _FIX.fullmatch(needy.detail)
+    return (needy.detail, None) if found is None else (found[1], found[2])
 
 
 def command_in(text: str) -> str | None:
@@ -102,31 +110,27 @@ def needs_person(words: str) -> bool:
 def _rule(selection: Selection) -> str | None:
     for needy in selection.overview.needy:
         if needy.ref == selection.ref and needy.why is AttentionReason.REFUSED:
-            return command_in(needy.detail)
+            return split_fix(needy)[1]
     variable = selection.overview.variables.get(selection.ref or Ref("", ""))
     return None if variable is None else f"rule add {variable}"
 
 
+# No key here moves in k9s, lazygit or vim's lists (h, j, k, l, g, G, n, N), or answers a question (y, n, o).
 ACTIONS: Final = (
-    Action("m", "mend", "do what the reason names", mending),
+    Action("f", "fix", "run the suggested fix", mending),
     Action("c", "copy", "copy the value to the clipboard", lambda on: on.of("get", "--copy"), "at once"),
-    Action("v", "view", "show the value for a few seconds", lambda on: on.of("get"), "at once"),
-    Action("s", "set", "store a new value, which you type unseen", lambda on: on.of("set")),
-    Action("g", "generate", "store a random value", lambda on: on.of("set", "--generate")),
-    Action("r", "rotate", "replace the value, also in the system that accepts it", lambda on: on.of("rotate")),
-    Action("b", "back", "make the previous value the current one again", lambda on: on.of("restore")),
-    Action("n", "rename", "give it another name", lambda on: on.of("rename"), "completed"),
-    Action("d", "delete", "delete the entry", lambda on: on.of("delete")),
-    Action("a", "allow", "let a request carry the value", _rule, "terminal"),
-    Action("k", "check", "check the project's values", lambda on: on.alone("check"), "asks", False),
-    Action("x", "examine", "examine the stores, and what is in them", lambda on: on.alone("doctor"), "asks", False),
+    Action("v", "view", "show the value for 10 seconds", lambda on: on.of("get"), "at once"),
+    Action("s", "set", "enter a new value", lambda on: on.of("set")),
+    Action("r", "rotate", "rotate the secret", lambda on: on.of("rotate")),
+    Action("d", "delete", "delete the secret", lambda on: on.of("delete")),
+    Action("+", "add", "add a secret", lambda on: on.alone("set"), "completed", False),
+    Action("m", "rename", "rename the secret", lambda on: on.of("rename"), "completed"),
+    Action("z", "restore", "restore the previous version", lambda on: on.of("restore")),
+    Action("R", "random", "replace the value with a random one", lambda on: on.of("set", "--generate")),
+    Action("a", "allow", "allow a request through the broker", _rule, "terminal"),
+    Action("C", "check", "check the project's variables", lambda on: on.alone("check"), "asks", False),
     Action(
-        "f",
-        "find copies",
-        "search this directory for copies in plain text",
-        lambda on: on.alone("scan . --json"),
-        "asks",
-        False,
+        "S", "scan", "scan this directory for plaintext copies", lambda on: on.alone("scan . --json"), "asks", False
     ),
-    Action("+", "new", "store a new entry", lambda on: on.alone("set"), "completed", False),
+    Action("x", "doctor", "diagnose problems with your setup", lambda on: on.alone("doctor"), "asks", False),
 )

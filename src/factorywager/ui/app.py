@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Final
 from rich.text import Text
 from textual.app import App, ComposeResult, ScreenStackError
 from textual.binding import Binding, BindingType
-from textual.containers import Container, Horizontal, VerticalScroll
+from textual.containers import Container, Horizontal
 from textual.css.query import NoMatches
 from textual.message import Message
 from textual.widgets import Input, Static
@@ -27,8 +27,9 @@ from ..overview.details import Details
 from ..overview.overview import Overview
 from .actions import ACTIONS, Selection, given
 from .commanding import Commanding
-from .keys import Help, KeyBar
+from .keys import FilterInput, Help, KeyBar
 from .lists import LOOKS, RowList
+from .navigation import Pane
 from .panel import CommandPanel
 from .panes import about, notes, summary
 from .rows import EVERYTHING, Piece, Tone, entry_rows, service_rows
@@ -56,13 +57,13 @@ class OverviewApp(Commanding, App[None]):
 
     CSS = STYLE
     ENABLE_COMMAND_PALETTE = False  # which can save a picture with a value
-    HORIZONTAL_BREAKPOINTS = [(0, "-narrow"), (80, "-medium"), (100, "-roomy"), (130, "-wide")]  # noqa: RUF012 - Textual's
-    VERTICAL_BREAKPOINTS = [(0, "-low"), (24, "-high")]  # noqa: RUF012
+    HORIZONTAL_BREAKPOINTS = [(0, "-narrow"), (100, "-roomy"), (140, "-wide")]  # noqa: RUF012 - Textual's
     BINDINGS: ClassVar[list[BindingType]] = [
-        *(Binding(_KEYS.get(each.key, each.key), f"act('{each.key}')", each.label) for each in ACTIONS),
-        Binding("slash", "filter", "filter"),
+        *(Binding(_KEYS.get(each.key, each.key), f"act('{each.key}')", each.label, priority=True) for each in ACTIONS),
+        Binding("slash", "filter", "filter", priority=True),  # see `NAVIGATION` for why
+        Binding("ctrl+c", "interrupt", "quit", priority=True),
         Binding("escape", "cancel", "back"),
-        Binding("f5", "reload", "reload"),
+        Binding("f5,ctrl+r", "reload", "reload"),
         Binding("question_mark", "explain", "help"),
         Binding("q", "quit", "quit"),
     ]
@@ -83,16 +84,17 @@ class OverviewApp(Commanding, App[None]):
         self._is_open = False
         self._is_deaf = False
         self._looks = 0
+        self._interrupted: object = None  # the command that Ctrl-C has asked to stop
 
     def compose(self) -> ComposeResult:
         """The parts of the screen."""
-        yield Static("reading …", id="summary")
+        yield Static("Loading…", id="summary")
         with Horizontal(id="middle"):
             yield RowList(id="services")
             with Container(id="right"):
-                yield Input(id="filter", placeholder="part of a name", compact=True)
+                yield FilterInput(id="filter", placeholder="Type part of a name or service", compact=True)
                 yield RowList(id="entries")
-                with VerticalScroll(id="side", can_focus=False):
+                with Pane(id="side"):
                     yield ValueView()
                     yield Static(id="about")
                     yield Static(id="notes")
@@ -171,7 +173,7 @@ class OverviewApp(Commanding, App[None]):
         """Draw everything anew."""
         if self.overview is None or not self.has_parts:
             return
-        self.query_one("#summary", Static).update(_text([summary(self.overview)]))
+        self.query_one("#summary", Static).update(_text([summary(self.overview, self.size.width - 2)]))
         services = self.query_one("#services", RowList)
         services.show(service_rows(self.overview, services.scrollable_content_region.width))
         self.show_entries()
@@ -181,7 +183,8 @@ class OverviewApp(Commanding, App[None]):
         if self.overview is None:
             return
         entries = self.query_one("#entries", RowList)
-        service = self.query_one("#services", RowList).selected
+        services = self.query_one("#services", RowList)
+        service = services.selected if services.display else EVERYTHING
         text = self.query_one("#filter", Input).value
         chosen = service if isinstance(service, str) else EVERYTHING
         entries.show(entry_rows(self.overview, entries.scrollable_content_region.width, chosen, text))
@@ -230,8 +233,8 @@ class OverviewApp(Commanding, App[None]):
         if not self.has_parts:
             self._early = error
             return
-        hint = (error.hint or "").replace("`factorywager ", "`fw ")
-        self.query_one("#summary", Static).update(Text("nothing can be shown", LOOKS[Tone.URGENT]))
+        hint = error.hint or ""
+        self.query_one("#summary", Static).update(Text("Cannot load secrets. Press F5 to retry.", LOOKS[Tone.URGENT]))
         self.query_one("#about", Static).update(Text(f"{shown(str(error))}\n\n{shown(hint)}"))
         self.offer(error.hint or "")
 
@@ -259,6 +262,7 @@ class OverviewApp(Commanding, App[None]):
     def on_row_list_selected(self, message: RowList.Selected) -> None:
         """Another service, or another entry."""
         self.query_one(ValueView).forget()
+        self.query_one("#side").scroll_home(animate=False)
         if message.rows.id == "services":
             self.show_entries()
         else:
@@ -277,13 +281,34 @@ class OverviewApp(Commanding, App[None]):
     def on_input_submitted(self, event: Input.Submitted) -> None:
         """The filter stays, and the keys work again."""
         if event.input.id == "filter":
-            self.query_one("#entries").focus()
+            event.input.display = bool(event.value)
+            self.focus_list()
+
+    def check_action(self, action: str, parameters: tuple[object, ...]) -> bool:
+        """Priority bindings reach the help, questions and text fields too, where these must do nothing."""
+        if action in ("act", "filter"):
+            return not (isinstance(self.screen, Help) or self.is_asking or isinstance(self.focused, Input))
+        return True
+
+    def action_switch_pane(self, step: int) -> None:
+        """Focus the next pane or the previous one, without wrapping around."""
+        panes = [each for each in self.screen.focus_chain if isinstance(each, RowList | Pane)]
+        if self.focused in panes and 0 <= (at := panes.index(self.focused) + step) < len(panes):
+            self.screen.set_focus(panes[at])
+
+    def action_interrupt(self) -> None:
+        """Ctrl-C: stop a running command; quit if there is none, or if it was asked to stop before."""
+        if self._command_running in (None, self._interrupted):
+            self.exit()
+        else:
+            self._interrupted = self._command_running
+            self.dismiss_command()
 
     def action_filter(self) -> None:
         """Ask for a part of a name."""
         line = self.query_one("#filter", Input)
         line.display = True
-        line.focus()
+        self.screen.set_focus(line)
 
     def action_explain(self) -> None:
         """Show every key, with the command that it stands for."""
@@ -294,14 +319,15 @@ class OverviewApp(Commanding, App[None]):
         self.gather(anew=True)
 
     def action_cancel(self) -> None:
-        """Take back the latest of: a value that is shown, a command, the filter."""
+        """Go back one step: hide a value, close a command, leave another pane, or clear the filter."""
         value, line = self.query_one(ValueView), self.query_one("#filter", Input)
-        if value.is_shown:
+        is_filtering = self.focused is line
+        if value.is_shown and not (is_filtering or self.is_asking):
             value.forget()
-        elif not self.dismiss_command():
+        elif is_filtering or (not self.dismiss_command() and self.focused is self.query_one("#entries")):
             line.value = ""
             line.display = False
-        self.query_one("#entries").focus()
+        self.focus_list()
 
     @property
     def has_parts(self) -> bool:

@@ -17,11 +17,12 @@ from textual.app import App, SuspendNotSupported
 from ..cli.reader import HelpWanted, read, split
 from ..cli.registry import NAMES, load
 from ..errors import ArgumentValueError, FactoryWagerError, PlatformError
+from ..model import Ref
 from ..overview.overview import Overview, with_copies
 from ..transports.processes import Command
 from ..transports.start import run_at_terminal
 from .actions import ACTIONS, Selection, command_in, needs_person
-from .panel import CommandPanel
+from .panel import CommandPanel, Question
 from .rows import Tone
 from .running import Running, arguments
 from .value import ValueView
@@ -44,6 +45,8 @@ class Commanding(App[None]):
     source: Source
     overview: Overview | None
     _command_words = ""  # the command in the panel
+    _command_question = ""
+    _command_ref: Ref | None = None  # the secret that was selected for it
     _wants_value = False
     _command_running: Running | None = None
     _copies: Sequence[Mapping[str, Any]] | None = None
@@ -60,7 +63,7 @@ class Commanding(App[None]):
         """An overview with the copies that the latest search has found."""
         return overview if self._copies is None else with_copies(overview, self._copies)
 
-    async def action_act(self, key: str) -> None:
+    def action_act(self, key: str) -> None:
         """What a key does."""
         action = next(each for each in ACTIONS if each.key == key)
         selection = self.selection()
@@ -70,49 +73,78 @@ class Commanding(App[None]):
         words = action.words(selection)
         if words is None:
             self.bell()
-        elif action.way == "at once":
-            await self._perform(words)
+            return
+        self._command_words, self._command_ref, self._wants_value = words, selection.ref, False
+        self._command_question = f"{action.explanation.capitalize()}?"
+        panel = self.query_one(CommandPanel)
+        if action.way == "at once":
+            self.run_worker(self._perform(words, selection.ref), group="command")
+        elif action.way == "completed":
+            panel.ask(words, "Type the new name and press Enter, or Esc to cancel")
         else:
-            self.ask(words, is_complete=action.way != "completed")
-
-    def ask(self, words: str, *, is_complete: bool) -> None:
-        """Show a command that the user may complete, and that Enter runs."""
-        self._command_words, self._wants_value = words, False
-        hint = "Enter runs it, Esc does not; options may follow" if is_complete else "type the name, then Enter"
-        self.query_one(CommandPanel).ask(words, hint)
+            panel.confirm(words, self._command_question)
 
     def offer(self, hint: str) -> None:
-        """Offer the command that a hint names."""
-        if (words := command_in(hint)) is not None:
-            self.ask(words, is_complete=True)
+        """Offer the command that a hint names, unless the user is busy with another one."""
+        panel = self.query_one(CommandPanel)
+        if (words := command_in(hint)) is not None and not panel.display:
+            self._command_words, self._command_question, self._command_ref = words, "Run this command?", None
+            panel.confirm(words, self._command_question)
+
+    def action_add_options(self) -> None:
+        """Let the user extend the command before confirming it."""
+        self.query_one(CommandPanel).ask(self._command_words, "Type options and press Enter, or Esc to cancel")
 
     def on_command_panel_completed(self, message: CommandPanel.Completed) -> None:
-        """The user has read the command, completed it, or typed the value."""
-        panel = self.query_one(CommandPanel)
-        self.query_one("#entries").focus()
-        if self._wants_value:
+        """The user has completed the command, or typed the value."""
+        self.focus_list()
+        if not self._wants_value:
+            self._command_words = f"{self._command_words} {message.text}".strip()
+            if self._check_command() is not None:
+                self.query_one(CommandPanel).confirm(self._command_words, self._command_question)
+        elif message.text:
             self.start(self._command_words, message.text.encode())
+        else:
+            self.dismiss_command()
+
+    def action_confirm(self) -> None:
+        """The user has answered yes."""
+        self.focus_list()
+        words, found = self._command_words, self._check_command()
+        if found is None:
             return
-        words = f"{self._command_words} {message.text}".strip()
-        try:
-            command, options = checked(words)
-        except (FactoryWagerError, ValueError) as error:
-            panel.start(words)
-            panel.say(str(error), Tone.URGENT)
-            return
-        if self._takes_value(command, options):
-            self._command_words, self._wants_value = words, True
-            panel.ask(words, "the value, which is not shown; Enter stores it", hidden=True)
-        elif needs_person(words) or prints_values(command, options):
+        if self._takes_value(*found):
+            self._wants_value = True
+            hint = "Type or paste the value (hidden) and press Enter, or Esc to cancel"
+            self.query_one(CommandPanel).ask(words, hint, hidden=True)
+        elif needs_person(words) or prints_values(*found):
             self.run_in_terminal(words)
         else:
             self.start(words)
 
+    def focus_list(self) -> None:
+        """Give the keys to the list of secrets, before the next one is handled."""
+        self.screen.set_focus(self.query_one("#entries"))
+
+    @property
+    def is_asking(self) -> bool:
+        """Whether a question waits for yes or no."""
+        return isinstance(self.focused, Question)
+
+    def _check_command(self) -> tuple[str, CommonOptions] | None:
+        """The command in the panel, as `checked` reads it; if it is invalid, the panel says why."""
+        try:
+            return checked(self._command_words)
+        except (FactoryWagerError, ValueError) as error:
+            panel = self.query_one(CommandPanel)
+            panel.start(self._command_words)
+            panel.say(f"error: {error}", Tone.URGENT)
+            return None
+
     def _takes_value(self, command: str, options: CommonOptions) -> bool:
         """Whether a command reads a new value from standard input."""
         if command == "rotate":
-            selection = self.selection()
-            is_by_hand = selection is not None and self.overview is not None and selection.ref in self.overview.by_hand
+            is_by_hand = self.overview is not None and self._command_ref in self.overview.by_hand
             return getattr(options, "driver", None) == "by-hand" or (
                 is_by_hand and not getattr(options, "driver", None)
             )
@@ -144,19 +176,19 @@ class Commanding(App[None]):
             found = self._copies = json.loads(running.out)["found"]
             number = len(found)
             panel.say(
-                f"{number} {'copy' if number == 1 else 'copies'} in plain text", Tone.SOON if number else Tone.GOOD
+                f"Found {number} plaintext {'copy' if number == 1 else 'copies'}.", Tone.SOON if number else Tone.GOOD
             )
         else:
             for line in running.out.decode("utf-8", "replace").splitlines():
                 panel.say(line)
             if status == 0:
-                panel.say("done", Tone.GOOD)
+                panel.say("Done.", Tone.GOOD)
         if status in _NEEDS_TERMINAL:
             self.run_in_terminal(words)
         else:
             self.gather(anew=True)
 
-    async def _perform(self, words: str) -> None:
+    async def _perform(self, words: str, ref: Ref | None) -> None:
         """Run a short command within this process, by its own function, and show its value if it has one."""
         panel, loop = self.query_one(CommandPanel), asyncio.get_running_loop()
         panel.start(words)
@@ -167,8 +199,13 @@ class Commanding(App[None]):
             return
         for note in result.notes:
             panel.say(note, Tone.QUIET)
-        if result.value is not None:
+        if result.value is None:
+            return
+        if (selection := self.selection()) is not None and selection.ref == ref:
             self.query_one(ValueView).show(result.value)
+            self.query_one("#side").scroll_home(animate=False)
+        else:  # the cursor has moved on
+            result.value.wipe()
 
     def run_in_terminal(self, words: str) -> None:
         """Give the terminal to a command that asks questions there, on a screen that leaves nothing behind."""
@@ -181,16 +218,18 @@ class Commanding(App[None]):
                 try:
                     _write(f"{_OTHER_SCREEN}$ fw {words}\n")
                     status = run_at_terminal(Command(arguments(words), os.environ))
-                    _write("\nEnter goes back. ")
-                    sys.stdin.readline()
+                    with suppress(KeyboardInterrupt):
+                        signal.signal(signal.SIGINT, signal.default_int_handler)
+                        _write("\nPress Enter to return. ")
+                        sys.stdin.readline()
                 finally:
                     _write(_FORMER_SCREEN)
                     signal.signal(signal.SIGINT, handler)
         except (SuspendNotSupported, PlatformError) as error:
-            panel.say(str(error) or "this command asks questions: run it in a terminal", Tone.URGENT)
+            panel.say(str(error) or "This command is interactive. Run it in a terminal.", Tone.URGENT)
             return
         panel.say(
-            "done" if status == 0 else f"it ended with status {status}", Tone.GOOD if status == 0 else Tone.URGENT
+            "Done." if status == 0 else f"Exited with status {status}.", Tone.GOOD if status == 0 else Tone.URGENT
         )
         self.gather(anew=True)
 
@@ -215,13 +254,13 @@ def checked(words: str) -> tuple[str, CommonOptions]:
     """
     line = split(shlex.split(words))
     if line.command not in NAMES:
-        raise ArgumentValueError("there is no such command")
+        raise ArgumentValueError("unknown command")
     try:
-        options = read(load(line.command).Options, line.arguments, f"factorywager {line.command}")
+        options = read(load(line.command).Options, line.arguments, f"fw {line.command}")
     except HelpWanted:
-        raise ArgumentValueError(f"`fw {line.command} --help` in a terminal explains it") from None
+        raise ArgumentValueError(f"run `fw {line.command} --help` in a terminal to see the help") from None
     if line.command == "set" and not getattr(options, "generates", False) and getattr(options, "value", None):
-        raise ArgumentValueError("the value does not belong here: the next line asks for it, and does not show it")
+        raise ArgumentValueError("do not type the value here; a hidden prompt will ask for it")
     return line.command, options
 
 

@@ -4,27 +4,53 @@ from __future__ import annotations
 
 from typing import ClassVar, Final
 
+from rich.table import Table
 from rich.text import Text
 from textual import events
 from textual.app import ComposeResult
 from textual.binding import Binding, BindingType
-from textual.containers import VerticalScroll
 from textual.screen import ModalScreen
 from textual.widget import Widget
-from textual.widgets import Static
+from textual.widgets import Input, Static
 
 from ..cli.output import shown
 from .actions import ACTIONS, Selection
+from .lists import RowList
+from .navigation import Pane
 
 _ALWAYS: Final = (("/", "filter", "filter"), ("?", "help", "explain"), ("q", "quit", "quit"))
 _MOVING: Final = (
-    ("↑ ↓", "select an entry; a click does it too"),
-    ("Tab", "go to the services, or back"),
-    ("/", "show only names with a certain part"),
-    ("Esc", "stop a command, hide a value, go back"),
-    ("F5", "read everything again"),
-    ("q", "quit"),
+    ("j k  ↓ ↑", "move down or up"),
+    ("g G  Home End", "go to the top or bottom"),
+    ("PgDn PgUp", "move by a page (also Ctrl-F, Ctrl-B)"),
+    ("Ctrl-D Ctrl-U", "move by half a page"),
+    ("h l  ← →  Tab", "switch panes"),
+    ("Enter", "open the details"),
+    ("/", "filter by name or service"),
+    ("Esc", "go back, cancel, or clear the filter"),
+    ("F5  Ctrl-R", "reload"),
+    ("q  Ctrl-C", "quit"),
 )
+
+
+class FilterInput(Input):
+    """The filter; the keys that a text field has no use for still move through the matches."""
+
+    BORDER_TITLE = "Filter"
+    BINDINGS: ClassVar[list[BindingType]] = [
+        Binding("up", "move(-1)", show=False),
+        Binding("down", "move(1)", show=False),
+        Binding("pageup", "page(-1)", show=False),
+        Binding("pagedown", "page(1)", show=False),
+    ]
+
+    def action_move(self, step: int) -> None:
+        """Select the next match, or the previous one."""
+        self.screen.query_one("#entries", RowList).action_move(step)
+
+    def action_page(self, pages: int) -> None:
+        """Select a match that is a page away."""
+        self.screen.query_one("#entries", RowList).action_page(pages)
 
 
 class KeyBar(Widget):
@@ -50,7 +76,7 @@ class KeyBar(Widget):
                 return
 
     def _fitting(self) -> list[tuple[str, str, str]]:
-        room = self.size.width - sum(len(key) + len(label) + 3 for key, label, _ in _ALWAYS)
+        room = self.size.width + 2 - sum(len(key) + len(label) + 3 for key, label, _ in _ALWAYS)
         found = []
         for each in ACTIONS:
             room -= len(each.key) + len(each.label) + 3
@@ -71,22 +97,24 @@ class Help(ModalScreen[None]):
 
     def compose(self) -> ComposeResult:
         """A line for each key, and its command for the selected entry."""
-        with VerticalScroll():
-            yield Static(self._text())
+        with Pane() as pane:
+            pane.border_title = "Keys"
+            pane.border_subtitle = "j/k scroll, Esc close"
+            yield Static(self._build_table())
 
-    def _text(self) -> Text:
-        text = Text()
+    def _build_table(self) -> Table:
+        table = Table.grid(padding=(0, 2))
+        table.add_column(style="bold", no_wrap=True)
+        table.add_column(overflow="fold")
         for key, explanation in _MOVING:
-            text.append(f"{key:<5}", "bold")
-            text.append(f"{explanation}\n")
-        text.append("\nEach of these shows its command first:\n", "dim")
+            table.add_row(key, explanation)
+        table.add_row()
+        table.add_row("", Text("Nothing is changed until you confirm with y.", "dim"))
+        selection = self._selection
         for action in ACTIONS:
-            text.append(f"{action.key:<5}", "bold")
-            text.append(action.explanation)
-            selection = self._selection
+            text = Text(action.explanation)
             if selection is not None and (selection.ref is not None or not action.of_entry):
                 words = action.words(selection)
-                text.append("" if words is None else f"\n     fw {shown(words)}", "dim")
-            text.append("\n")
-        text.rstrip()
-        return text
+                text.append("" if words is None else f"\nfw {shown(words)}", "dim")
+            table.add_row(action.key, text)
+        return table

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left, bisect_right
 from collections.abc import Mapping, Sequence
 from typing import ClassVar, Final
 
@@ -15,6 +16,7 @@ from textual.scroll_view import ScrollView
 from textual.strip import Strip
 
 from ..model import Ref
+from .navigation import NAVIGATION, count_lines
 from .rows import Row, Tone
 
 # The terminal's own colours, so that they suit a dark and a light one.
@@ -35,12 +37,8 @@ class RowList(ScrollView):
     can_focus = True
 
     BINDINGS: ClassVar[list[BindingType]] = [
-        Binding("up", "move(-1)", "up", show=False),
-        Binding("down", "move(1)", "down", show=False),
-        Binding("pageup", "page(-1)", "page up", show=False),
-        Binding("pagedown", "page(1)", "page down", show=False),
-        Binding("home", "edge(0)", "first", show=False),
-        Binding("end", "edge(-1)", "last", show=False),
+        *NAVIGATION,
+        Binding("enter", "app.switch_pane(1)", show=False, priority=True),
     ]
 
     class Selected(Message):
@@ -69,12 +67,13 @@ class RowList(ScrollView):
         """Show these rows in place of the others; the cursor stays on its row, or near it if that is gone."""
         before = self.selected
         self.rows = rows
-        self._at = [at for at, row in enumerate(rows) if row.key is not None]
+        self._at = [at for at, row in enumerate(rows) if row.key is not None and not row.is_continued]
         keys = [rows[at].key for at in self._at]
         self._cursor = keys.index(before) if before in keys else max(0, min(self._cursor, len(keys) - 1))
         self.virtual_size = Size(self.scrollable_content_region.width, len(rows))
         self.refresh()
         if self.selected != before:
+            self.call_after_refresh(self._reveal)
             self.post_message(self.Selected(self))
 
     def select(self, key: Ref | str) -> None:
@@ -89,7 +88,7 @@ class RowList(ScrollView):
         width = self.scrollable_content_region.width
         if at >= len(self.rows):
             return Strip.blank(width, self.rich_style)
-        is_chosen = bool(self._at) and at == self._at[self._cursor]
+        is_chosen = bool(self._at) and self.rows[at].key == self.selected
         segments = []
         for text, tone in self.rows[at].fitted(width):
             look = LOOKS[tone]
@@ -102,9 +101,12 @@ class RowList(ScrollView):
         """Select the next row, or the previous one."""
         self._move_to(self._cursor + step)
 
-    def action_page(self, pages: int) -> None:
-        """Select a row that is a screen away."""
-        self._move_to(self._cursor + pages * max(1, self.size.height - 1))
+    def action_page(self, pages: float) -> None:
+        """Select the row that is so many pages away; headings and wrapped lines count."""
+        if self._at:
+            line = self._at[self._cursor] + count_lines(pages, self.size.height)
+            nearest = bisect_right(self._at, line) - 1 if pages > 0 else bisect_left(self._at, line)
+            self._move_to(nearest if nearest != self._cursor else nearest + (1 if pages > 0 else -1))
 
     def action_edge(self, which: int) -> None:
         """Select the first row or the last one."""
@@ -113,8 +115,12 @@ class RowList(ScrollView):
     def on_click(self, event: events.Click) -> None:
         """Select the row under the mouse."""
         at = event.y + self.scroll_offset.y
-        if at in self._at:
-            self._move_to(self._at.index(at))
+        if at < len(self.rows) and (key := self.rows[at].key) is not None:
+            self.select(key)
+
+    def on_resize(self) -> None:
+        """Keep the cursor in view when a panel takes some of the room."""
+        self.call_after_refresh(self._reveal)
 
     def on_focus(self) -> None:
         """The cursor looks different then."""
@@ -129,7 +135,17 @@ class RowList(ScrollView):
         if not self._at or number == self._cursor:
             return
         self._cursor = number
-        first = 0 if number == 0 else self._at[number]  # with the heading above
-        self.scroll_to_region(Region(0, first, 1, self._at[number] - first + 1), animate=False)
+        self._reveal()
         self.refresh()
         self.post_message(self.Selected(self))
+
+    def _reveal(self) -> None:
+        """Scroll to all lines of the selected row, and to the heading above the first one."""
+        if not self._at:
+            return
+        first = last = self._at[self._cursor]
+        while last + 1 < len(self.rows) and self.rows[last + 1].is_continued:
+            last += 1
+        if self._cursor == 0 and last < self.size.height:
+            first = 0
+        self.scroll_to_region(Region(0, first, 1, last - first + 1), animate=False, immediate=True)

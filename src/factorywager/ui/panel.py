@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import ClassVar, Final
 
 from rich.cells import cached_cell_len
 from rich.text import Text
 from textual import events
 from textual.app import ComposeResult
-from textual.containers import Vertical, VerticalScroll
+from textual.binding import Binding, BindingType
+from textual.containers import Vertical
 from textual.message import Message
 from textual.widgets import Input, Static
 
 from ..cli.output import shown
 from .lists import LOOKS
+from .navigation import Pane
 from .rows import Tone
 
 _MOST: Final = 200  # lines of one command
@@ -22,13 +24,21 @@ _MOST: Final = 200  # lines of one command
 class Line(Input):
     """An input for words, or for a value, which is not shown and may have several lines."""
 
-    BINDINGS = [("escape", "screen.cancel", "back")]  # noqa: RUF012 - as Textual has it
-
     def _on_paste(self, event: events.Paste) -> None:
         """Take all of the text: Textual's own input keeps the first line."""
         event.stop()
         event.prevent_default()
         self.insert_text_at_cursor(event.text if self.password else " ".join(event.text.split()))
+
+
+class Question(Static, can_focus=True):
+    """Asks whether to run the command.  Only ``y`` does; Enter means no."""
+
+    BINDINGS: ClassVar[list[BindingType]] = [
+        Binding("y,Y", "app.confirm", show=False, priority=True),
+        Binding("n,N,q,enter,escape", "app.cancel", show=False, priority=True),
+        Binding("o", "app.add_options", show=False, priority=True),
+    ]
 
 
 class CommandPanel(Vertical):
@@ -49,9 +59,18 @@ class CommandPanel(Vertical):
     def compose(self) -> ComposeResult:
         """The parts."""
         yield Static(id="words")
+        yield Question()
         yield Line(id="line", compact=True)
-        with VerticalScroll(id="log", can_focus=False):
+        with Pane(id="log"):
             yield Static(id="said")
+
+    def confirm(self, words: str, question: str) -> None:
+        """Show a command, and ask whether to run it."""
+        self.start(words)
+        widget = self.query_one(Question)
+        widget.update(Text.assemble((f"{question} [y/N]", LOOKS[Tone.SOON]), ("  o: add options", "dim")))
+        widget.display = True
+        self.screen.set_focus(widget)
 
     def ask(self, words: str, hint: str, *, hidden: bool = False) -> None:
         """Show a command, and ask for the rest of it, or for a value.
@@ -65,13 +84,13 @@ class CommandPanel(Vertical):
         line.value = ""
         line.placeholder = hint
         line.display = True
-        line.focus()
+        self.screen.set_focus(line)
 
     def start(self, words: str) -> None:
         """Show a command that runs."""
         self._lines, self._is_passing = [], False
         self.query_one("#words", Static).update(Text.assemble(("$ ", "dim"), (f"fw {shown(words)}", "bold")))
-        self.query_one(Line).display = False
+        self.query_one(Line).display = self.query_one(Question).display = False
         self._show()
         self.display = True
 
@@ -93,7 +112,7 @@ class CommandPanel(Vertical):
         line = self.query_one(Line)
         line.value = ""
         cached_cell_len.cache_clear()  # Rich keeps texts whose width it had to look up, and so a value that was typed
-        line.display = False
+        line.display = self.query_one(Question).display = False
         self.display = False
 
     def on_input_submitted(self, event: Input.Submitted) -> None:

@@ -7,67 +7,65 @@ from typing import Final
 
 from ..cli.output import shown
 from ..cli.spans import age, local
-from ..cli.terminal.width import wrapped
 from ..model import Ref
 from ..overview.details import Details
 from ..overview.overview import Overview
 from ..overview.usage import DAYS, Usage
-from ..overview.wording import counted, unknown
-from .actions import command_in
-from .rows import MARKS, Piece, Tone, day, reason
+from ..overview.wording import counted, describe_outcome, unknown
+from .actions import split_fix
+from .rows import MARKS, Piece, Tone, day, wrap_text
 
 _BARS: Final = "▁▂▃▄▅▆▇█"
 _VERSIONS: Final = 5
-_LABEL: Final = 10  # columns
+_LABEL: Final = 11  # columns
 
 
-def summary(overview: Overview) -> list[Piece]:
-    """The line at the top: how many there are, and how many need somebody."""
-    needy = len({each.ref for each in overview.needy})
-    state: Piece = ("reading …", Tone.QUIET) if overview.is_partial else ("nothing needs you", Tone.GOOD)
-    if needy:
-        state = (f"{needy} {'needs' if needy == 1 else 'need'} you", Tone.SOON)
+def summary(overview: Overview, width: int = 78) -> list[Piece]:
+    """The line at the top: how many there are, and how many need attention."""
+    state: Piece = (describe_outcome(overview), Tone.SOON if overview.needy else Tone.GOOD)
+    if overview.is_partial and not overview.needy:
+        state = ("Loading…", Tone.QUIET)
     where = f"{counted(len(overview.entries))} in {overview.store}"
-    place = [(shown(overview.project), Tone.HEAD), (" · ", Tone.QUIET)] if overview.project else []
-    return [*place, (where, Tone.PLAIN), (" · ", Tone.QUIET), state]
+    project, rest = shown(overview.project), [(where, Tone.PLAIN), (" · ", Tone.QUIET), state]
+    if not project:
+        return rest
+    does_fit = len(project) + 3 + sum(len(text) for text, _ in rest) <= width
+    return [(project, Tone.HEAD), (" · " if does_fit else "\n", Tone.QUIET), *rest]
 
 
 def about(overview: Overview, ref: Ref, found: Details | None, width: int) -> Iterator[list[Piece]]:
-    """One entry: why it needs somebody, its dates, its readers, its history, and what a rotation touches."""
-    yield [(shown(ref.name), Tone.HEAD), ("  ", Tone.PLAIN), (shown(ref.service), Tone.QUIET)]
+    """One entry: why it needs attention, its dates, its readers, its history, and what a rotation touches."""
+    yield from _wrapped("", overview.get_name(ref), width, Tone.HEAD)
     for needy in overview.needy:
         if needy.ref == ref:
             mark, tone = MARKS[needy.why]
-            for number, line in enumerate(wrapped(shown(reason(needy)), width - 2)):
+            reason, command = split_fix(needy)
+            for number, line in enumerate(wrap_text(reason, width - 2)):
                 yield [(f"{'' if number else mark:<2}", tone), (line, tone)]
-            if (command := command_in(needy.detail)) is not None:
-                yield from _wrapped("  ", f"fw {shown(command)}", width, Tone.PLAIN)
-    yield []
+            if command is not None:
+                yield from _wrapped("  press f to run: ", f"fw {command}", width, Tone.PLAIN)
+    yield from _wrapped(f"{'stored as':<{_LABEL}}", str(ref), width, Tone.PLAIN)
     info = next((each for each in overview.entries if Ref(each.service, each.name) == ref), None)
     if info is None:
-        yield [(f"{overview.store} does not have it", Tone.QUIET)]
+        yield [(f"Not found in the {overview.store} store.", Tone.QUIET)]
         return
-    if (variable := overview.variables.get(ref)) is not None:
-        yield _fact("variable", shown(variable))
-    yield _fact(
-        "value set", f"{local(info.modified)}, {age(info.modified, overview.now)} ago" if info.modified else "-"
-    )
+    yield _fact("changed", f"{local(info.modified)}, {age(info.modified, overview.now)} ago" if info.modified else "-")
     yield [*_fact("expires", "")[:1], day(info.expires, overview.now)]
     yield from _readers(overview, ref, width)
     if found is None:
         return
     for number, version in enumerate(found.versions[:_VERSIONS]):
-        now = "  now" if version.current else ""
+        now = "  current" if version.current else ""
         yield _fact("" if number else "history", f"{version.number:>3}  {local(version.written)}{now}")
-    for head, lines in (("from", found.sources), ("in", found.places), ("rotation", found.rotation)):
+    for head, lines in (("sources", found.sources), ("used in", found.places), ("rotation", found.rotation)):
         for number, text in enumerate(lines):
-            yield from _wrapped(f"{'' if number else head:<{_LABEL}}", shown(text), width, Tone.PLAIN)
+            yield from _wrapped(f"{'' if number else head:<{_LABEL}}", text, width, Tone.PLAIN)
 
 
 def notes(overview: Overview, width: int) -> Iterator[list[Piece]]:
     """What is not known, and why."""
     for note in unknown(overview):
-        yield from _wrapped("", shown(note.replace("`factorywager ", "`fw ")), width, Tone.QUIET)
+        yield from _wrapped("", note, width, Tone.QUIET)
 
 
 def _fact(label: str, text: str) -> list[Piece]:
@@ -75,22 +73,22 @@ def _fact(label: str, text: str) -> list[Piece]:
 
 
 def _wrapped(before: str, text: str, width: int, tone: Tone) -> Iterator[list[Piece]]:
-    for number, line in enumerate(wrapped(text, max(8, width - len(before)))):
+    for number, line in enumerate(wrap_text(text, max(8, width - len(before)))):
         yield [(" " * len(before) if number else before, Tone.QUIET), (line, tone)]
 
 
 def _readers(overview: Overview, ref: Ref, width: int) -> Iterator[list[Piece]]:
     usage = overview.usage.get(ref)
     if usage is None:
-        said = "nobody has read it" if overview.unused is not None else "not known without an audit log"
-        yield _fact("readers", said if overview.usage or overview.unused is not None else "not known")
+        yield _fact("reads", "none recorded" if overview.usage or overview.unused is not None else "unknown")
         return
     bars = max(8, min(DAYS // 3, width - _LABEL))
-    yield [*_fact("readers", "")[:1], (chart(usage, bars), Tone.GOOD)]
+    yield [*_fact("reads", "")[:1], (chart(usage, bars), Tone.GOOD)]
     yield _fact("", f"{DAYS} days ago{'today':>{max(6, bars - 11)}}")
     programs = sorted(usage.programs.items(), key=lambda each: -each[1])
     for program, times in programs[:3]:
-        yield _fact("", f"{shown(program)}, {'once' if times == 1 else f'{times:,} times'}")
+        count = "once" if times == 1 else f"{times:,} times"
+        yield from _wrapped(" " * _LABEL, f"{program}, {count}", width, Tone.PLAIN)
 
 
 def chart(usage: Usage, bars: int) -> str:

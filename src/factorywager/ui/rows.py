@@ -9,15 +9,21 @@ from enum import Enum
 from functools import partial
 from typing import Final, NamedTuple, TypeAlias
 
+from rich.cells import chop_cells
+
 from ..cli.output import shown
 from ..cli.spans import age
 from ..cli.terminal.width import width as width_of
+from ..cli.terminal.width import wrapped
 from ..health.attention import AttentionReason, Needy
 from ..model import Info, Ref
 from ..overview.overview import Overview
+from .actions import split_fix
 
 EVERYTHING: Final = ""  # the key of all services in their list
 _SOON: Final = timedelta(days=14)
+_COLUMNS: Final = (("age", 6), ("expires", 12), ("last read", 9))  # after the name, with their widths
+_GAP: Final = 2  # columns after a name
 
 
 class Tone(Enum):
@@ -34,6 +40,7 @@ class Tone(Enum):
 Piece: TypeAlias = tuple[str, Tone]
 Cells: TypeAlias = Sequence[tuple[str, Tone, int]]
 
+_NO_MARK: Final = ("", Tone.PLAIN)
 MARKS: Final = {
     AttentionReason.DUE: ("●", Tone.SOON),
     AttentionReason.LEAKED: ("●", Tone.URGENT),
@@ -46,12 +53,14 @@ MARKS: Final = {
 class Row(NamedTuple):
     """
     Attributes:
-        key: an entry, or a service; ``None`` for a line that cannot be selected.
+        key: a secret, a service or a missing variable; ``None`` for a line that cannot be selected.
         pieces: each with its least width; the last one takes what is left.  They may be made when it is drawn.
+        is_continued: whether it is a further line of the row above.
     """
 
     key: Ref | str | None
     pieces: Cells | Callable[[], Cells]
+    is_continued: bool = False
 
     def fitted(self, width: int) -> Iterator[Piece]:
         """The pieces for a line of this width."""
@@ -79,40 +88,49 @@ def fitted(text: str, width: int) -> str:
     return f"{kept}…{' ' * left}"
 
 
+def wrap_text(text: str, width: int) -> list[str]:
+    """``text`` without control characters, in lines that fit; a longer word is broken."""
+    width = max(2, width)
+    lines = wrapped(shown(text), width)
+    return [part for line in lines for part in (chop_cells(line, width) if width_of(line) > width else [line])]
+
+
+def _wrap_row(key: Ref | str | None, mark: Piece, text: Piece, width: int) -> list[Row]:
+    """A row with one text after its mark, on as many lines as it needs."""
+    return [
+        Row(key, (("" if number else mark[0], mark[1], 2), (line, text[1], 0)), number > 0)
+        for number, line in enumerate(wrap_text(text[0], width - 2))
+    ]
+
+
 def service_rows(overview: Overview, width: int) -> list[Row]:
-    """The services, those of this directory first, each with the number of its entries and of those in need."""
+    """The services, those of this directory first, each with its number of secrets and a mark for problems."""
     entries = Counter(info.service for info in overview.entries)
-    needy = Counter(ref.service for ref in {each.ref for each in overview.needy})
+    needy = {each.ref.service for each in overview.needy}
     own = [service for service in overview.services if service in entries]
-    names = {EVERYTHING: "everything", **{service: service for service in [*own, *sorted(entries.keys() - set(own))]}}
-    if own and overview.project:
-        names[own[0]] = overview.project
+    room = max(4, width - 8)
     rows = []
-    for service, name in names.items():
-        count = entries.total() if service == EVERYTHING else entries[service]
-        wants = needy.total() if service == EVERYTHING else needy[service]
-        room = max(4, width - 8)
-        mark = ("●", Tone.SOON, 2) if wants else ("", Tone.PLAIN, 2)
-        rows.append(Row(service, (mark, (_end(name, room), Tone.PLAIN, room), (f"{count:>6,}", Tone.QUIET, 0))))
+    for service in [EVERYTHING, *own, *sorted(entries.keys() - set(own))]:
+        is_all = service == EVERYTHING
+        mark = "●" if service in needy or (is_all and needy) else ""
+        count = f"{entries.total() if is_all else entries[service]:>6,}"
+        first, *more = wrap_text("All services" if is_all else _named(overview, service), room)
+        rows.append(Row(service, ((mark, Tone.SOON, 2), (first, Tone.PLAIN, room), (count, Tone.QUIET, 0))))
+        rows += [Row(service, (("", Tone.PLAIN, 2), (line, Tone.PLAIN, 0)), True) for line in more]
     return rows
 
 
-def _end(name: str, width: int) -> str:
-    """The end of a name that is too long: services begin alike, ``com.example.``."""
-    return name if len(name) <= width or not name.isascii() else f"…{name[1 - width :]}"
-
-
 def entry_rows(overview: Overview, width: int, service: str = EVERYTHING, text: str = "") -> list[Row]:
-    """What needs somebody, with the reason; then all other entries, by service.
+    """The secrets that need attention, with the reason; then all others, by service.  Long texts wrap.
 
     Args:
         width: of the list, in columns.
         service: only its entries.
-        text: only entries whose name or variable contains it.
+        text: only entries whose name, variable or service contains it.
     """
 
     def is_wanted(ref: Ref) -> bool:
-        names = f"{ref.name}\n{overview.variables.get(ref, '')}".casefold()
+        names = f"{ref.name}\n{overview.get_name(ref)}\n{_named(overview, ref.service)}".casefold()
         return service in (EVERYTHING, ref.service) and text.casefold() in names
 
     first: dict[Ref, Needy] = {}
@@ -120,27 +138,28 @@ def entry_rows(overview: Overview, width: int, service: str = EVERYTHING, text: 
         if is_wanted(each.ref) and (each.ref not in first or each.why is AttentionReason.LEAKED):
             first[each.ref] = each
     infos = [info for info in overview.entries if is_wanted(Ref(info.service, info.name))]
-    names = [shown(ref.name) for ref in [*first, *(Ref(each.service, each.name) for each in infos)]]
-    groups = [_named(overview, each.service)[2:] for each in infos]  # their headings begin two columns earlier
-    widest = max(map(width_of, {*names, *groups}), default=0)
-    column = max(8, min(widest, width * 2 // 5)) + 2
-    rows = []
+    names = [*map(overview.get_label, first), *(overview.get_name(Ref(each.service, each.name)) for each in infos)]
+    most = max(8, min(width // 2, width - 2 - _GAP - sum(wide for _, wide in _COLUMNS)))
+    column = _GAP + max([8, *(wide for name in set(names) if (wide := width_of(shown(name))) <= most)])
+    sections = []
     if first:
-        rows += [_heading("needs you")]
-        rows += [_needy_row(each, column) for each in first.values()]
-        rows += [Row(None, ())]
+        rows = [row for each in first.values() for row in _needy_rows(overview, each, column, width)]
+        sections.append([*_heading("Needs attention", width), *rows])
     for number, (group, found) in enumerate(_by_service(overview, infos, first)):
-        if number:
-            rows += [Row(None, ())]
-        rows += [_group_row(overview, group, column, () if number else _columns(width))]
-        rows += [Row(Ref(info.service, info.name), partial(_cells, overview, info, column, width)) for info in found]
-    if not (overview.entries or text):
-        rows += [Row(None, (("there are no entries yet: + stores one", Tone.QUIET, 0),))]
+        rows = _heading(_named(overview, group), width) if number else _head_columns(overview, group, column, width)
+        for info in found:
+            ref = Ref(info.service, info.name)
+            cells = partial(_cells, overview, info, width - 2 - column)
+            rows += _name_rows(ref, _NO_MARK, overview.get_name(ref), [cells], column, width)
+        sections.append(rows)
     absent = [name for name in overview.absent if text.casefold() in name.casefold()]
     if absent and service in (EVERYTHING, *overview.services):
-        rows += [Row(None, ()), _heading("required by the project, and not in this store")]
-        rows += [Row(None, (("", Tone.PLAIN, 2), (name, Tone.QUIET, 0))) for name in absent]
-    return rows
+        rows = [row for name in absent for row in _wrap_row(name, _NO_MARK, (name, Tone.QUIET), width)]
+        sections.append([*_heading("Required but not in this store", width), *rows])
+    if not sections:
+        empty = "No matches. Press Esc to clear the filter." if text else "No secrets yet. Press + to add one."
+        return _wrap_row(None, _NO_MARK, (empty, Tone.QUIET), width)
+    return [row for section in sections for row in (Row(None, ()), *section)][1:]
 
 
 def _by_service(
@@ -153,45 +172,56 @@ def _by_service(
     return ((service, each) for service, each in found.items() if each)
 
 
-def _heading(text: str) -> Row:
-    return Row(None, ((text, Tone.HEAD, 0),))
+def _heading(text: str, width: int) -> list[Row]:
+    return [Row(None, ((line, Tone.HEAD, 0),)) for line in wrap_text(text, width)]
 
 
-def _group_row(overview: Overview, service: str, column: int, heads: Sequence[tuple[str, int]]) -> Row:
-    return Row(
-        None, ((_named(overview, service), Tone.HEAD, column + 2), *((head, Tone.QUIET, wide) for head, wide in heads))
-    )
+def _head_columns(overview: Overview, service: str, column: int, width: int) -> list[Row]:
+    """The heading of a service with the column titles; a long name gets lines of its own."""
+    name = _named(overview, service)
+    heads = [(head, Tone.QUIET, wide) for head, wide in _COLUMNS]
+    if width_of(shown(name)) <= column:
+        return [Row(None, ((name, Tone.HEAD, column + 2), *heads))]
+    return [*_heading(name, width), Row(None, (("", Tone.PLAIN, column + 2), *heads))]
 
 
 def _named(overview: Overview, service: str) -> str:
-    return overview.project if service in overview.services and overview.project else service
+    """The project's name for its service; with profiles there are several, which keep their own names."""
+    return overview.project if overview.project and [service] == list(overview.services) else service
 
 
-def _columns(width: int) -> list[tuple[str, int]]:
-    """The columns for which there is room, beside the name."""
-    columns = [("age", 7)]
-    if width >= 48:
-        columns.append(("expires", 12))
-    if width >= 58:
-        columns.append(("last used", 0))
-    return columns
+def _name_rows(
+    ref: Ref, mark: Piece, name: str, lines: Sequence[Callable[[], Cells]], column: int, width: int
+) -> list[Row]:
+    """A secret's name and the lines of cells next to it; they start below a name that is wider than its column."""
+
+    def join(mark: Piece, name: str, cells: Callable[[], Cells]) -> Cells:
+        return ((*mark, 2), (name, Tone.PLAIN, column), *cells())
+
+    if width_of(shown(name)) + _GAP <= column:
+        rows, lines = [Row(ref, partial(join, mark, name, lines[0]))], lines[1:]
+    else:
+        rows = _wrap_row(ref, mark, (name, Tone.PLAIN), width)
+    return rows + [Row(ref, partial(join, _NO_MARK, "", cells), True) for cells in lines]
 
 
-def _needy_row(needy: Needy, column: int) -> Row:
-    mark, tone = MARKS[needy.why]
-    return Row(needy.ref, ((mark, tone, 2), (needy.ref.name, Tone.PLAIN, column), (reason(needy), tone, 0)))
+def _needy_rows(overview: Overview, needy: Needy, column: int, width: int) -> list[Row]:
+    mark = MARKS[needy.why]
+    reason = needy.detail.partition("; ")[0] if needy.why is AttentionReason.DIFFERS else split_fix(needy)[0]
+    lines = [partial(tuple, [(line, mark[1], 0)]) for line in wrap_text(reason, width - 2 - column)]
+    return _name_rows(needy.ref, mark, overview.get_label(needy.ref), lines, column, width)
 
 
-def _cells(overview: Overview, info: Info, column: int, width: int) -> Cells:
-    """The line of an entry that needs nobody."""
-    usage = overview.usage.get(Ref(info.service, info.name))
-    cells = {
-        "age": (age(info.modified or info.created, overview.now), Tone.QUIET),
-        "expires": day(info.expires, overview.now),
-        "last used": (f"{age(usage.last, overview.now)}  {usage.program}" if usage else "-", Tone.QUIET),
-    }
-    pieces = [(*cells[head], wide) for head, wide in _columns(width)]
-    return (("", Tone.PLAIN, 2), (info.name, Tone.PLAIN, column), *pieces)
+def _cells(overview: Overview, info: Info, width: int) -> Cells:
+    """The `_COLUMNS` of a secret without problems; its last reader is named if there is room."""
+    read = "-"
+    if (usage := overview.usage.get(Ref(info.service, info.name))) is not None:
+        read = age(usage.last, overview.now)
+        longer = f"{read:<3}  {shown(usage.program)}"
+        read = longer if width_of(longer) <= width - sum(wide for _, wide in _COLUMNS[:-1]) else read
+    changed = age(info.modified or info.created, overview.now)
+    cells = ((changed, Tone.QUIET), day(info.expires, overview.now), (read, Tone.QUIET))
+    return [(*cell, wide) for cell, (_, wide) in zip(cells, _COLUMNS, strict=True)]
 
 
 def day(moment: datetime | None, now: datetime) -> Piece:
@@ -199,9 +229,3 @@ def day(moment: datetime | None, now: datetime) -> Piece:
     if moment is None:
         return "-", Tone.QUIET
     return f"{moment.astimezone():%Y-%m-%d}", Tone.SOON if moment <= now + _SOON else Tone.PLAIN
-
-
-def reason(needy: Needy) -> str:
-    """The reason without the command, which a key runs."""
-    _, found, rest = needy.detail.partition("; ")
-    return rest if found and needy.detail.startswith("`") else needy.detail

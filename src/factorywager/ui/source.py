@@ -60,7 +60,7 @@ class Source:
             found = gathering(session, everywhere=None)
         except ArgumentValueError as error:  # the project's file has a mistake; its entries are there all the same
             found = gathering(session, everywhere=None, services=(session.settings.service,))
-            found.miss("the project", error)
+            found.miss("the manifest", error)
         parts = list(found.parts())
         for name, part in parts:
             try:
@@ -87,7 +87,7 @@ class Source:
         """
         line = split(shlex.split(words))
         command = load(line.command)
-        session = Session(line.command, read(command.Options, line.arguments, "factorywager"), _silent())
+        session = Session(line.command, read(command.Options, line.arguments, "fw"), _silent())
         session.stop_asking()
         try:
             return command.run(session, session.options)

@@ -73,7 +73,9 @@ class ValueView(Widget):
         if self._value is None or y >= self.size.height:
             return Strip.blank(width)
         if y == self.size.height - 1:
-            return Strip([Segment(f"hidden in {self._left} s", Style(dim=True))]).adjust_cell_length(width)
+            is_cut = next(islice(_lines(self._value, width), _LINES, None), None) is not None
+            note = f"hides in {self._left} s{'; truncated, press c to copy all of it' if is_cut else ''}"
+            return Strip([Segment(note, Style(dim=True))]).adjust_cell_length(width)
         line = next(islice(_lines(self._value, width), y, None), [])
         segments = [Segment(character, _LOOK) for character in line]
         return Strip(segments, sum(map(width_of, line))).extend_cell_length(width)
