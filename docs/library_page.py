@@ -12,13 +12,14 @@ from typing import Any
 
 import factorywager
 
-_HEAD = """# Library
+_HEAD = """# Library reference
 
-The docstrings of the public names of `factorywager`. [The library](../guides/library.md) shows them at work, and
-[Errors](errors.md) lists what they raise.
+The public classes and functions of the `factorywager` package. See the [library guide](../guides/library.md) for
+examples, and [Errors](errors.md) for the exceptions.
 
-`AsyncSecrets` has the same methods as `Secrets`; each returns an awaitable. `factorywager.blocking` has blocking forms
-of `secrets`, `load`, `resolve`, `resolve_all`, `SecretsManager`, `HybridConfig`, `Rotation` and `Sync`.
+`AsyncSecrets` has the same methods as `Secrets`, but they return awaitables. `secrets`, `load`, `resolve`,
+`resolve_all`, `SecretsManager`, `HybridConfig`, `Rotation` and `Sync` each have an asyncio version in
+`factorywager.aio` and a blocking version in `factorywager.blocking`.
 """
 
 _FIRST = ("Secrets", "AsyncSecrets")
@@ -45,7 +46,7 @@ def _described(name: str) -> Iterator[str]:
     if isinstance(found, ModuleType):
         return  # `errors` has a page of its own
     if not inspect.isclass(found) and not inspect.isroutine(found):
-        yield f"## `{name}`\n\nAn `{type(found).__name__}` on the default store.\n"
+        yield f"## `{name}`\n\nA ready-made `{type(found).__name__}` object that uses the default store.\n"
         return
     yield f"## `{name}`\n"
     if inspect.isclass(found) and issubclass(found, Enum):

@@ -1,10 +1,10 @@
-"""Bun.secrets for Python: credentials in the operating system's own store, shared with Bun entry by entry.
+"""Store and read secrets in the system keyring, with the same API and the same entries as Bun.secrets.
 
-    from factorywager import secrets                 # asynchronous, the default store
+    from factorywager import secrets                 # asyncio, on the default store
     from factorywager.blocking import secrets        # the same, blocking; never imports asyncio
-    from factorywager import AsyncSecrets, Secrets   # your own: Secrets(store="vault", service="com.example.tool")
+    from factorywager import AsyncSecrets, Secrets   # configurable: Secrets(store="vault", service="com.example.tool")
 
-Every name is imported when it is first used, so that a program pays only for what it needs.
+Names are imported lazily, so you only pay for what you use.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The classes for asyncio: ``from factorywager import secrets``.  Their verbs are functions that return awaitables."""
+"""The asyncio API: ``from factorywager import secrets``. Methods return awaitables."""
 
 from __future__ import annotations
 
@@ -60,10 +60,10 @@ class AsyncSecrets(Asynchronous, SecretsBody):
     def lease(
         self, service: str | Mapping[str, object] = MISSING, name: str = MISSING
     ) -> AbstractAsyncContextManager[memoryview]:
-        """The value's bytes, read-only, in locked memory that is wiped at the end of the ``async with`` block.
+        """Borrow a secret's bytes as a read-only view of locked memory, wiped when the ``async with`` block ends.
 
-        Raises (in the ``async with`` statement):
-            NotFoundError: there is no such entry.
+        Raises (on entering the block):
+            NotFoundError: the secret does not exist.
         """
         return self._leased(read_ref("get", service, name, self._service))
 
@@ -73,9 +73,9 @@ class AsyncSecrets(Asynchronous, SecretsBody):
             yield view
 
     def watch(self, service: str | None = None) -> AsyncIterator[Change]:
-        """Changes to the store as they happen, until the iterator or this object is closed.
+        """Return an async iterator of `Change` events. It ends when it or this object is closed.
 
-        They begin with the first step of the iteration.
+        Watching starts when you begin iterating.
         """
         return self._changes(self._own_or_all(service))
 
@@ -97,7 +97,7 @@ class AsyncSecrets(Asynchronous, SecretsBody):
         return value
 
     async def aclose(self) -> None:
-        """Close the store's connections and wipe its keys; the next call opens them again."""
+        """Close the store's connections and wipe its keys from memory. The next call reconnects."""
         self._close()
 
     async def __aenter__(self) -> AsyncSecrets:
@@ -141,17 +141,20 @@ class HybridConfig(Asynchronous, ConfigBody):
 
 
 async def resolve(name: str, **where: Unpack[Where]) -> str:
-    """The value of one declared variable, from the first source of its chain that has it.
+    """Return the value of a variable declared in the manifest, from the first of its sources that has one.
 
     Args:
-        name: the variable.
-        where: which project, and how; see `Where`.
+        name: the variable's name, such as ``DATABASE_URL``.
+        where: ``directory`` (where to start looking for the manifest), ``profile`` (a list or comma-separated string;
+            default ``FACTORYWAGER_PROFILE``), ``secrets`` (the `Secrets` object whose store to use), ``timeout``
+            (seconds for the whole call; default 30) and ``mint`` (generate and store missing values, where the manifest
+            says how).
 
     Raises:
-        NotFoundError: there is no project, or the value is missing; the message lists every place that was tried.
-        CorruptError: the value does not fit its declaration.
-        ArgumentValueError: the name is not declared, or the project's files have a mistake.
-        AccessDeniedError: the declaration gives the value to no program.
+        NotFoundError: no project was found, or the value is missing. The message lists every source that was tried.
+        CorruptError: the value does not match its declaration.
+        ArgumentValueError: the variable is not declared, or the manifest is invalid.
+        AccessDeniedError: the manifest does not let applications read this value.
         StoreError: a source failed.
 
     .. versionadded:: 1.4
@@ -163,14 +166,15 @@ async def resolve(name: str, **where: Unpack[Where]) -> str:
 
 
 async def resolve_all(names: Sequence[str] | None = None, **where: Unpack[Where]) -> dict[str, str]:
-    """The values of several declared variables, without optional ones that are missing.
+    """Return the values of several declared variables, by name. Optional variables without a value are omitted.
 
     Args:
-        names: the variables; by default all that `factorywager run` would give a command.
-        where: which project, and how; see `Where`.
+        names: the variables to read. Defaults to all that `fw run` would pass to a command.
+        where: the same keyword arguments as for `resolve`.
 
     Raises:
-        NotFoundError, CorruptError, ArgumentValueError, AccessDeniedError, StoreError: as `resolve`; one error for all.
+        NotFoundError, CorruptError, ArgumentValueError, AccessDeniedError, StoreError: see `resolve`. One error
+            covers all the variables.
 
     .. versionadded:: 1.4
     """
@@ -183,19 +187,19 @@ async def resolve_all(names: Sequence[str] | None = None, **where: Unpack[Where]
 async def load(
     directory: str | os.PathLike[str] | None = None, *, override: bool = False, **where: Unpack[More]
 ) -> bool:
-    """Set the variables that the project declares in ``os.environ``: a drop-in for ``load_dotenv()``.
+    """Load the project's variables into ``os.environ``. A drop-in replacement for ``load_dotenv()``.
 
     Args:
-        directory: where the search for the project begins; by default in the current directory, and then beside the
-            program's own files, as `load_dotenv()` does.
-        override: replace variables that are set already.
-        where: how; see `Where`.
+        directory: where to start looking for the manifest. Defaults to the current directory, then the directories of
+            your application's source files, like ``load_dotenv()``.
+        override: replace variables that are already set.
+        where: the other keyword arguments of `resolve`.
 
     Returns:
-        Whether any variable was set; ``False`` without a project, as ``load_dotenv()`` without a file.
+        Whether any variable was set. ``False`` if no project was found.
 
     Raises:
-        NotFoundError, CorruptError, ArgumentValueError, StoreError: as `resolve_all`; nothing was set then.
+        NotFoundError, CorruptError, ArgumentValueError, StoreError: see `resolve_all`. No variable is set on failure.
 
     .. versionadded:: 1.4
     """

@@ -1,4 +1,4 @@
-"""The blocking classes: ``from factorywager.blocking import secrets``.  Never imports asyncio."""
+"""The blocking API: ``from factorywager.blocking import secrets``. It never imports asyncio."""
 
 from __future__ import annotations
 
@@ -52,10 +52,10 @@ class Secrets(Blocking, SecretsBody):
     def lease(
         self, service: str | Mapping[str, object] = MISSING, name: str = MISSING
     ) -> AbstractContextManager[memoryview]:
-        """The value's bytes, read-only, in locked memory that is wiped at the end of the ``with`` block.
+        """Borrow a secret's bytes as a read-only view of locked memory, wiped when the ``with`` block ends.
 
-        Raises (in the ``with`` statement):
-            NotFoundError: there is no such entry.
+        Raises (on entering the block):
+            NotFoundError: the secret does not exist.
         """
         return self._leased(read_ref("get", service, name, self._service))
 
@@ -65,14 +65,14 @@ class Secrets(Blocking, SecretsBody):
             yield view
 
     def watch(self, service: str | None = None) -> Changes:
-        """Changes to the store as they happen, from this call on, until the iterator or this object is closed.
+        """Return an iterator of the `Change` events from now on. It ends when it or this object is closed.
 
-        The iterator blocks between changes.  Any thread may close it.
+        The iterator blocks until the next change. Any thread may close it.
         """
         return Changes(self._drive(self._operations.watch(self._own_or_all(service))), self._watches)
 
     def close(self) -> None:
-        """Close the store's connections and wipe its keys; the next call opens them again."""
+        """Close the store's connections and wipe its keys from memory. The next call reconnects."""
         self._close()
 
     def __enter__(self) -> Secrets:
@@ -83,12 +83,13 @@ class Secrets(Blocking, SecretsBody):
 
 
 class Changes:
-    """An iterator of `Change`s.  Its subscription ends with ``close``, with a ``with`` block, or when it is dropped.
+    """An iterator of `Change` events.
 
-    The iteration ends when any thread closes it, or the `Secrets` that made it.
+    Watching stops when you call ``close`` (from any thread), leave its ``with`` block, drop the iterator, or close the
+    `Secrets` object that created it.
 
-    Raises (in the iteration):
-        StoreError: the store went away, or changes came faster than they were taken.
+    Raises (while iterating):
+        StoreError: the store became unavailable, or changes arrived faster than they were consumed.
     """
 
     def __init__(self, watch: Watch, running: dict[int, Watch]) -> None:
@@ -122,7 +123,7 @@ class Changes:
             return
 
     def close(self) -> None:
-        """End the subscription, and with it the iteration."""
+        """Stop watching and end the iteration."""
         if self._running.pop(id(self._watch), None) is not None:
             self._watch.close()
 
@@ -161,17 +162,20 @@ class HybridConfig(Blocking, ConfigBody):
 
 
 def resolve(name: str, **where: Unpack[Where]) -> str:
-    """The value of one declared variable, from the first source of its chain that has it.
+    """Return the value of a variable declared in the manifest, from the first of its sources that has one.
 
     Args:
-        name: the variable.
-        where: which project, and how; see `Where`.
+        name: the variable's name, such as ``DATABASE_URL``.
+        where: ``directory`` (where to start looking for the manifest), ``profile`` (a list or comma-separated string;
+            default ``FACTORYWAGER_PROFILE``), ``secrets`` (the `Secrets` object whose store to use), ``timeout``
+            (seconds for the whole call; default 30) and ``mint`` (generate and store missing values, where the manifest
+            says how).
 
     Raises:
-        NotFoundError: there is no project, or the value is missing; the message lists every place that was tried.
-        CorruptError: the value does not fit its declaration.
-        ArgumentValueError: the name is not declared, or the project's files have a mistake.
-        AccessDeniedError: the declaration gives the value to no program.
+        NotFoundError: no project was found, or the value is missing. The message lists every source that was tried.
+        CorruptError: the value does not match its declaration.
+        ArgumentValueError: the variable is not declared, or the manifest is invalid.
+        AccessDeniedError: the manifest does not let applications read this value.
         StoreError: a source failed.
 
     .. versionadded:: 1.4
@@ -182,14 +186,15 @@ def resolve(name: str, **where: Unpack[Where]) -> str:
 
 
 def resolve_all(names: Sequence[str] | None = None, **where: Unpack[Where]) -> dict[str, str]:
-    """The values of several declared variables, without optional ones that are missing.
+    """Return the values of several declared variables, by name. Optional variables without a value are omitted.
 
     Args:
-        names: the variables; by default all that `factorywager run` would give a command.
-        where: which project, and how; see `Where`.
+        names: the variables to read. Defaults to all that `fw run` would pass to a command.
+        where: the same keyword arguments as for `resolve`.
 
     Raises:
-        NotFoundError, CorruptError, ArgumentValueError, AccessDeniedError, StoreError: as `resolve`; one error for all.
+        NotFoundError, CorruptError, ArgumentValueError, AccessDeniedError, StoreError: see `resolve`. One error
+            covers all the variables.
 
     .. versionadded:: 1.4
     """
@@ -199,21 +204,21 @@ def resolve_all(names: Sequence[str] | None = None, **where: Unpack[Where]) -> d
 
 
 def load(directory: str | os.PathLike[str] | None = None, *, override: bool = False, **where: Unpack[More]) -> bool:
-    """Set the variables that the project declares in ``os.environ``: a drop-in for ``load_dotenv()``.
+    """Load the project's variables into ``os.environ``. A drop-in replacement for ``load_dotenv()``.
 
-    In an imported project, it also sets the settings that stayed in the dotenv files.
+    After `fw import`, this also loads the non-secret settings that remain in the .env files.
 
     Args:
-        directory: where the search for the project begins; by default in the current directory, and then beside the
-            program's own files, as `load_dotenv()` does.
-        override: replace variables that are set already.
-        where: how; see `Where`.
+        directory: where to start looking for the manifest. Defaults to the current directory, then the directories of
+            your application's source files, like ``load_dotenv()``.
+        override: replace variables that are already set.
+        where: the other keyword arguments of `resolve`.
 
     Returns:
-        Whether any variable was set; ``False`` without a project, as ``load_dotenv()`` without a file.
+        Whether any variable was set. ``False`` if no project was found.
 
     Raises:
-        NotFoundError, CorruptError, ArgumentValueError, StoreError: as `resolve_all`; nothing was set then.
+        NotFoundError, CorruptError, ArgumentValueError, StoreError: see `resolve_all`. No variable is set on failure.
 
     .. versionadded:: 1.4
     """

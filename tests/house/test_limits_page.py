@@ -14,7 +14,7 @@ UNITS = {"KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30}
 
 # The beginning of a row, and the constant.
 CONSTANTS = {
-    "name or service of a new entry": "model.ref:LONGEST_NAME",
+    "name or service of a new secret": "model.ref:LONGEST_NAME",
     "value from standard input": "cli.terminal.secret_input:LONGEST",
     "generated value": "project.manifest.effective:_LONGEST_MADE",
     "reference": "model.reference:LONGEST",

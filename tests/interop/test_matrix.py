@@ -61,7 +61,7 @@ def measured(parties: Sequence[Party]) -> str:
         names.remove(asyncio)
     table = "".join(f"| {' | '.join(row)} |\n" for row in rows)
     if partly:
-        table += "\n| refused, or not returned exactly | by |\n| --- | --- |\n" + "".join(
+        table += "\n| value rejected or altered | by |\n| --- | --- |\n" + "".join(
             f"| `{text!a}` | {', '.join(party for party in names if text in partly.get(party, ()))} |\n"
             for text in TEXTS
             if any(text in texts for texts in partly.values())

@@ -35,7 +35,7 @@ class _Tags(HTMLParser):
 def test_the_page_says_what_the_command_says() -> None:
     page = html(overview(), shown)
     found = _Tags(page)
-    for text in ("3 need you", "github-token", "it expires on 2026-12-03", "state-password", "GITHUB_TOKEN"):
+    for text in ("3 need attention", "blocked", "expires on 2026-12-03", "state-password", "GITHUB_TOKEN"):
         assert text in found.text
     assert "<code>fw rotate GITHUB_TOKEN --leaked</code>" in page
 

@@ -53,30 +53,31 @@ T = TypeVar("T")
 
 
 class SecretsBody:
-    """Credentials in a store.
+    """Read and write the secrets in a store.
 
     Args:
-        store: a store's name (one of `stores.registry`, or of an installed provider; default ``FACTORYWAGER_STORE``,
-            else ``auto``, as it is when the first operation begins), or a store of your own, or a `Choice` of one.
-        service: the service of every call that names none; then ``get("name")`` is enough.
-        timeout: the time limit of each operation, in seconds, for all its steps together.
-        interactive: whether stores may prompt; ``None`` finds out (see `may_prompt`).
-        strict: whether a breach of a best practice is an error instead of a warning.
-        observers: called with an `Event` after every operation; one that raises becomes an `ObserverWarning`.  A list
-            may change later.
-        cache: seconds for which a value that was read is kept at hand, in secret memory; ``None`` keeps none.
-            Every change that the store reports ends that at once (see `Cache`).
-        caller: the `Event.caller` of every operation (new in 1.4).
-        audit: whether an operation is refused if the user's audit log has no record of it.  A log that the user has
-            turned on records every operation in any case (new in 1.4).
-        history: whether replaced values are kept, in a store that keeps no versions itself; ``None`` for the setting
-            ``FACTORYWAGER_HISTORY``, else not (new in 1.4).
-        offline: seconds for which a value that was read from a server may be read again if the server cannot be
-            reached, from a copy that is sealed on this machine; ``None`` for the setting ``FACTORYWAGER_OFFLINE``, else
-            none.  Each time there is an `OfflineWarning` (new in 1.4).
+        store: a store name such as ``"vault"``, a store object, or a `Choice` of stores. Defaults to
+            ``FACTORYWAGER_STORE``, or ``auto`` if that is not set. The variable is read at the first operation.
+        service: the default service, so that ``get("name")`` is enough.
+        timeout: the time limit for each operation, in seconds, including all of its steps.
+        interactive: whether the store may prompt, for example to unlock the keyring. With ``None``, it may if
+            ``FACTORYWAGER_INTERACTIVE`` allows it or, if that is not set, if there is a terminal or display.
+        strict: raise an error instead of a warning when a call goes against a best practice.
+        observers: functions that are called with an `Event` after every operation. An exception in an observer becomes
+            an `ObserverWarning`. If you pass a list, you can change it later.
+        cache: how many seconds to cache values in locked memory, or ``None`` for no cache. The cache is cleared as soon
+            as the store reports a change.
+        caller: identifies your application in `Event.caller` (new in 1.4).
+        audit: fail any operation that cannot be recorded in the user's audit log. If the user has turned the log on,
+            operations are recorded regardless of this argument (new in 1.4).
+        history: keep previous versions in a store that has no versioning of its own, such as the keyring. Defaults to
+            ``FACTORYWAGER_HISTORY``, or off (new in 1.4).
+        offline: how many seconds a value from a remote store may be served from an encrypted local cache while the
+            server is unreachable. Each such read issues an `OfflineWarning`. Defaults to ``FACTORYWAGER_OFFLINE``, or
+            off (new in 1.4).
 
-    Every verb raises `ArgumentTypeError` or `ArgumentValueError` when it is called wrongly, at the call, and a
-    `StoreError` when the store fails.
+    Every method raises `ArgumentTypeError` or `ArgumentValueError` for invalid arguments, immediately rather than when
+    awaited, and `StoreError` if the store fails.
     """
 
     def __init__(
@@ -155,7 +156,7 @@ class SecretsBody:
         raise NotImplementedError
 
     def clear(self) -> None:
-        """Wipe what the cache holds; without a cache, nothing happens."""
+        """Wipe the cache, if there is one. Stored secrets are not affected."""
         if self._operations.cache is not None:
             self._operations.cache.clear()
 
@@ -173,7 +174,7 @@ class SecretsBody:
         return f"<{type(self).__name__} store={self._operations.name!r} service={self._service!r}>"
 
     def __reduce__(self) -> tuple[object, ...]:
-        """Pickle the arguments: another process, such as a pool's worker, gets a new object that connects by itself.
+        """Pickle only the constructor arguments, so that a worker process gets a new object with its own connection.
 
         .. versionadded:: 1.4
         """
@@ -194,9 +195,10 @@ class SecretsBody:
 
     @verb
     def get(self, service: str | Mapping[str, object] = MISSING, name: str = MISSING) -> Flow[str | None]:
-        """The value, or ``None`` when the store has no such entry.
+        """Return a secret's value, or ``None`` if it does not exist.
 
-        Call forms: ``get(service, name)``, ``get(service=…, name=…)``, ``get({"service": …, "name": …})``.
+        Call it as ``get(service, name)``, ``get(service=…, name=…)`` or ``get({"service": …, "name": …})``. If this
+        object has a default service, ``get(name)`` works too.
         """
         ref = read_ref("get", service, name, self._service)
         return revealed(self._operations, ref, self._operations.texts.get(ref))
@@ -212,12 +214,13 @@ class SecretsBody:
         allow_unrestricted_access: bool = MISSING,
         expires: datetime | None = None,
     ) -> Flow[None]:
-        """Store a value, replacing any earlier one; an empty value deletes the entry.
+        """Store a secret, replacing its current value. An empty value deletes the secret.
 
         Args:
-            persist: ``enterprise`` (default) or ``local``; acts on Windows.
-            allow_unrestricted_access: acts on macOS.
-            expires: an aware time after which reading warns.
+            persist: Windows only. ``enterprise`` (default) lets the secret roam with the user's profile, and ``local``
+                keeps it on this computer.
+            allow_unrestricted_access: macOS only. Let other applications read the secret without a prompt.
+            expires: a timezone-aware datetime. Reading the secret after this time issues a warning.
         """
         call = read_set(service, name, value, persist, allow_unrestricted_access, self._service)
         if expires is None and isinstance(service, Mapping):
@@ -231,20 +234,20 @@ class SecretsBody:
 
     @verb
     def delete(self, service: str | Mapping[str, object] = MISSING, name: str = MISSING) -> Flow[bool]:
-        """Delete an entry.  Returns ``True`` if there was one, else ``False``."""
+        """Delete a secret. Return ``True`` if it existed, otherwise ``False``."""
         return self._operations.delete(read_ref("delete", service, name, self._service))
 
     # --- beyond Bun ---------------------------------------------------------------------------
 
     @verb
     def safe_get(self, service: str | Mapping[str, object] = MISSING, name: str = MISSING) -> Flow[str | None]:
-        """The value, as from `get`; if the store fails, ``None``, with one `UnreadableWarning`."""
+        """Like `get`, but if the store fails, issue an `UnreadableWarning` and return ``None``."""
         ref = read_ref("safe_get", service, name, self._service)
         return safely(ref, revealed(self._operations, ref, self._operations.texts.get(ref)))
 
     @verb
     def exists(self, service: str | Mapping[str, object] = MISSING, name: str = MISSING) -> Flow[bool]:
-        """Whether there is such an entry.  The value is read only if the store cannot find out otherwise."""
+        """Return whether a secret exists. Its value is only read if the store has no other way to tell."""
         return self._operations.exists(read_ref("exists", service, name, self._service))
 
     @verb
@@ -254,18 +257,20 @@ class SecretsBody:
         name: str | Callable[[], Text | Awaitable[Text]] = MISSING,
         make: Callable[[], Text | Awaitable[Text]] = MISSING,
     ) -> Flow[str]:
-        """The value.  If there is none, the result of ``make()`` is stored first.  See `Operations.get_or_create`.
+        """Return a secret's value. If it does not exist, first store the result of ``make()``.
 
-        Call forms as `get`, or ``get_or_create("name", make)``.  `AsyncSecrets` takes a coroutine function, too.
+        Call it like `get` with an extra ``make`` argument, or as ``get_or_create("name", make)``. With `AsyncSecrets`,
+        ``make`` may be a coroutine function.
         """
         ref, read = read_make(service, name, make, self._service)
         return revealed_value(self._operations, ref, self._operations.texts.get_or_create(ref, lambda: read_made(read)))
 
     @verb
     def list(self, service: str | None = None) -> Flow[list[Info]]:
-        """The entries of a service (by default the facade's own), or of all services, without their values.
+        """Return an `Info` for each secret in a service, without reading values.
 
-        The services that belong to this program itself (`model.reserved`) are left out unless they are named.
+        ``service`` defaults to this object's service. If it has none, all services are listed, except those that
+        FactoryWager uses internally.
         """
         return self._operations.list(self._own_or_all(service))
 
@@ -273,13 +278,13 @@ class SecretsBody:
     def get_many(
         self, service: str | Iterable[str] | None = None, names: Iterable[str] | None = None
     ) -> Flow[Several[str]]:
-        """The values of several entries of a service, or of all of them; absent ones are left out.
+        """Return a dict with the values of the named secrets, or of a whole service. Missing secrets are omitted.
 
-        An entry that exists and cannot be read (not text, damaged, or ambiguous) does not affect the others: there
-        is one `UnreadableWarning`, and asking the result for that name raises the entry's own error (see `Several`).
+        A secret that exists but cannot be read (because it is binary, damaged or ambiguous) does not affect the others.
+        The call issues one `UnreadableWarning`, and looking up that name in the result raises the secret's error.
 
         .. versionchanged:: 1.4
-            It was the error of the whole call.
+            An unreadable secret no longer fails the whole call.
         """
         if isinstance(names, Mapping):
             names = [*names]
@@ -294,9 +299,9 @@ class SecretsBody:
     def set_many(
         self, service: str | Mapping[str, Text] | None = None, values: Mapping[str, Text] = MISSING
     ) -> Flow[None]:
-        """Store several entries of a service; see `Operations.set_many`.  Empty values delete.
+        """Store several secrets in one service. An empty value deletes that secret.
 
-        ``set_many({"name": "value"})`` is enough where the facade has a service of its own.
+        If this object has a default service, ``set_many({"name": "value"})`` is enough.
         """
         if self._service is not None and values is MISSING:
             service, values = None, cast("Mapping[str, Text]", service)
@@ -308,11 +313,11 @@ class SecretsBody:
     def versions(
         self, service: str | Mapping[str, object] = MISSING, name: str = MISSING
     ) -> Flow[builtins.list[Version]]:
-        """The versions of an entry, the oldest first, without their values.
+        """Return a secret's versions, oldest first, without their values.
 
-        Call forms as `get`.  The last ten are kept: by the vault and in memory always, for an OS store if the command
-        line replaced them or ``history`` is true.  A store of another package may keep none: there, these three
-        verbs raise `ArgumentValueError`.
+        Takes the same arguments as `get`. The vault and the memory store always keep the last ten versions. The keyring
+        keeps them if the value was replaced by `fw` or with ``history=True``. With a third-party store that has no
+        versioning, `versions`, `get_version` and `restore` raise `ArgumentValueError`.
 
         .. versionadded:: 1.4
         """
@@ -322,7 +327,7 @@ class SecretsBody:
     def get_version(
         self, service: str | Mapping[str, object] = MISSING, name: str = MISSING, *, number: int
     ) -> Flow[str | None]:
-        """One of the values that `versions` lists, or ``None`` if the store does not have it, or no longer has it.
+        """Return the value of a version listed by `versions`, or ``None`` if that version is not available.
 
         .. versionadded:: 1.4
         """
@@ -331,10 +336,10 @@ class SecretsBody:
 
     @verb
     def restore(self, service: str | Mapping[str, object] = MISSING, name: str = MISSING, *, number: int) -> Flow[None]:
-        """Make an earlier value the current one again, as a new version.  The other versions stay.
+        """Restore a previous version by storing its value as a new version. The other versions are kept.
 
         Raises:
-            NotFoundError: the store does not have that version, or no longer has it.
+            NotFoundError: that version does not exist, or is no longer kept.
 
         .. versionadded:: 1.4
         """

@@ -17,16 +17,16 @@ if TYPE_CHECKING:
 
 
 class BoundBody:
-    """The base of all classes that work on one service of one store.
+    """Base class for objects that work on one service in one store.
 
     Args:
-        secrets: the facade to work on; the default store when none is given.
-        service: the service of every name; by default that of ``secrets``, or the default service if it has none.
+        secrets: the `Secrets` or `AsyncSecrets` object to use. Defaults to one on the default store.
+        service: defaults to the service of ``secrets``, or to ``com.factorywager.cli`` if it has none.
 
     .. versionchanged:: 1.4
-        The service of ``secrets`` is used; it was ignored before.  An entry that is missing there is read from the
-        default service, with a `FutureWarning`, because earlier programs have stored it there.  Without any service, an
-        entry that is missing is read from the service of the current directory's project.
+        The service of ``secrets`` is now used. Because earlier versions ignored it, a secret that is missing there is
+        read from ``com.factorywager.cli``, with a `FutureWarning`. If no service is given at all, a missing secret is
+        also looked up in the current project's service.
     """
 
     _make_secrets: type[SecretsBody]
@@ -46,11 +46,16 @@ class BoundBody:
 
 
 class ManagerBody(BoundBody):
-    """Stores and retrieves the credentials of one service."""
+    """Store and retrieve the secrets of one service.
+
+    Args:
+        secrets: the `Secrets` or `AsyncSecrets` object to use. Defaults to one on the default store.
+        service: defaults to the service of ``secrets``, or to ``com.factorywager.cli`` if it has none.
+    """
 
     @verb
     def store_securely(self, name: str, value: str | Secret) -> Flow[None]:
-        """Store a value under this manager's service; an empty one deletes the entry."""
+        """Store a secret in this manager's service. An empty value deletes the secret."""
         call = read_set(self._service, name, value, "enterprise", False)
         if self._moved:
             from . import earlier
@@ -60,12 +65,12 @@ class ManagerBody(BoundBody):
 
     @verb
     def retrieve_securely(self, name: str) -> Flow[str | None]:
-        """The value, or ``None`` if there is no such entry."""
+        """Return a secret's value, or ``None`` if it does not exist."""
         return self._get(self._ref(name))
 
     @verb
     def safe_get(self, name: str) -> Flow[str | None]:
-        """The value, as from `retrieve_securely`; if the store fails, ``None``, with one `UnreadableWarning`."""
+        """Like `retrieve_securely`, but if the store fails, issue an `UnreadableWarning` and return ``None``."""
         ref = self._ref(name)
         return safely(ref, self._get(ref))
 
@@ -84,12 +89,12 @@ class ManagerBody(BoundBody):
 
 
 class ConfigBody(BoundBody):
-    """Finds a value in the store, else in the environment, else raises an error that names both places.
+    """Look up values in the store, and fall back to environment variables.
 
     Args:
-        secrets, service: as for `SecretsManager`.
-        services: further services that a reference in an environment variable may name (new in 1.4); a reference in
-            the store may name every service.
+        secrets, service: see `SecretsManager`.
+        services: other services that a reference in an environment variable may point to (new in 1.4). A reference in
+            the store may point to any service.
     """
 
     def __init__(
@@ -100,18 +105,20 @@ class ConfigBody(BoundBody):
 
     @verb
     def get_api_token(self) -> Flow[str]:
-        """``tier-api-token`` from the store, else ``TIER_API_TOKEN``, else `NotFoundError`."""
+        """Return the secret ``tier-api-token`` or the variable ``TIER_API_TOKEN``, or raise `NotFoundError`."""
         return self._resolve_as_before(standard_names.API_TOKEN, None)
 
     @verb
     def get_database_url(self) -> Flow[str]:
-        """``postgresql://user:password@host:port/database``, every part percent-encoded, of ``db-host``, ``db-port``,
-        ``db-user``, ``db-password`` and ``db-database``, each as `resolve` finds it.
+        """Build a ``postgresql://user:password@host:port/database`` URL, with each part percent-encoded.
+
+        The parts are ``db-host``, ``db-port``, ``db-user``, ``db-password`` and ``db-database``, looked up with
+        `resolve`.
 
         Raises:
-            NotFoundError: neither place has some of them; the message names each.
-            CorruptError: the port is not a port number.
-            StoreError: the store failed and a variable is not set.
+            NotFoundError: some parts are in neither the store nor the environment. The message lists them.
+            CorruptError: the port is not a valid port number.
+            StoreError: the store failed, and a fallback variable is not set.
 
         .. versionadded:: 1.4
         """
@@ -126,18 +133,18 @@ class ConfigBody(BoundBody):
 
     @verb
     def resolve(self, name: str, env: str | None = None, *, default: str = MISSING) -> Flow[str]:
-        """The value of any name, from the store, else from the variable ``env``, by default the name in capitals with
-        underscores.
+        """Return a secret from the store, or else the value of the environment variable ``env``.
 
-        In the default service, seven names have variables of their own: ``db-host`` has ``DATABASE_HOST``.  In every
-        other service, these are read last, unless ``env`` or ``default`` is given.
+        ``env`` defaults to the name in upper case with underscores: ``STRIPE_KEY`` for ``stripe-key``. In the default
+        service, seven names map to a different variable, such as ``DATABASE_HOST`` for ``db-host``. In other services,
+        those variables are tried last, unless ``env`` or ``default`` is given.
 
         Args:
-            default: returned if neither place has it (new in 1.4).
+            default: returned if the value is in neither the store nor the environment (new in 1.4).
 
         Raises:
-            NotFoundError: neither place has it, and there is no ``default``.
-            StoreError: the store failed and the variable is not set.
+            NotFoundError: the value was not found, and there is no ``default``.
+            StoreError: the store failed, and the variable is not set.
         """
         if default is not MISSING and not isinstance(default, str):
             raise ArgumentTypeError("Expected 'default' to be a string")
@@ -147,11 +154,11 @@ class ConfigBody(BoundBody):
 
     @verb
     def resolve_many(self, names: Iterable[str]) -> Flow[dict[str, str]]:
-        """The values of several names, each as `resolve` finds it.
+        """Look up several names like `resolve`, and return their values by name.
 
         Raises:
-            NotFoundError: neither place has some of them; the message names each.
-            StoreError: the store failed and a variable is not set.
+            NotFoundError: some values are in neither the store nor the environment. The message lists them.
+            StoreError: the store failed, and a fallback variable is not set.
 
         .. versionadded:: 1.4
         """

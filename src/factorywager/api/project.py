@@ -29,14 +29,14 @@ if TYPE_CHECKING:
     from .body import SecretsBody
 
     class More(TypedDict, total=False):
-        """The options of a search for a project's values.
+        """Keyword arguments that control how a project's values are resolved.
 
         Keys:
-            profile: profiles, later ones stronger, as a list or with commas between them; by default
+            profile: a list or comma-separated string of profiles; later ones override earlier ones. Defaults to
                 ``FACTORYWAGER_PROFILE``.
-            secrets: the facade whose store serves; by default the store that the settings name.
-            timeout: seconds for the whole call, all sources together; ``None`` for no limit.
-            mint: whether values that are missing are generated and stored, where declarations say so.
+            secrets: the `Secrets` or `AsyncSecrets` object whose store to use. Defaults to the default store.
+            timeout: seconds for the whole call, across all sources, or ``None`` for no limit.
+            mint: generate and store missing values, where the manifest says how.
         """
 
         profile: str | Sequence[str] | None
@@ -45,11 +45,11 @@ if TYPE_CHECKING:
         mint: bool
 
     class Where(More, total=False):
-        """The project, and the options of `More`.
+        """The keyword arguments of `More`, plus the project's location.
 
         Keys:
-            directory: the start of the search for the project; by default the current directory, and then those of
-                the program's own files.
+            directory: where to start looking for the manifest. Defaults to the current directory, then the directories
+                of your application's source files.
         """
 
         directory: str | os.PathLike[str] | None

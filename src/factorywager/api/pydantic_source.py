@@ -28,21 +28,20 @@ _MISSING = (
 
 
 class ProjectSource(PydanticBaseSettingsSource):
-    """Fills a pydantic-settings class from a project's declarations.
+    """A pydantic-settings source that reads a project's variables.
 
-    A field gets the value that is declared under the name of its environment variable: prefixes, aliases, models within
-    the class and the other settings of ``model_config`` count as for the environment.  A class with ``case_sensitive``
-    also finds a declaration in other letters, if none has its own.  If there is no declaration or no value, the next
-    source is used.
+    Fields map to declared variables exactly as they map to environment variables, so prefixes, aliases, nested models
+    and the rest of ``model_config`` apply. With ``case_sensitive``, a variable that differs only in case is used if
+    there is no exact match. A field that is not declared, or has no value, falls through to the next source.
 
     Args:
-        settings_cls: the class.
-        where: which project, and how; see `Where`.
+        settings_cls: the settings class.
+        where: the same keyword arguments as for `resolve`.
 
-    Raises (when the class is instantiated):
-        CorruptError: a value does not meet its declaration.
-        ArgumentValueError: the project's files have a mistake.
-        NotFoundError: there is no project.
+    Raises (when the settings class is instantiated):
+        CorruptError: a value does not match its declaration.
+        ArgumentValueError: the manifest is invalid.
+        NotFoundError: no project was found.
         StoreError: a source failed.
 
     .. versionadded:: 1.4

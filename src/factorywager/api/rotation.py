@@ -28,12 +28,12 @@ class RotationInfo(NamedTuple):
     """The state of one rotation.
 
     Attributes:
-        name: the entry.
-        also: further entries that hold the value.
-        driver: the driver of the system that accepts it.
-        state: ``done``, or the step that it has reached.
-        begun: aware, UTC.
-        waits_until: the time from which `Rotation.resume` can continue; ``None`` if there is no need to wait.
+        name: the secret's name.
+        also: other secrets that contain the same value.
+        driver: the driver that updates the target system.
+        state: ``done``, or the step that the rotation has reached.
+        begun: when it started, as a UTC datetime.
+        waits_until: the earliest time at which `Rotation.resume` can continue, or ``None`` if there is no need to wait.
 
     .. versionadded:: 1.4
     """
@@ -47,10 +47,10 @@ class RotationInfo(NamedTuple):
 
 
 class RotationBody(BoundBody):
-    """Replaces values by new ones, in the systems that accept them and in the store, and then ends the old ones.
+    """Rotate secrets: update the target system and the store, then revoke the old value.
 
     Args:
-        secrets, service: as for `SecretsManager`.
+        secrets, service: see `SecretsManager`.
 
     .. versionadded:: 1.4
     """
@@ -67,20 +67,20 @@ class RotationBody(BoundBody):
         options: Mapping[str, Any] | None = None,
         ask: Callable[[str], Secret] | None = None,
     ) -> Flow[RotationInfo]:
-        """Rotate one entry, as far as that is possible without waiting.
+        """Rotate a secret. If the rotation has to wait, this returns early; finish it with `resume`.
 
         Args:
-            driver: the driver of the system that accepts the value; docs/guides/rotate.md lists them.
-            also: names of further entries that hold the value, or a URL with it.
-            overlap: seconds for which the old value stays valid; ``None`` for the driver's default.
-            leaked: others may have the old value, so it ends at once, together with its open sessions.
-            options: the driver's options, which describe the target; the error for a wrong one lists them.
-            ask: asks a person for the new value, for the driver ``by-hand``; in asyncio the loop waits meanwhile.
+            driver: the driver for the target system. The rotation guide lists them.
+            also: names of other secrets that contain the value, on its own or in a URL.
+            overlap: how many seconds the old value stays valid, or ``None`` for the driver's default.
+            leaked: the old value is compromised, so revoke it immediately and end its open sessions.
+            options: driver options that describe the target. The error for an unknown option lists the valid ones.
+            ask: a function that asks the user for the new value, for the ``by-hand`` driver. It blocks the event loop.
 
         Raises:
-            NotFoundError: there is no such entry.
-            ConflictError: its last rotation is not finished, or the target refused the new value; nothing was changed.
-            StoreError: it was interrupted: `resume` continues it, and `undo` reverses it.
+            NotFoundError: the secret does not exist.
+            ConflictError: the previous rotation is unfinished, or the target rejected the new value. Nothing changed.
+            StoreError: the rotation was interrupted. Call `resume` to continue it, or `undo` to reverse it.
         """
         from ..rotation.rotations import Task
 
@@ -94,15 +94,15 @@ class RotationBody(BoundBody):
 
     @verb
     def resume(self, name: str, *, waits: bool = True, force: bool = False) -> Flow[RotationInfo]:
-        """Continue an entry's rotation, or its undo, after an interruption or a wait.
+        """Continue a rotation, or an undo, that was interrupted or had to wait.
 
         Args:
-            waits: whether the old value stays valid for the rotation's whole overlap.
-            force: overwrite an entry that was changed in the meantime.
+            waits: keep the old value valid until the overlap has ended. With ``False``, revoke it now.
+            force: overwrite the secret even if it was changed in the meantime.
 
         Raises:
             NotFoundError: there is no rotation to continue.
-            ConflictError, StoreError: as `rotate`.
+            ConflictError, StoreError: see `rotate`.
         """
 
         def act(rotations: Rotations) -> Flow[RotationInfo]:
@@ -113,15 +113,15 @@ class RotationBody(BoundBody):
 
     @verb
     def undo(self, name: str, *, force: bool = False) -> Flow[None]:
-        """Undo an entry's latest rotation, even a completed one: the target accepts the old value again.
+        """Undo a secret's latest rotation, even a completed one, so that the target accepts the old value again.
 
         Args:
-            force: overwrite an entry that was changed in the meantime.
+            force: overwrite the secret even if it was changed in the meantime.
 
         Raises:
-            NotFoundError: there is none.
-            ConflictError: the old value cannot or must not become valid again.
-            StoreError: it was interrupted: `resume` continues it.
+            NotFoundError: there is no rotation to undo.
+            ConflictError: the old value cannot be made valid again, or must not be (for example, it leaked).
+            StoreError: the undo was interrupted. Call `resume` to continue it.
         """
 
         def act(rotations: Rotations) -> Flow[None]:
@@ -131,7 +131,7 @@ class RotationBody(BoundBody):
 
     @verb
     def status(self, name: str | None = None) -> Flow[list[RotationInfo]]:
-        """The rotations that are under way or can be undone, the earliest first; of one entry, or of the service."""
+        """Return the rotations that are in progress or can be undone, oldest first, for one secret or the service."""
 
         def act(rotations: Rotations) -> Flow[list[RotationInfo]]:
             return [_info(journal) for journal in (yield from self._of(rotations, name))]

@@ -22,7 +22,7 @@ T = TypeVar("T")
 
 
 class Settings:
-    """Mix-in for a dataclass or a pydantic model that is filled from a project.
+    """A mixin that fills a dataclass or pydantic model from a project's variables.
 
     ::
 
@@ -34,32 +34,32 @@ class Settings:
 
         config = Config.load()
 
-    A field is the declaration of its name in capitals, or the one that the dataclass's ``metadata={"variable": …}`` or
-    the model's ``alias`` names.  A field with a default keeps it where the project has no value.
+    Each field reads the variable with the same name in upper case. To use another variable, set
+    ``metadata={"variable": …}`` on a dataclass field, or ``alias`` on a pydantic field. A field keeps its default if
+    the project has no value for it.
 
     .. versionadded:: 1.4
     """
 
     @classmethod
     def load(cls, **where: Unpack[project.Where]) -> Self:
-        """An instance with the project's values.
+        """Create an instance from the project's values.
 
         Args:
-            where: which project, and how; see `Where`.
+            where: the same keyword arguments as for `resolve`.
 
         Raises:
-            NotFoundError: there is no project, or values are missing; the message has each, and where it was tried.
-            CorruptError: a value does not meet its declaration, or its field.
-            ArgumentTypeError: the class is neither a dataclass nor a pydantic model, or a field has a type that no
-                value has.
-            ArgumentValueError: a field is not declared, or the project's files have a mistake.
+            NotFoundError: no project was found, or values are missing. The message lists each one and its sources.
+            CorruptError: a value does not match its declaration or its field's type.
+            ArgumentTypeError: the class is not a dataclass or pydantic model, or a field has an unsupported type.
+            ArgumentValueError: a field is not declared in the manifest, or the manifest is invalid.
             StoreError: a source failed.
         """
         return blocking.run(_loaded(cls, where))
 
     @classmethod
     async def aload(cls, **where: Unpack[project.Where]) -> Self:
-        """Load an instance like `load`, without blocking the running loop."""
+        """Like `load`, but without blocking the event loop."""
         from ..flow import asynchronous
 
         return await asynchronous.run(_loaded(cls, where))

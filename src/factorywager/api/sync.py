@@ -25,14 +25,14 @@ T = TypeVar("T")
 
 
 class SyncChange(NamedTuple):
-    """The change of one entry, planned or done.
+    """A planned or applied change to one secret.
 
     Attributes:
-        name: the entry.
+        name: the secret's name.
         action: ``pull``, ``push``, ``delete-here``, ``delete-there``, ``conflict``, or ``none``.
-        held: the reason why it is not done; ``None`` if it is.
-        renamed: of a deletion, the new entry that has the value now.
-        done: whether it was done.
+        held: why the change is held back, or ``None`` if it is not.
+        renamed: for a deletion, the name of the secret that now has the value.
+        done: whether the change was applied.
 
     .. versionadded:: 1.4
     """
@@ -45,11 +45,11 @@ class SyncChange(NamedTuple):
 
 
 class SyncPlan(NamedTuple):
-    """The changes that bring two stores in step, planned or done.  It holds no value.
+    """The planned or applied changes that bring two stores in sync. It contains no values.
 
     Attributes:
-        changes: one for each entry that is not in step.
-        seal: another plan has the same only if nothing has changed in between.
+        changes: one `SyncChange` for each secret that is out of sync.
+        seal: a fingerprint of the plan. Two plans have the same seal only if nothing changed between them.
 
     .. versionadded:: 1.4
     """
@@ -59,14 +59,14 @@ class SyncPlan(NamedTuple):
 
 
 class SyncBody(BoundBody):
-    """Keeps the entries of one service in step with those of another store.
+    """Keep the secrets of one service in sync with another store, the remote.
 
     Args:
-        secrets, service: as for `SecretsManager`.
-        other: a facade on the other store; its own service is the one there, by default the same.
-        prefix: the prefix of each name there.
-        owner: the manager of the entries there, the same on every machine; by default the service.
-            ``PROJECT/PAIRING`` goes on with what `factorywager sync` has done for that project.
+        secrets, service: the local side; see `SecretsManager`.
+        other: a `Secrets` or `AsyncSecrets` object for the remote. Its service defaults to the local one.
+        prefix: a prefix for every name in the remote.
+        owner: identifies who manages the remote's secrets, and must be the same on every machine. Defaults to the
+            service. Use ``PROJECT/REMOTE`` to continue from what `fw sync` has done for that project.
 
     .. versionadded:: 1.4
     """
@@ -94,13 +94,13 @@ class SyncBody(BoundBody):
 
     @verb
     def plan(self, **allowed: Unpack[Allowed]) -> Flow[SyncPlan]:
-        """The changes that `apply` would make.  Only values that have changed since the last run are read.
+        """Return the changes that `apply` would make. Only values that changed since the last sync are read.
 
         Args:
             allowed: see `apply`.
 
         Raises:
-            StoreError: one of the stores cannot say what it holds.
+            StoreError: one of the stores could not be listed.
         """
         consent = _consent(allowed)
 
@@ -112,16 +112,16 @@ class SyncBody(BoundBody):
 
     @verb
     def apply(self, *, seal: str | None = None, **allowed: Unpack[Allowed]) -> Flow[SyncPlan]:
-        """Bring the stores in step.  Entries in conflict stay as they are on both sides; all others are synced.
+        """Sync the two stores. Secrets with a conflict are left unchanged on both sides.
 
         Args:
-            seal: the seal of a plan; any other changes are refused.
-            allowed: ``prune``, ``deletions``, ``adopt``, ``here``, ``there`` and ``newer``, as the options of
-                `factorywager sync apply`.
+            seal: the seal of a plan. The call fails if the changes differ from that plan.
+            allowed: ``prune``, ``deletions``, ``adopt``, ``here``, ``there`` and ``newer``, which correspond to the
+                options of `fw sync apply`.
 
         Raises:
-            ConflictError: something has changed since the plan with that seal was made.
-            StoreError: it was interrupted; the next call goes on.
+            ConflictError: something changed after the plan with that seal was made.
+            StoreError: the sync was interrupted. The next call continues it.
         """
         consent = _consent(allowed)
 
@@ -136,10 +136,10 @@ class SyncBody(BoundBody):
 
     @verb
     def undo(self) -> Flow[dict[str, bool]]:
-        """Undo the latest `apply`, on both sides, for up to 30 days.
+        """Undo the latest `apply` in both stores. This is possible for 30 days.
 
         Returns:
-            The entries by name, and whether each is as it was: one that was changed since is left.
+            For each secret's name, whether it was restored. A secret that has changed since is left alone.
 
         Raises:
             NotFoundError: there is nothing to undo.

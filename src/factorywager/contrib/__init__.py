@@ -1,4 +1,4 @@
-"""Integrations with frameworks: a module for each, which imports its framework when it is used.
+"""Framework integrations. Each module imports its framework only when it is used.
 
 No other package imports this one.
 """

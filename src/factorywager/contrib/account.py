@@ -1,6 +1,6 @@
-"""`Account`: login, logout and whoami for a command line of yours; `exits`: errors as its exit statuses.
+"""Login, logout and whoami commands for your own CLI (`Account`), and error handling for it (`exits`).
 
-Both are plain functions underneath, so they serve Click, Typer, and whatever else makes commands of functions.
+They are plain functions, so they work with Click, Typer and any other library that turns functions into commands.
 """
 
 from __future__ import annotations
@@ -28,9 +28,9 @@ _NO_KEYRING: Final = "no system keyring found, so the token is stored in an encr
 
 @contextmanager
 def exits() -> Iterator[None]:
-    """End the program at an error of this library as `factorywager` ends: a line, a hint, and the error's exit status.
+    """Handle a FactoryWager error the way `fw` does: print the message and hint, and exit with the error's status.
 
-    ``with exits():`` round a part of a command, or ``@exits()`` round all of it.
+    Use ``with exits():`` around part of a command, or ``@exits()`` on the whole function.
 
     .. versionadded:: 1.4
     """
@@ -44,7 +44,7 @@ def exits() -> Iterator[None]:
 
 
 class Account:
-    """A user's token for a service of yours, in the store.
+    """Keep a user's token for your service in the store.
 
     ::
 
@@ -53,13 +53,13 @@ class Account:
             cli.command()(command)  # a click.Group, or a typer.Typer
 
     Args:
-        service: whose entry it is, such as ``com.example.tool``.
-        identify: asks your service whose token it is.  Its exception ends the login, and nothing is stored.  If your
-            program does not catch it either, it ends with a line in the place of a traceback; FACTORYWAGER_DEBUG=1
-            shows that.
-        variable: an environment variable that stands above the store, for CI.
-        no_keyring: the note that a user reads once if there is no keyring, and the token goes into an encrypted file;
-            an empty one does not appear.
+        service: the service to store the token under, such as ``com.example.tool``.
+        identify: a function that validates a token with your service and returns the user's name. If it raises, the
+            login fails and nothing is stored. An uncaught exception is printed as one line; set FACTORYWAGER_DEBUG=1 to
+            see the traceback.
+        variable: an environment variable that takes precedence over the store, for CI.
+        no_keyring: the notice shown once when there is no keyring and the token goes into an encrypted file instead.
+            Pass an empty string to show none.
 
     .. versionadded:: 1.4
     """
@@ -78,7 +78,7 @@ class Account:
         self._no_keyring = _NO_KEYRING if no_keyring is None else no_keyring
 
     def token(self) -> str:
-        """The token; without one the program ends with status 3 and a hint to log in."""
+        """Return the token. If the user is not logged in, print a hint and exit with status 3."""
         if self._variable and (given := os.environ.get(self._variable)):
             return given
         with self._session("token") as session:
@@ -89,7 +89,7 @@ class Account:
             return session.operations.text(self._ref, secret)
 
     def login(self) -> None:
-        """Ask for a token, hidden, and keep it in the system's credential store."""
+        """Log in with a token and save it in the system's credential store."""
         with self._session("login") as session:
             try:
                 secret = _typed(session)

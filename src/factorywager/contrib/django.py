@@ -1,4 +1,4 @@
-"""Django settings from the store: `secret` for any of them, `database` for one of ``DATABASES``.
+"""Read Django settings from the store: `secret` for any setting, and `database` for an item of ``DATABASES``.
 
 ::
 
@@ -7,7 +7,7 @@
     SECRET_KEY = secret("DJANGO_SECRET_KEY")
     DATABASES = {"default": database("DATABASE_URL", conn_max_age=600)}
 
-Both look when Django reads its settings.  The project is the one of the settings' file, wherever Django is started.
+Values are read when Django loads its settings. The project is found from the settings file, not the working directory.
 """
 
 from __future__ import annotations
@@ -29,16 +29,16 @@ _waits = True  # until a store does not answer in time: the others of its settin
 
 
 def secret(name: str, *, service: str | None = None) -> str:
-    """A value from the store, for any setting.
+    """Return a secret for use in any setting.
 
-    One that cannot be had now, as when an image is built, is looked for again when it is first used.
+    If the value is not available yet, for example while an image is being built, it is looked up again on first use.
 
     Args:
-        name: a variable that the project declares; with ``service``, an entry.
-        service: where the entry is, for settings that no project declares.
+        name: a variable declared in the manifest or, with ``service``, the name of a secret.
+        service: the secret's service, for settings that are not declared in a manifest.
 
-    Raises (at the first use):
-        ImproperlyConfigured: it is not available; the message has the reason.
+    Raises (on first use):
+        ImproperlyConfigured: the value is still not available. The message says why.
 
     .. versionadded:: 1.4
     """
@@ -47,14 +47,14 @@ def secret(name: str, *, service: str | None = None) -> str:
 
 
 def database(name: str = "DATABASE_URL", *, service: str | None = None, **options: Any) -> dict[str, Any]:
-    """One of ``DATABASES``, made of a URL by dj-database-url (the extra ``django``).
+    """Return an item for ``DATABASES``, parsed from a stored URL by dj-database-url (the ``django`` extra).
 
     Args:
-        name, service: as those of `secret`.
-        options: those of ``dj_database_url.parse``: ``conn_max_age``, ``ssl_require``, …
+        name, service: see `secret`.
+        options: passed to ``dj_database_url.parse``, for example ``conn_max_age`` or ``ssl_require``.
 
-    Raises (at the first use):
-        ImproperlyConfigured: as `secret`; also if the URL is none of a database.
+    Raises (on first use):
+        ImproperlyConfigured: the value is not available, or is not a database URL.
 
     .. versionadded:: 1.4
     """

@@ -1,12 +1,12 @@
-"""python-dotenv's functions, for .env files that hold references (``fw://SERVICE/NAME``) in the place of secrets.
+"""Drop-in python-dotenv functions for .env files that contain references (``fw://SERVICE/NAME``) instead of secrets.
 
 ::
 
     from factorywager.contrib.dotenv import load_dotenv  # instead of: from dotenv import load_dotenv
 
-They are python-dotenv's own, with its arguments and its way to find the file; a reference is followed when its file is
-read, and so are the comments and references that `fw import` and `fw migrate --replace` leave.
-`factorywager.load` is for what a project's file declares.
+They take the same arguments and find the file the same way as python-dotenv. References are resolved when the file is
+read, including the commented-out ones that `fw import` and `fw migrate --replace` leave behind. To load the variables
+declared in a manifest, use `factorywager.load`.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""``%load_ext factorywager``: values in a notebook's variables, and never in what the notebook keeps."""
+"""``%load_ext factorywager``: load secrets into notebook variables, and mask them in the notebook's output."""
 
 from __future__ import annotations
 
@@ -16,9 +16,9 @@ if TYPE_CHECKING:
 
 
 def load_ipython_extension(shell: Any) -> None:
-    """Register ``%secrets``, and hide its values in every message of the kernel: outputs, errors, inspections.
+    """Register ``%secrets``, and mask its values in all kernel messages: output, errors and inspections.
 
-    In a terminal IPython keeps no output, so nothing is hidden there.
+    Nothing is masked in terminal IPython, which does not save its output.
 
     .. versionadded:: 1.4
     """

@@ -1,6 +1,6 @@
-"""`Keyring`: a backend of python-keyring, for pip, twine, poetry and every other program that asks ``keyring``.
+"""A python-keyring backend, for pip, twine, poetry and any other tool that uses ``keyring``.
 
-It serves where it is named: ``PYTHON_KEYRING_BACKEND=factorywager.contrib.keyring.Keyring``, or ``default-keyring`` in
+To enable it, set ``PYTHON_KEYRING_BACKEND=factorywager.contrib.keyring.Keyring``, or ``default-keyring`` in
 ``keyringrc.cfg``.
 """
 
@@ -27,10 +27,10 @@ _ONLY_BY_NAME: Final = -0.5
 
 
 class Keyring(KeyringBackend):
-    """Passwords in the store that factorywager uses.
+    """A python-keyring backend that keeps passwords in a FactoryWager store.
 
     Attributes:
-        store: the store's name; by default the one that the settings name.  ``KEYRING_PROPERTY_STORE`` sets it.
+        store: the store's name, which ``KEYRING_PROPERTY_STORE`` sets. By default, the default store.
 
     .. versionadded:: 1.4
     """
@@ -41,11 +41,11 @@ class Keyring(KeyringBackend):
     _opened: tuple[str | None, Passwords] | None = None
 
     def get_password(self, service: str, username: str | None) -> str | None:
-        """The password of exactly this user, or ``None``.  Without a user, as `get_credential`: programs ask so, too.
+        """Return this user's password, or ``None``. Without a user name, choose one as `get_credential` does.
 
         Raises:
-            KeyringLocked: the store is locked, or access was refused.
-            InitError: there is no store.
+            KeyringLocked: the store is locked, or access was denied.
+            InitError: no store is available.
             KeyringError: the store failed.
         """
         if username is None:
@@ -54,10 +54,10 @@ class Keyring(KeyringBackend):
         return self._run(self._passwords().get(service, username), KeyringError)
 
     def get_credential(self, service: str, username: str | None) -> Credential | None:
-        """A user and password of a service: this user's, or those that were written last.
+        """Return this user's credentials for a service or, without a user name, the most recently stored ones.
 
         Raises:
-            KeyringLocked, InitError, KeyringError: as `get_password`.
+            KeyringLocked, InitError, KeyringError: see `get_password`.
         """
         if username is not None:
             password = self.get_password(service, username)
@@ -66,10 +66,10 @@ class Keyring(KeyringBackend):
         return None if found is None else SimpleCredential(*found)
 
     def set_password(self, service: str, username: str | None, password: str) -> None:
-        """Store a password, in the place of any earlier one.
+        """Store a password, replacing the current one.
 
         Raises:
-            PasswordSetError: it was not stored.
+            PasswordSetError: the password could not be stored.
         """
         from ..api.arguments import read_text
         from ..flow.blocking import forget
@@ -84,10 +84,10 @@ class Keyring(KeyringBackend):
         self._run(self._passwords().set(service, username or "", secret), PasswordSetError)
 
     def delete_password(self, service: str, username: str | None) -> None:
-        """Remove a password.
+        """Delete a password.
 
         Raises:
-            PasswordDeleteError: there is none, or it was not removed.
+            PasswordDeleteError: the password does not exist, or could not be deleted.
         """
         if not self._run(self._passwords().delete(service, username or ""), PasswordDeleteError):
             raise PasswordDeleteError("password not found")

@@ -13,14 +13,14 @@ from .redaction.records import with_exception, without_values
 
 
 def guard(values: Mapping[str, str | Secret] | None = None) -> None:
-    """Hide stored values in everything that logging writes in this process, now and later, whatever is configured.
+    """Mask secrets in all log output of this process, however logging is configured before or after this call.
 
-    This includes the records of every handler, also of those that are added later; warnings; errors that end the
-    program, a thread or a child process, or that Python ignores; and `traceback.print_exc`.  Call it again to hide more
-    values, and after a library has set `sys.excepthook`.
+    This covers every handler, warnings, `traceback.print_exc`, uncaught exceptions in the main thread, other threads
+    and child processes, and unraisable exceptions. Call it again to mask more values, or after a library has replaced
+    `sys.excepthook`.
 
     Args:
-        values: the values to hide; see `Redactor`.
+        values: the values to mask; see `Redactor`.
 
     Raises:
         NotFoundError, StoreError: see `Redactor`.
@@ -34,13 +34,13 @@ def guard(values: Mapping[str, str | Secret] | None = None) -> None:
 
 
 class RedactingFilter(logging.Filter):
-    """Hides stored values in log records: in messages and arguments, in tracebacks, and in what ``extra`` adds.
+    """A logging filter that masks secrets in messages, arguments, tracebacks and ``extra`` fields.
 
-    Add it to handlers: a logger's filter does not see what the loggers below it log.  Only this handler gets records
-    without values; the others get them as they are.
+    Add it to a handler, because a filter on a logger does not see the records of child loggers. Other handlers still
+    receive the original records.
 
     Args:
-        values: the values to hide; see `Redactor`.
+        values: the values to mask; see `Redactor`.
 
     Raises:
         NotFoundError, StoreError: see `Redactor`.
@@ -92,12 +92,12 @@ _FILTER, _HANDLE = logging.Filterer.filter.__code__, logging.Handler.handle.__co
 
 
 class RedactingProcessor:
-    """A processor of structlog that hides stored values in an event, or in what a renderer has made of it.
+    """A structlog processor that masks secrets in an event, or in its rendered text.
 
-    Put it before the renderer, which may write variables of a traceback, and break them into lines.
+    Put it before the renderer, which may print a traceback's variables and wrap them across lines.
 
     Args:
-        values: the values to hide; see `Redactor`.
+        values: the values to mask; see `Redactor`.
 
     Raises:
         NotFoundError, StoreError: see `Redactor`.

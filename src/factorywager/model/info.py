@@ -13,11 +13,11 @@ if TYPE_CHECKING:
 
 
 class Info(NamedTuple):
-    """One entry as ``list`` shows it.  Never holds a value.
+    """A secret's metadata, as returned by ``list``. It never contains the value.
 
     Attributes:
-        created, modified: aware, UTC, or ``None`` where the store does not keep them.
-        expires: aware, UTC; ``None`` if there is no such date.
+        created, modified: UTC datetimes, or ``None`` if the store does not record them.
+        expires: a UTC datetime, or ``None`` if the secret has no expiry date.
     """
 
     service: str
@@ -29,13 +29,13 @@ class Info(NamedTuple):
 
 
 class Foreign(NamedTuple):
-    """One entry that another program wrote, in a form of its own.  Never holds a value.
+    """A keyring entry that another library wrote in its own format. It never contains the value.
 
     Attributes:
-        writer: the program whose form it has: ``python-keyring``, ``keytar``, ``go-keyring``, ``keyring-rs``.
-        name: that writer's account or user name.
-        handle: identifies it in the store: an item's path, a credential's target.
-        created, modified: as in `Info`.
+        writer: the library: ``python-keyring``, ``keytar``, ``go-keyring`` or ``keyring-rs``.
+        name: that library's account or user name.
+        handle: the entry's identifier in the keyring, such as an item path or a credential target.
+        created, modified: see `Info`.
     """
 
     writer: str
@@ -53,15 +53,15 @@ class Foreign(NamedTuple):
 
 
 class Version(NamedTuple):
-    """One value that a store keeps of an entry, the current one or an earlier one.  Never holds the value.
+    """The metadata of a secret's current or previous version. It never contains the value.
 
     Attributes:
-        number: counts up from 1, and is never used twice for an entry.
-        written: aware, UTC; ``None`` if neither the store nor its history has that date.
-        current: whether it is the entry's value now.
+        number: starts at 1, and is never reused for the same secret.
+        written: a UTC datetime, or ``None`` if it was not recorded.
+        current: whether this is the current version.
 
     .. versionchanged:: 1.4
-        Public, as what ``Secrets.versions`` returns.
+        Now public, as the result of ``Secrets.versions``.
     """
 
     number: int
@@ -70,7 +70,7 @@ class Version(NamedTuple):
 
 
 class ChangeKind(StrEnum):
-    """The kind of a change to an entry; each is also its text: ``ChangeKind.CREATED == "created"``.
+    """What happened to a secret. Members compare equal to their strings: ``ChangeKind.CREATED == "created"``.
 
     .. versionadded:: 1.4
     """
@@ -81,10 +81,10 @@ class ChangeKind(StrEnum):
 
 
 class Change(NamedTuple):
-    """One change to a store, by this or another process; ``watch`` yields these.
+    """A change to a secret, made by this or another process, as yielded by ``watch``.
 
     .. versionchanged:: 1.4
-        ``kind`` is a `ChangeKind`; it was the text alone.
+        ``kind`` is a `ChangeKind` instead of a plain string.
     """
 
     kind: ChangeKind

@@ -101,15 +101,15 @@ _DONE = {"delete": "deleted", "set": "stored", "create": "stored"}
 
 
 class Caller(NamedTuple):
-    """The program that performs an operation, and its reason, as the program states them.
+    """Who performs an operation and why. The caller reports this itself; it is not verified.
 
     Attributes:
-        program: ``factorywager`` for the command line; ``None`` for a program that uses the library.
-        command: the command line's command: ``vault rekey``.
-        reason: why, if the caller gives a reason.
-        purpose: what the values are for: the program that ``run`` starts, or the host that git asks about.
-        internal: whether it may list the services that FactoryWager uses itself, and write in them.
-        rehearsing: whether this is a dry run, which checks every write and carries out none.
+        program: ``factorywager`` for the command line. ``None`` by default for an application that uses the library.
+        command: the `fw` subcommand, such as ``vault rekey``.
+        reason: the reason that the caller gave, if any.
+        purpose: what the values are for, such as the command that ``fw run`` starts or the host that git asks about.
+        internal: whether the caller may list and write the services that FactoryWager uses internally.
+        rehearsing: whether this is a dry run, in which writes are checked but not performed.
 
     .. versionadded:: 1.4
     """

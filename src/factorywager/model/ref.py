@@ -56,10 +56,10 @@ NOT_UTF8: Final = "Expected service, name, and value to be text that UTF-8 can e
 
 
 class Ref(NamedTuple):
-    """The two strings that name an entry; Bun calls them ``service`` and ``name``.
+    """The ``service`` and ``name`` that identify a secret, as in Bun.
 
-    Both are non-empty, without NUL, and encodable as UTF-8.  A `Ref` made from outside is made by `Ref.of`, so stores
-    need not check again.
+    Both must be non-empty, free of NUL characters, and encodable as UTF-8. Use `Ref.of` to validate outside input;
+    stores do not check again.
     """
 
     service: str
@@ -70,11 +70,11 @@ class Ref(NamedTuple):
 
     @classmethod
     def of(cls, service: str, name: str) -> Ref:
-        """The entry of these names.
+        """Validate a service and a name, and return their `Ref`.
 
         Raises:
-            ArgumentTypeError: one of them is empty (Bun's error for it).
-            ArgumentValueError: one of them holds a NUL, or UTF-8 cannot encode it.
+            ArgumentTypeError: the service or name is empty (Bun raises a type error here too).
+            ArgumentValueError: the service or name contains a NUL, or cannot be encoded as UTF-8.
         """
         if type(service) is not str or type(name) is not str:
             service, name = plain(service), plain(name)
@@ -92,7 +92,7 @@ class Ref(NamedTuple):
 
     @classmethod
     def possible(cls, service: str, name: str) -> bool:
-        """Whether an entry can have these names."""
+        """Return whether the service and name are valid."""
         try:
             cls.of(service, name)
         except ArgumentError:

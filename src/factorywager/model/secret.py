@@ -1,4 +1,4 @@
-"""`Secret`: a value that does not show itself."""
+"""`Secret`: a value that is masked when printed."""
 
 from __future__ import annotations
 
@@ -23,22 +23,22 @@ def _hash_key() -> bytes:
 
 
 class Secret:
-    """A credential's value, in locked memory; only ``reveal`` and ``lease`` show it.
+    """A secret value, held in locked memory. Use ``reveal`` or ``lease`` to read it.
 
-    ``repr``, ``str``, ``format``, logging, tracebacks with locals, ``json`` (``default=str``),
-    ``dataclasses.asdict`` and pydantic's dumps show ``**********``; pickling is refused; ``==`` takes the
-    same time wherever the difference is.
+    It appears as ``**********`` in ``repr``, ``str``, ``format``, logs, tracebacks with locals, ``json`` (with
+    ``default=str``), ``dataclasses.asdict`` and pydantic's dumps. It cannot be pickled, and ``==`` compares in constant
+    time.
 
     Args:
-        value: text, or the bytes of its UTF-8 form.  The bytes are copied.  Its owner can zero a ``bytearray``
-            afterwards; a ``str`` or ``bytes`` stays in Python's heap until that memory is reused.
+        value: a string, or its UTF-8 bytes. The bytes are copied, so you can zero a ``bytearray`` afterwards. A ``str``
+            or ``bytes`` object stays on Python's heap until that memory is reused.
 
     Attributes:
-        expires: its expiry date, if there is one and it is known; an aware time, or ``None``.
+        expires: the expiry date as a timezone-aware datetime, or ``None`` if there is none or it is unknown.
 
     Raises:
-        ArgumentTypeError: the value is neither.
-        ArgumentValueError: the text has a lone surrogate, which UTF-8 cannot encode.
+        ArgumentTypeError: the value is not a string or bytes.
+        ArgumentValueError: the string contains a lone surrogate, which UTF-8 cannot encode.
     """
 
     __slots__ = ("_buffer", "expires")
@@ -62,18 +62,18 @@ class Secret:
 
     @classmethod
     def adopt(cls, buffer: LockedBuffer, expires: datetime | None = None) -> Secret:
-        """Use a buffer with a decrypted value as it is, without copying it."""
+        """Take ownership of a locked buffer that holds a decrypted value, without copying it."""
         secret = cls.__new__(cls)
         secret._buffer = buffer
         secret.expires = expires
         return secret
 
     def reveal(self) -> str:
-        """The value as a `str`, which Python cannot zero.
+        """Return the value as a `str`. Python cannot wipe that copy from memory.
 
         Raises:
-            CorruptError: the bytes are not UTF-8 (another program wrote something that is not text).
-            SecretReleasedError: it was wiped, or this is a forked child.
+            CorruptError: the value is not valid UTF-8, because another application stored binary data.
+            SecretReleasedError: the secret was wiped, or this process is a forked child.
         """
         try:
             return str(self._buffer.view, "utf-8")
@@ -86,7 +86,7 @@ class Secret:
 
     @contextmanager
     def lease(self) -> Iterator[memoryview]:
-        """The bytes, read-only, for the length of a ``with`` block; its end wipes the secret."""
+        """Borrow the bytes as a read-only view for a ``with`` block. The secret is wiped when the block ends."""
         view = self._buffer.view.toreadonly()
         try:
             yield view
@@ -100,16 +100,16 @@ class Secret:
 
     @property
     def bytes(self) -> memoryview:
-        """The bytes, read-only, for stores to encrypt.  ``release()`` the view before the secret is wiped."""
+        """A read-only view of the bytes, for stores to encrypt. Call its ``release()`` before wiping the secret."""
         return self._buffer.view.toreadonly()
 
     @property
     def empty(self) -> bool:
-        """Whether the value has no bytes."""
+        """Whether the value is empty."""
         return len(self._buffer.view) == 0
 
     def wipe(self) -> None:
-        """Zero the value now; any later use raises `SecretReleasedError`."""
+        """Overwrite the value with zeros. Any later use raises `SecretReleasedError`."""
         self._buffer.wipe()
 
     def __eq__(self, other: object) -> bool:

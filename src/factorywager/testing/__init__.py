@@ -1,7 +1,6 @@
-"""A kit for tests: suites for every store and every driver of a rotation, and a double of a keyring's daemon.
+"""Testing tools: store isolation, conformance suites for stores and rotation drivers, and a mock keyring daemon.
 
-Only `isolated` works without pytest.  Nothing in the library imports this package, and every name is imported when it
-is first used.
+`isolated` works without pytest. The library never imports this package, and its names are imported lazily.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""`isolated`: keeps tests from every OS store and from each other; the fixture ``isolated_secrets`` is the same."""
+"""`isolated`: keep tests away from the real keyring and from each other, like the ``isolated_secrets`` fixture."""
 
 from __future__ import annotations
 
@@ -23,13 +23,13 @@ _NO_BUS = "disabled:"
 
 
 class IsolatedSecrets:
-    """One memory store for every way in, and proof that no OS store was touched.
+    """The in-memory store of an isolated test, and a record of any attempts to reach the real keyring.
 
     Attributes:
-        store: the memory store; empty at first, wiped at the end.
-        secrets: a blocking facade on it, to arrange and to assert with.
-        home: the directory of the vault that child processes use, because they cannot share memory; it is temporary.
-        attempts: what tried to reach an OS store, and was refused.
+        store: the memory store. It starts empty and is wiped at the end.
+        secrets: a blocking `Secrets` object on that store, for setup and assertions.
+        home: the directory of the temporary vault used by child processes, which cannot share the memory store.
+        attempts: the blocked attempts to reach the keyring.
 
     .. versionadded:: 1.4
     """
@@ -42,9 +42,9 @@ class IsolatedSecrets:
         forks.reset_in_child(self)
 
     def children(self) -> Secrets:
-        """A facade on the vault of the child processes: what they have stored, and what they will find.
+        """Return a `Secrets` object on the vault that child processes use.
 
-        It is a store of its own: entries of this process are not in it unless the test puts them there.
+        That vault is separate from the memory store: a child only sees the secrets that the test puts there.
         """
         from ..stores.vault.store import VaultStore
 
@@ -64,16 +64,17 @@ class IsolatedSecrets:
 
 @contextmanager
 def isolated(home: str | os.PathLike[str] | None = None) -> Iterator[IsolatedSecrets]:
-    """One memory store for every way into this library, until the block ends; no OS store is touched.
+    """Redirect all use of this library to one in-memory store until the block ends. The keyring is not touched.
 
-    For fixtures of any scope, and for tests without pytest.  Blocks may be nested: the inner one begins with an empty
-    store, and the outer one's serves again afterwards.  The end restores the environment, with what `load` has set.
+    Use it in fixtures of any scope, or without pytest. Blocks can be nested: the inner block starts with an empty
+    store, and the outer store is used again afterwards. On exit, the environment is restored, which also removes
+    variables set by `load`.
 
     Args:
-        home: where the vault of child processes is made; by default a temporary directory.
+        home: the directory of the vault for child processes. Defaults to a temporary directory.
 
-    Raises (at the end):
-        AssertionError: something tried to reach an OS store all the same.
+    Raises (on exit):
+        AssertionError: code in the block tried to reach the keyring.
 
     .. versionadded:: 1.4
     """

@@ -1,4 +1,4 @@
-"""The pytest plug-in: fixtures for other people's tests.  Imports nothing before a fixture is used."""
+"""The pytest plugin. It imports nothing until one of its fixtures is used."""
 
 from __future__ import annotations
 
@@ -14,9 +14,9 @@ if TYPE_CHECKING:
 
 @pytest.fixture
 def fake_secret_service(monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[..., FakeSecretService]]:
-    """Starts a `FakeSecretService` on a bus that is this process's session bus until the test ends.
+    """A function that starts a `FakeSecretService` and makes it the session bus until the test ends.
 
-    Call it with a personality, or without for GNOME Keyring's.
+    Pass it the daemon to imitate, such as `KWALLET`. The default is GNOME Keyring.
     """
     from contextlib import ExitStack
 
@@ -34,10 +34,10 @@ def fake_secret_service(monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[..
 
 @pytest.fixture
 def isolated_secrets(tmp_path_factory: pytest.TempPathFactory) -> Iterator[IsolatedSecrets]:
-    """One memory store for every way into this library, until the test ends; no OS store is touched.
+    """Redirect all use of FactoryWager to one in-memory store until the test ends. The keyring is not touched.
 
-    Child processes cannot share it: they get an empty vault of their own, below pytest's directory.  See
-    `IsolatedSecrets`.  For another scope, use `factorywager.testing.isolated` in a fixture of your own.
+    Child processes get an empty vault in pytest's temporary directory instead; see `IsolatedSecrets`. For another
+    scope, use `factorywager.testing.isolated` in your own fixture.
 
     .. versionadded:: 1.4
     """

@@ -1,4 +1,4 @@
-"""`Redactor`: texts, and objects of any kind, in which ``[masked:NAME]`` stands in the place of stored values."""
+"""`Redactor`: replace secrets with ``[masked:NAME]`` in text and in arbitrary objects."""
 
 from __future__ import annotations
 
@@ -28,18 +28,18 @@ def project_values() -> Mapping[str, str]:
 
 
 class Redactor:
-    """Hides values, their lines and their usual encodings: escaped, percent-encoded, hexadecimal, base64.
+    """Mask secrets, their individual lines, and their common encodings: escaped, percent-encoded, hex and base64.
 
-    A value of fewer than 4 bytes is not hidden, and one of fewer than 8 as a whole word only.  Any number of threads
-    can use it at once.
+    Values shorter than 4 bytes are not masked, and values shorter than 8 bytes only where they form a whole word. A
+    `Redactor` is thread-safe.
 
     Args:
-        values: by the names that stand in their place: what ``secrets.get_many("com.example.tool")`` returns.  Without
-            this, the secrets of the project.
+        values: a mapping of names to values, such as the result of ``secrets.get_many("com.example.tool")``. The name
+            appears in the mask. Defaults to the project's secrets.
 
     Raises:
-        ArgumentTypeError: a value is neither a string nor a `Secret`.
-        NotFoundError: there is no project.
+        ArgumentTypeError: a value is not a string or a `Secret`.
+        NotFoundError: no values were given, and no project was found.
         StoreError: the store failed.
 
     .. versionadded:: 1.4
@@ -51,7 +51,7 @@ class Redactor:
         self.add(project_values() if values is None else values)
 
     def add(self, values: Mapping[str, str | Secret]) -> None:
-        """Hide these too."""
+        """Mask these values too."""
         from ...matching.hidden import hidden
         from ...matching.masker import Masker, Plain
 
@@ -72,7 +72,7 @@ class Redactor:
             self.sources: dict[str, str] = {}  # names of files in tracebacks, as `errors` shows them
 
     def text(self, text: str) -> str:
-        """The text, with a mask in the place of each value."""
+        """Return the text with every secret masked."""
         data = text.encode("utf-8", "surrogatepass")
         clean = self.bytes(data)
         if clean == data:
@@ -83,11 +83,11 @@ class Redactor:
             return clean.decode("utf-8", "replace")
 
     def within(self, value: Any) -> Any:
-        """The same for everything that a formatter could write of an object.
+        """Return the object with secrets masked in everything that a formatter could print. The original is unchanged.
 
-        Dicts, lists, dataclasses and the like are copied, with a mask in the place of each value; so are exceptions,
-        with their causes and the variables of their tracebacks.  Any other object whose text has a value becomes that
-        text, with a mask.  An object without values is returned itself, and none is ever changed.
+        Dicts, lists, dataclasses and similar containers are copied. So are exceptions, including their causes and the
+        local variables in their tracebacks. Any other object whose text contains a secret is replaced by that text,
+        masked. An object that contains no secrets is returned as is.
         """
         from .objects import ObjectWalk, Reading
 
@@ -96,7 +96,7 @@ class Redactor:
         return ObjectWalk(self)(value) if reading.must_copy or self.finds(reading.texts) else value
 
     def finds(self, texts: Sequence[str | bytes]) -> bool:
-        """Whether any of these texts has a value.  They are searched together, which costs little more than one."""
+        """Return whether any of the texts contains a secret. Searching many at once costs little more than one."""
         try:
             data = "\n".join(texts).encode("utf-8", "surrogatepass")  # type: ignore[arg-type]
         except TypeError:
@@ -106,7 +106,7 @@ class Redactor:
         return self.bytes(data) != data
 
     def bytes(self, data: bytes) -> bytes:
-        """The same for bytes."""
+        """Return the bytes with every secret masked."""
         first, free = self._maskers
         try:
             masker = free.pop()

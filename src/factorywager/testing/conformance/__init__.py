@@ -1,4 +1,4 @@
-"""The conformance kit: the requirements for every store, as one class of tests to subclass.
+"""The conformance suite: tests that every store must pass. Subclass it to test your own store.
 
 ::
 
@@ -9,8 +9,8 @@
             yield store
             store.close()
 
-Each test is run through both facades.  What a store may lack (`Lists`, `Watches`, `KeepsExpiry`, `KeepsVersions`) is
-looked for in the store itself; if it is missing, its tests are that the facade refuses by name.
+Each test runs against both the blocking and the asyncio API. Optional features (`Lists`, `Watches`, `KeepsExpiry`,
+`KeepsVersions`) are detected from the store. If one is missing, its tests check that using it fails with a clear error.
 """
 
 from __future__ import annotations
@@ -33,9 +33,9 @@ _FORMER: Final = {
 class StoreConformance(
     EntryConformance, SeveralConformance, LifeConformance, HistoryConformance, RevisingConformance, WatchConformance
 ):
-    """Everything.  A subclass, named ``Test…``, needs a fixture ``store`` and nothing else.
+    """The complete suite. A subclass needs only a name that starts with ``Test`` and a ``store`` fixture.
 
-    The store may be shared between tests and hold other entries: each test has a service of its own.
+    The store may be shared between tests and contain other secrets, because each test uses its own service.
     """
 
     def __init_subclass__(cls, **options: Any) -> None:

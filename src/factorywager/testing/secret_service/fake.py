@@ -1,4 +1,4 @@
-"""`FakeSecretService`: a Secret Service whose faults a test controls, on a private bus."""
+"""`FakeSecretService`: a mock Secret Service with fault injection, on a private bus."""
 
 from __future__ import annotations
 
@@ -23,16 +23,16 @@ _SCHEMA = "com.oven-sh.bun.Secret"
 
 
 class FakeSecretService:
-    """A double of a Secret Service daemon and of the bus it is on, in a thread of this process.
+    """A mock Secret Service daemon and session bus, running in a thread of this process.
 
-    It is started by ``with``; whatever connects to `address` then finds an unlocked keyring without items.
+    Start it with ``with``. Clients that connect to `address` find an empty, unlocked keyring.
 
     Args:
-        personality: whose ways it has: `GNOME_KEYRING`, `KWALLET`, `KEEPASSXC`.
+        personality: the daemon to imitate: `GNOME_KEYRING`, `KWALLET` or `KEEPASSXC`.
 
     Attributes:
-        keyring: what it holds; it survives the daemon's restarts.
-        dialogs: what a user would have seen, a line for each.
+        keyring: the stored items, which survive a restart of the daemon.
+        dialogs: one line for each dialog that a user would have seen.
     """
 
     def __init__(self, personality: Personality = GNOME_KEYRING) -> None:
@@ -63,18 +63,18 @@ class FakeSecretService:
 
     @property
     def address(self) -> str:
-        """For ``DBUS_SESSION_BUS_ADDRESS``."""
+        """The value for ``DBUS_SESSION_BUS_ADDRESS``."""
         return f"unix:path={self._directory}/bus"
 
     # --- what goes wrong ----------------------------------------------------------------------
 
     def arm(self, fault: Fault, member: str | None = None, *, skip: int = 0, times: int | None = None) -> None:
-        """Arm a fault; see `Faults.arm`.  ``member`` only matters for faults that strike a call as a whole."""
+        """Inject a fault; see `Faults.arm`. ``member`` is the D-Bus method, for faults that affect a whole call."""
         with self._lock:
             self._faults.arm(fault, member, skip=skip, times=times)
 
     def reset(self, personality: Personality | None = None) -> None:
-        """Begin anew: no faults, an agreeing user, an empty keyring, a new daemon; connections stay."""
+        """Restart with an empty keyring, no faults, and a user who accepts prompts. Connections stay open."""
         with self._lock:
             self.disarm()
             self.user = User.AGREES
@@ -88,13 +88,13 @@ class FakeSecretService:
             self.bus.calls.clear()
 
     def disarm(self) -> None:
-        """Disarm all faults."""
+        """Remove all injected faults."""
         with self._lock:
             self._faults.disarm()
 
     @property
     def user(self) -> User:
-        """The user's reaction to a dialog."""
+        """How the simulated user responds to a dialog."""
         return self._user
 
     @user.setter
@@ -107,34 +107,34 @@ class FakeSecretService:
     # --- the daemon's life --------------------------------------------------------------------
 
     def kill(self, *, activates: bool = False) -> None:
-        """End the daemon; with ``activates`` the next call to it starts another."""
+        """Stop the daemon. With ``activates``, the next call starts a new one."""
         with self._lock:
             self.bus.activates = activates
             self.bus.kill()
         self._nudge()
 
     def restart(self) -> None:
-        """End the daemon and start another, with the same keyring and without the sessions."""
+        """Restart the daemon. The keyring is kept, and sessions are lost."""
         with self._lock:
             self.bus.kill()
             self.bus.start()
         self._nudge()
 
     def calls(self) -> list[str]:
-        """The methods that were called on the service so far, in order."""
+        """The D-Bus methods called so far, in order."""
         with self._lock:
             return list(self.bus.calls)
 
     # --- what it holds ------------------------------------------------------------------------
 
     def put(self, service: str, name: str, value: bytes) -> Item:
-        """Store an entry in Bun's form, without any client."""
+        """Add an entry in Bun's format directly to the keyring."""
         with self._lock:
             attributes = {"xdg:schema": _SCHEMA, "service": service, "account": name}
             return self.keyring.add(self.keyring.collections[LOGIN], attributes, value, f"{service}/{name}")
 
     def values(self, service: str, name: str) -> list[bytes]:
-        """The values of all items that are this entry."""
+        """Return the values of all items with this service and name."""
         wanted = {"xdg:schema": _SCHEMA, "service": service, "account": name}
         with self._lock:
             return [item.value for _, item in self.keyring.items() if item.matches(wanted)]
