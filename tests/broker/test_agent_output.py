@@ -48,7 +48,7 @@ def test_the_beginning_and_the_end_of_long_output_are_kept() -> None:
     assert len(text) <= 100_000
     assert text.startswith("beginx")
     assert text.endswith(f"{MASK * 9}end")
-    assert "\n[162,514 bytes are left out here]\n" in text
+    assert "\n[162,514 bytes omitted]\n" in text
 
 
 def test_a_part_of_a_value_at_the_end_is_hidden() -> None:

@@ -108,7 +108,7 @@ def test_a_request_with_a_real_key_passes_unchanged() -> None:
         (
             [API],
             {"X-Amz-Content-SHA256": "STREAMING-AWS4-HMAC-SHA256-PAYLOAD"},
-            "cannot sign this request to AWS again",
+            "cannot re-sign this kind of AWS request",
         ),
     ],
 )

@@ -198,9 +198,9 @@ def test_a_server_that_ends_without_an_answer_is_named(running: Running, upstrea
     upstream.scripts["/end"] = answering()
     upstream.scripts["/else"] = answering("SSH-2.0-made-up\r\n\r\n")
     words = f"factorywager: {API}"
-    assert running.ask("GET", "/end", KEY)[:2] == (502, f"{words} ended the connection without an answer")
+    assert running.ask("GET", "/end", KEY)[:2] == (502, f"{words} closed the connection without a response")
     assert running.ask("POST", "/end", KEY, b"body").status == 502
-    assert running.ask("GET", "/else", KEY)[:2] == (502, f"{words} sent what is not HTTP")
+    assert running.ask("GET", "/else", KEY)[:2] == (502, f"{words} sent an invalid HTTP response")
 
 
 def test_an_answer_that_is_cut_off_ends_the_clients_connection(running: Running, upstream: Upstream) -> None:
@@ -239,7 +239,7 @@ def test_a_url_sent_to_the_proxy_is_reached_with_tls_and_no_value(running: Runni
             )
             assert read_until(client, b"}").startswith(b"HTTP/1.1 200 ")
         client.sendall(f"GET http://{API}/a HTTP/1.1\r\nHost: {API}\r\n{login}\r\n".encode())
-        assert b"403 factorywager: http:// is not sent through the broker" in read_until(client, b"https://\n")
+        assert b"403 factorywager: the broker does not forward http:// requests" in read_until(client, b"https://\n")
     assert [(each.target, each.headers) for each in upstream.seen] == [
         ("/a?b", {"host": host, "x-api-key": MARK}) for host in (API, OTHER)
     ]
@@ -259,7 +259,7 @@ def test_the_callers_own_proxy_leads_to_all_servers_but_those_of_no_proxy(
         assert company.accounts == ["ada:made-up"] * 2
         company.status = 503
         refused = running.ask("GET", "/", KEY).reason
-        assert refused == f"factorywager: the proxy proxy.example.test:3128 does not lead to {API}: 503 X"
+        assert refused == f"factorywager: the proxy proxy.example.test:3128 did not connect to {API}: 503 X"
         places[API, 443] = upstream.port
         assert started(credential(API), **options, no_proxy=".example.test").ask("GET", "/", KEY).status == 200
     finally:
@@ -269,9 +269,12 @@ def test_the_callers_own_proxy_leads_to_all_servers_but_those_of_no_proxy(
 @pytest.mark.parametrize(
     ("header", "reason"),
     [
-        (f"Bad Header: {MARK}", "400 factorywager: this is not HTTP/1.1"),
-        ("Transfer-Encoding: gzip, chunked", "501 factorywager: only the transfer coding `chunked` is known"),
-        ("X-Long: " + "a" * 1_000_000, "431 factorywager: the head of this request is too long"),
+        (f"Bad Header: {MARK}", "400 factorywager: invalid HTTP/1.1 request"),
+        (
+            "Transfer-Encoding: gzip, chunked",
+            "501 factorywager: unsupported transfer encoding: only `chunked` is supported",
+        ),
+        ("X-Long: " + "a" * 1_000_000, "431 factorywager: the request headers are too large"),
     ],
     ids=["no header", "coding", "length"],
 )

@@ -71,7 +71,7 @@ def test_a_client_logs_in_with_a_placeholder(
     running = begun(value)
     done = psql(url(running, value), "select current_user, ssl from pg_stat_ssl where pid = pg_backend_pid()")
     if (method, mode) == ("password", "?sslmode=disable"):
-        assert "wants a login that is neither SCRAM nor MD5" in done.stderr
+        assert "requested an unsupported authentication method" in done.stderr
         return
     assert done.stdout == f"app|{'f' if 'disable' in mode else 't'}\n", done.stderr
     running.stop()
@@ -101,8 +101,8 @@ def test_a_refusal_says_what_allows_the_connection(begun: Callable[..., Running]
     running = begun(value, f"127.0.0.1:{postgres.port}/path")
     refused = psql(url(running, value), "select 1").stderr
     assert f"no rule allows DATABASE_URL in this request: 127.0.0.1:{postgres.port}" in refused
-    assert f"HINT:  to allow it, run: factorywager rule add DATABASE_URL 127.0.0.1:{postgres.port}" in refused
-    assert "not the placeholder of a variable" in psql(url(running, value).replace(MARK, "other"), "select 1").stderr
+    assert f"HINT:  to allow it, run: fw rule add DATABASE_URL 127.0.0.1:{postgres.port}" in refused
+    assert "not a placeholder from this broker" in psql(url(running, value).replace(MARK, "other"), "select 1").stderr
     running.known.after = [credential(f"127.0.0.1:{postgres.port}", name="DATABASE_URL", value=value)]
     assert psql(url(running, value), "select 1").stdout == "1\n"
 
@@ -201,7 +201,7 @@ def test_a_client_of_redis_is_told_why_it_is_refused(
     running = begun(wrong, port=database_of(wrong.encode()).port)
     assert "WRONGPASS" in redis_cli(url(running, wrong), "PING")
     assert running.known.readings == 1
-    assert "not the URL of one server of Redis" in redis_cli(url(begun(postgres.url(ADMIN)), redis[0]), "PING")
+    assert "not a Redis URL with a single server" in redis_cli(url(begun(postgres.url(ADMIN)), redis[0]), "PING")
 
 
 def test_a_program_gets_no_option_for_tls(running: Running) -> None:

@@ -158,7 +158,7 @@ def test_a_refusal_names_the_rule_that_is_missing(begun: Callable[..., Running],
             assert failed.value.code() is grpc.StatusCode.PERMISSION_DENIED
             assert failed.value.details() == (
                 f"factorywager: no rule allows API_TOKEN in this request: POST {API}{CALL}\n"
-                f"to allow it, run: factorywager rule add API_TOKEN 'POST {API}{CALL}'"
+                f"to allow it, run: fw rule add API_TOKEN 'POST {API}{CALL}'"
             )
         assert not orders.seen
         assert call(made, b"x" * (1 << 20))[0].endswith(b"x")  # without the value, it may
@@ -196,8 +196,8 @@ def test_a_login_that_the_server_refuses_is_read_again(begun: Callable[..., Runn
 
 def test_a_server_that_cannot_be_reached_has_its_reason(started: Callable[..., Running]) -> None:
     for places, reason in (
-        ({}, f"{API}:443 is not among the places that can be reached"),
-        (None, f"{API} does not speak HTTP/2, which this request needs"),
+        ({}, f"{API}:443 is not in the list of reachable servers"),
+        (None, f"{API} does not support HTTP/2, which this request requires"),
     ):
         running = started(credential(API), **({} if places is None else {"places": places}))
         with channel(running) as made, pytest.raises(grpc.RpcError) as failed:

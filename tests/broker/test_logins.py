@@ -34,7 +34,10 @@ def test_a_login_counts_at_its_server_alone(running: Running, upstream: Upstream
     assert answer.repeated["headers"]["authorization"] == basic("ada", mark)  # as the client has sent it
     assert upstream.seen[0].headers["authorization"] == basic("ada", VALUE)
     refused = running.ask("GET", "/user", {"X-Api-Key": mark})
-    assert refused.body.decode() == f"factorywager: the login for {OTHER} is for no other server: GET {API}/user\n"
+    assert (
+        refused.body.decode()
+        == f"factorywager: the credentials for {OTHER} cannot be sent to another server: GET {API}/user\n"
+    )
     assert running.known.notes == []
 
 
@@ -65,7 +68,8 @@ def test_only_the_run_s_own_broker_gets_a_value(started: Callable[..., Running],
 @pytest.mark.parametrize("server", ["", "a b", "other.example.test/path"])
 def test_what_is_no_login_is_refused(server: str, running: Running) -> None:
     answer = hand_over(running, server=server)
-    assert (answer.status, answer.body[:41]) == (400, b"factorywager: this is not a login: " + answer.body[35:41])
+    assert answer.status == 400
+    assert answer.body.startswith(b"factorywager: invalid credentials from the credential helper: ")
 
 
 def test_a_tool_that_waits_for_its_login_connects_anew(started: Callable[..., Running], upstream: Upstream) -> None:

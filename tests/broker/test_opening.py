@@ -45,7 +45,7 @@ def test_what_serves_the_command_is_not_loaded_before_it_starts(own_environment:
 
 def test_a_missing_package_is_told_before_the_command_starts(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(opening, "find_spec", lambda name: None)
-    with pytest.raises(UnavailableError, match="needs an implementation of HTTP") as raised:
+    with pytest.raises(UnavailableError, match="requires the `broker` extra") as raised:
         opening.Opening(None, None)
     assert "broker" in raised.value.hint
 
@@ -64,5 +64,5 @@ def test_a_faulty_certificate_of_the_caller_is_named_in_each_answer(upstream: Up
     routes = Routes({(API, 443): upstream.port}, faulty, None, "")
     routes.prepare()
     for _ in range(2):
-        with pytest.raises(Refusal, match="a certificate among your authorities"):
+        with pytest.raises(Refusal, match="your CA bundle contains an invalid certificate"):
             asyncio.run(routes.connect(API, 443, protocol="http/1.1"))

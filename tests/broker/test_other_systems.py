@@ -18,7 +18,11 @@ def test_contain_fails_on_macos_and_is_not_recommended_there(command: CommandLin
     assert "--contain is only available on Linux" in done.err
     assert "use --broker without --contain" in done.err
     done = command.on_a_mac("run", "--broker", "--", "echo", "started")
-    assert (done.status, done.out, done.err) == (0, b"started\n", "echo can still ask the store\n")
+    assert (done.status, done.out, done.err) == (
+        0,
+        b"started\n",
+        "echo is not sandboxed and can still read the store directly\n",
+    )
 
 
 @pytest.mark.parametrize(

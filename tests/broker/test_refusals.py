@@ -17,9 +17,9 @@ from .running import API, MARK, Running, credential
 from .upstream import Upstream
 
 KEY = {"X-Api-Key": MARK}
-AWS = "the broker cannot sign this request to AWS again; use a lease"
+AWS = "the broker cannot re-sign this kind of AWS request; use a lease with --give instead"
 SIGNED = f"AWS4-HMAC-SHA256 Credential={MARK}/20261222/eu-central-1/s3/aws4_request, SignedHeaders=host, Signature=0"
-TWO_WAYS = "this path can be read in two ways"
+TWO_WAYS = "the URL path is ambiguous, so it cannot be checked against the rules"
 
 
 @pytest.mark.parametrize(
@@ -46,13 +46,13 @@ TWO_WAYS = "this path can be read in two ways"
             "'GET api.example.test'", id="a path that no rule can name",
         ),
         pytest.param([API], "GET /user", {"Cookie": f"a={MARK}"},
-                     "API_TOKEN in the header cookie, where no credential belongs", None, id="cookie"),
+                     "API_TOKEN cannot be sent in the cookie header", None, id="cookie"),
         pytest.param([API], "GET /user", {"User-Agent": MARK},
-                     "API_TOKEN in the header user-agent, where no credential belongs", None, id="user agent"),
+                     "API_TOKEN cannot be sent in the user-agent header", None, id="user agent"),
         pytest.param([API], f"GET /bot{MARK}/send", {},
-                     "API_TOKEN in the path, where no credential belongs", None, id="path"),
+                     "API_TOKEN cannot be sent in the URL path", None, id="path"),
         pytest.param([API], f"GET /user?{MARK}=1", {},
-                     "API_TOKEN in the name of a parameter, where no credential belongs", None, id="parameter's name"),
+                     "API_TOKEN cannot be sent in a query parameter name", None, id="parameter's name"),
         pytest.param(["GET api.example.test/user/*"], "GET /user/../admin", KEY, TWO_WAYS, None, id="dots"),
         pytest.param(["GET api.example.test/user/*"], "GET /user/a%252fb", KEY, TWO_WAYS, None, id="encoded twice"),
         pytest.param(
@@ -78,7 +78,7 @@ def test_a_refusal_says_why_and_what_allows_the_request(
     answer = started(credential(*rules)).ask(method, path, headers)
     lines = [f"factorywager: {words}"]
     if missing is not None:
-        lines.append(f"to allow it, run: factorywager rule add API_TOKEN {missing}")
+        lines.append(f"to allow it, run: fw rule add API_TOKEN {missing}")
     assert (answer.status, answer.reason) == (403, "; ".join(lines))
     assert answer.headers["X-FactoryWager"] == "refused"
     assert answer.headers["Content-Type"] == "text/plain; charset=utf-8"
@@ -88,7 +88,7 @@ def test_a_refusal_says_why_and_what_allows_the_request(
 
 def test_a_client_that_takes_json_gets_the_sentence_where_it_looks(started: Callable[..., Running]) -> None:
     answer = started(credential(API, value=None)).ask("GET", "/", {**KEY, "Accept": "application/vnd.github+json"})
-    text = "factorywager: API_TOKEN is not stored yet; run: factorywager set API_TOKEN"
+    text = "factorywager: API_TOKEN is not stored yet; run: fw set API_TOKEN"
     assert json.loads(answer.body) == {"message": text, "error": {"message": text}}
     assert answer.headers["Content-Type"] == "application/json"
 
@@ -110,7 +110,10 @@ def test_a_path_that_can_be_read_in_two_ways_needs_a_rule_without_a_path(running
 @pytest.mark.parametrize("host", [OTHER, f"{API}:444", f"{API}."])
 def test_a_request_for_another_host_is_misdirected(host: str, running: Running) -> None:
     answer = running.ask("GET", "/user", {**KEY, "Host": host})
-    assert (answer.status, answer.reason) == (421, f"factorywager: this connection is to {API}")
+    assert (answer.status, answer.reason) == (
+        421,
+        f"factorywager: the request's host does not match this connection, which is to {API}",
+    )
 
 
 def test_a_server_that_cannot_be_reached_is_named_with_the_reason(started: Callable[..., Running]) -> None:
@@ -118,19 +121,19 @@ def test_a_server_that_cannot_be_reached_is_named_with_the_reason(started: Calla
         port = taken.getsockname()[1]
     running = started(credential(API), places={(API, 443): port, (OTHER, 443): port})
     answer = running.ask("GET", "/user", KEY)
-    assert (answer.status, answer.reason) == (502, f"factorywager: {API} cannot be reached: connection refused")
-    with pytest.raises(OSError, match=f"502 factorywager: {OTHER} cannot be reached: connection refused"):
+    assert (answer.status, answer.reason) == (502, f"factorywager: cannot connect to {API}: connection refused")
+    with pytest.raises(OSError, match=f"502 factorywager: cannot connect to {OTHER}: connection refused"):
         running.ask("GET", "/user", host=OTHER)
-    with pytest.raises(OSError, match=r"absent\.example.test:443 is not among the places"):
+    with pytest.raises(OSError, match=r"absent\.example.test:443 is not in the list of reachable servers"):
         running.ask("GET", "/user", host="absent.example.test")
 
 
 @pytest.mark.parametrize(
     ("last", "words"),
     [
-        pytest.param(b"", f"{API} ended the connection", id="killed"),
-        pytest.param(CLOSE_NOTIFY, f"{API} ended the connection", id="close_notify"),
-        pytest.param(HANDSHAKE_FAILURE, f"TLS with {API} failed: ", id="handshake_failure"),
+        pytest.param(b"", f"{API} closed the connection", id="killed"),
+        pytest.param(CLOSE_NOTIFY, f"{API} closed the connection", id="close_notify"),
+        pytest.param(HANDSHAKE_FAILURE, f"TLS connection to {API} failed: ", id="handshake_failure"),
     ],
 )
 def test_an_ended_handshake_is_told_from_a_refused_one(
@@ -158,7 +161,7 @@ def test_a_server_that_wants_a_client_certificate_is_named(started: Callable[...
     upstream = Upstream({API: context})
     try:
         running = started(credential(API), places={(API, 443): upstream.port}, trusted=authority.pem)
-        assert running.ask("GET", "/").reason.endswith(f"{API} ended the connection: certificate required")
+        assert running.ask("GET", "/").reason.endswith(f"{API} closed the connection: certificate required")
     finally:
         upstream.stop()
 

@@ -85,7 +85,7 @@ def test_a_field_that_no_rule_names_is_refused(started: Callable[..., Running], 
     running = started(credential("api.example.test"))
     for kind, body in ((_FORM, f"client_secret={MARK}"), (_JSON, f'{{"client_secret": "{MARK}"}}')):
         answer = running.ask("POST", "/token", {"Content-Type": kind}, body)
-        assert "factorywager rule add API_TOKEN 'POST api.example.test/token?client_secret'" in answer.reason
+        assert "fw rule add API_TOKEN 'POST api.example.test/token?client_secret'" in answer.reason
     assert not upstream.seen
 
 
@@ -186,5 +186,5 @@ def test_no_log_and_no_error_has_a_value(
     for path, mark in (("/user", MARK), ("/broken", MARK), ("/user", "made-up-mark-of-lines")):
         answer = running.ask("GET", path, {"X-Api-Key": mark})
         assert VALUE not in f"{answer.reason} {answer.headers} {answer.body!r}"
-    assert "LINES has a line break" in answer.reason
+    assert "LINES cannot be sent in a header: it contains a newline" in answer.reason
     assert VALUE not in caplog.text + repr(running.known.credentials) + "".join(running.faults)

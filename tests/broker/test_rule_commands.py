@@ -65,7 +65,9 @@ def test_a_person_reads_the_rule_and_the_project_stays_allowed(project: CommandL
     for options in ((), ("--profile", "prod")):
         assert project("allow", *options).status == 0
     terminal = start("rule", "add", "GITHUB_TOKEN")
-    terminal.expect('factorywager.toml:\n  [secrets.GITHUB_TOKEN]\n+ requests = ["api.github.com"]\nadd this? [y/N]')
+    terminal.expect(
+        'factorywager.toml:\n  [secrets.GITHUB_TOKEN]\n+ requests = ["api.github.com"]\nAdd this rule? [y/N]'
+    )
     assert _file(project) == _FILE
     terminal.type("y\n")
     terminal.expect("GITHUB_TOKEN can be used in requests to api.github.com\n")
@@ -80,14 +82,14 @@ def test_a_project_that_was_not_allowed_does_not_become_so(project: CommandLine,
     terminal.expect('+ requests = ["POST api.stripe.com/v1/customers"]')  # whatever else is quiet
     terminal.type("y\n")
     assert terminal.end() == 0
-    assert "the rules count once you have allowed the project" in project("rule", "list").err
+    assert "these rules are not in effect yet" in project("rule", "list").err
     assert not _is_allowed(project)
 
 
 @pytest.mark.parametrize("answer", ["n\n", "\n", "\x04"])
 def test_no_other_answer_changes_anything(project: CommandLine, start: Start, answer: str) -> None:
     terminal = start("rule", "add", "STRIPE_KEY")
-    terminal.expect("add this?")
+    terminal.expect("Add this rule?")
     terminal.type(answer)
     terminal.expect("nothing was changed")
     assert terminal.end() != 0
@@ -96,21 +98,21 @@ def test_no_other_answer_changes_anything(project: CommandLine, start: Start, an
 
 def test_a_person_is_asked_for_the_api_of_an_unknown_issuer(project: CommandLine, start: Start) -> None:
     terminal = start("rule", "add", "OTHER")
-    terminal.expect("requests that may carry OTHER, such as api.example.com:")
+    terminal.expect("Host that may receive OTHER (for example, api.example.com):")
     terminal.type("GET maps.example.test/geocode?key\n")
     terminal.expect('+ requests = ["GET maps.example.test/geocode?key"]')
     terminal.type("y\n")
-    terminal.expect("OTHER can be used in these requests: GET maps.example.test/geocode?key once you have allowed")
+    terminal.expect("OTHER can be used in these requests: GET maps.example.test/geocode?key after you review")
     assert terminal.end() == 0
 
 
 def test_a_change_by_somebody_else_meanwhile_is_not_allowed_along(project: CommandLine, start: Start) -> None:
     assert project("allow").status == 0
     terminal = start("rule", "add", "STRIPE_KEY")
-    terminal.expect("add this?")
+    terminal.expect("Add this rule?")
     (project.directory / "factorywager.local.toml").write_text('[commands.web]\nrun = ["true"]\n')
     terminal.type("y\n")
-    terminal.expect("once you have allowed this project")
+    terminal.expect("after you review factorywager.toml and run `fw allow`")
     assert terminal.end() == 0
     assert not _is_allowed(project)
 
@@ -118,12 +120,12 @@ def test_a_change_by_somebody_else_meanwhile_is_not_allowed_along(project: Comma
 @pytest.mark.parametrize(
     ("line", "status", "said"),
     [
-        (("STRIPE_KEY",), 8, "run this in a terminal: factorywager rule add STRIPE_KEY api.stripe.com"),
-        (("OTHER",), 2, "name it: factorywager rule add OTHER api.example.com"),
+        (("STRIPE_KEY",), 8, "run this in a terminal: fw rule add STRIPE_KEY api.stripe.com"),
+        (("OTHER",), 2, "for example: fw rule add OTHER api.example.com"),
         (("STRIPE_KYE",), 2, "did you mean STRIPE_KEY?"),
         (("HIDDEN", "a.test"), 2, "deliver = 'never'"),
-        (("OTHER", "https://a.test"), 2, "this is a URL: write it without https://"),
-        (("OTHER", "a.test/bot123456789:AA" + "x7Qb2aZ93kQ" * 3), 2, "there is a secret in it"),
+        (("OTHER", "https://a.test"), 2, "the rule must not be a URL: remove https://"),
+        (("OTHER", "a.test/bot123456789:AA" + "x7Qb2aZ93kQ" * 3), 2, "contains what looks like a secret"),
     ],
 )
 def test_what_cannot_be_added_is_refused(project: CommandLine, line: tuple[str, ...], status: int, said: str) -> None:
@@ -146,7 +148,7 @@ def test_a_rule_is_added_where_the_others_are(project: CommandLine) -> None:
         "dry_run": True,
     }
     assert '- requests = ["a.test"]\n+ requests = ["a.test", "b.test"]\n' in done.err
-    assert "factorywager.local.toml:2:1 has this rule already" in project("rule", "add", "OTHER", "a.test").err
+    assert "already exists in factorywager.local.toml:2:1" in project("rule", "add", "OTHER", "a.test").err
 
 
 def _uses(project: CommandLine) -> Uses:
@@ -154,7 +156,7 @@ def _uses(project: CommandLine) -> Uses:
 
 
 def test_the_list_has_each_rule_with_its_uses_and_what_none_allows(project: CommandLine) -> None:
-    assert "no request may carry a value" in project("rule", "list").err
+    assert "this project has no rules" in project("rule", "list").err
     rules = '[secrets.GITHUB_TOKEN]\nrequests = ["api.github.com"]'
     (project.directory / "factorywager.toml").write_text(
         _FILE.replace("[secrets.GITHUB_TOKEN]", rules).replace(
@@ -171,10 +173,10 @@ def test_the_list_has_each_rule_with_its_uses_and_what_none_allows(project: Comm
     done = project("rule", "list")
     rows = [line.split("  ") for line in done.out.decode().splitlines()]
     assert [[cell.strip() for cell in row if cell][:3] for row in rows] == [
-        ["NAME", "REQUEST", "SO FAR"],
+        ["NAME", "REQUEST", "USAGE"],
         ["GITHUB_TOKEN", "api.github.com", "used 14 times"],
         ["STRIPE_KEY", "POST a.test/v1/*", "not used yet"],
-        ["STRIPE_KEY", "GET a.test/v1/balance", "refused twice; no rule"],
+        ["STRIPE_KEY", "GET a.test/v1/balance", "blocked twice (no rule)"],
     ]
     assert done.err == ""
     first = json.loads(project("rule", "list", "--json").out)["rules"][0]
@@ -189,11 +191,11 @@ def test_no_program_gets_a_value_that_is_for_requests_alone(project: CommandLine
     assert project("run", "sh", "-c", "echo ${A-none}", env={"A": "outer"}).out == b"none\n"
     assert b"made-up" not in project("export", "--format", "json").out
     (project.directory / "t").write_text("{{ A }}")
-    assert "A is not for files (deliver = 'broker')" in project("inject", "t").err
+    assert "A is not allowed in files (deliver = 'broker')" in project("inject", "t").err
     (project.directory / "use.py").write_text("from factorywager.blocking import resolve\nresolve('A')\n")
     done = project.module("use", env={"PYTHONPATH": f"{project.directory}:{os.environ.get('PYTHONPATH', '')}"})
-    assert "start the program with `fw run --broker`" in done.err
-    assert "Delivery: broker (reaches: broker)" in project("explain", "A").out.decode()
+    assert "start your app with `fw run --broker`" in done.err
+    assert 'Available to: the broker (deliver = "broker")' in project("explain", "A").out.decode()
 
 
 def _state(tmp_path: Path) -> dict[str, str]:

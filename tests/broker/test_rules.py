@@ -153,18 +153,18 @@ def test_no_rule_takes_for_ever_to_match(rule: str, path: str) -> None:
 @pytest.mark.parametrize(
     ("text", "why"),
     [
-        ("", "is not a request"),
-        ("https://api.example.test", "without https://"),
-        ("api.example.test/a b", "is not a request"),
-        ("api.example.test/ö", "is not a request"),
+        ("", "must be a request pattern"),
+        ("https://api.example.test", "remove https://"),
+        ("api.example.test/a b", "must be a request pattern"),
+        ("api.example.test/ö", "must be a request pattern"),
         ("GET", None),  # a host may have one word
-        ("GET /a", "is not a request"),
-        ("api..test", "is not a request"),
-        ("a.*.test", "is not a request"),
+        ("GET /a", "must be a request pattern"),
+        ("api..test", "must be a request pattern"),
+        ("a.*.test", "must be a request pattern"),
         ("h:0", "port"),
         ("h:65536", "port"),
-        ("h/a**", r"has \*\*"),
-        ("h?key=made-up", "is not a request"),
+        ("h/a**", r"must use \*\*"),
+        ("h?key=made-up", "must be a request pattern"),
         ("h/" + "a" * 500, "longer"),
     ],
 )
@@ -179,7 +179,7 @@ def test_another_text_is_no_rule_and_is_not_repeated(text: str, why: str | None)
 
 def test_a_host_alone_is_a_host() -> None:
     assert parse_host("docs.example.test:8443").reaches("docs.example.test", 8443)
-    with pytest.raises(InvalidError, match="more than a host"):
+    with pytest.raises(InvalidError, match="must be a host without a method or path"):
         parse_host("docs.example.test/a")
 
 

@@ -40,7 +40,7 @@ def project(command: CommandLine) -> Path:
 def test_secrets_are_printed_only_where_they_are_asked_for(command: CommandLine, project: Path) -> None:
     done = command("export")
     assert (done.out, done.status) == (b"export HOST='localhost'\n", 0)
-    assert "1 of the declared variables is secret and left out; --secrets prints them" in done.err
+    assert "skipped 1 secret; add --secrets to include it" in done.err
     done = command("export", "--secrets")
     assert done.out == b"export TOKEN='made up token'\nexport HOST='localhost'\n"
     assert done.err == ""
@@ -63,7 +63,7 @@ def test_a_terminal_is_no_place_for_secrets(command: CommandLine, project: Path)
             env=command.env, cwd=project, timeout=60,
         )  # fmt: skip
         assert done.returncode == 2
-        assert b"on the terminal" in done.stderr
+        assert b"to the terminal" in done.stderr
     os.close(theirs)
     os.close(ours)
 
@@ -136,12 +136,16 @@ def test_a_template_is_filled(command: CommandLine, project: Path) -> None:
 @pytest.mark.parametrize(
     ("template", "status", "message"),
     [
-        ("\n {{ TOKN }}", 3, "t:2:2: TOKN is not in the project's file"),
-        ("{{ X }} {{ TOKN }}", 3, "t:1:1: X is not in the project's file\n  t:1:9: TOKN is not in the project's file"),
-        ("{{ BOOTSTRAP }}", 3, "t:1:1: BOOTSTRAP is not for files (deliver = 'never')"),
-        ("{{ fw://com.example.p/nowhere }}", 3, "t:1:1: there is no entry com.example.p/nowhere"),
-        ("{{ fw://com.factorywager.vault/key }}", 4, "belongs to factorywager itself"),
-        ("{{ op://x/y }}", 14, "t:1:1: this is neither"),
+        ("\n {{ TOKN }}", 3, "t:2:2: TOKN is not declared in factorywager.toml"),
+        (
+            "{{ X }} {{ TOKN }}",
+            3,
+            "t:1:1: X is not declared in factorywager.toml\n  t:1:9: TOKN is not declared in factorywager.toml",
+        ),
+        ("{{ BOOTSTRAP }}", 3, "t:1:1: BOOTSTRAP is not allowed in files (deliver = 'never')"),
+        ("{{ fw://com.example.p/nowhere }}", 3, "t:1:1: secret not found: com.example.p/nowhere"),
+        ("{{ fw://com.factorywager.vault/key }}", 4, "is reserved for FactoryWager's own data"),
+        ("{{ op://x/y }}", 14, "t:1:1: invalid expression"),
     ],
 )
 def test_a_place_that_cannot_be_filled(
@@ -165,7 +169,7 @@ def test_a_file_that_git_tracks_is_never_filled(command: CommandLine, project: P
     for name in ("tracked", "link", ":odd"):
         done = command("inject", "t", "--output", name)
         assert done.status == 12, name
-        assert f"git tracks {name}" in done.err
+        assert f"{name} is tracked by git" in done.err
     assert (project / "tracked").read_text() == (project / ":odd").read_text() == "before"
     assert command("inject", "t", "--output", "untracked").status == 0
     assert command("inject", "t", "--output", "tracked", "--force").status == 0
@@ -184,6 +188,6 @@ def test_a_template_is_not_replaced_by_what_is_made_of_it(command: CommandLine, 
     (project / "link").symlink_to("t")
     for template, output in (("t", "t"), ("t", "link"), ("link", "./t")):
         done = command("inject", template, "--output", output, "--force")
-        assert (done.status, "would replace the template" in done.err) == (2, True)
+        assert (done.status, "would overwrite the template" in done.err) == (2, True)
     done = command.shell("factorywager inject - -o t < t")
     assert (done.status, (project / "t").read_text()) == (2, "{{ HOST }}")

@@ -57,7 +57,7 @@ def served(project: CommandLine, request: pytest.FixtureRequest) -> Iterator[sub
     )  # fmt: skip
     try:
         assert process.stderr is not None
-        assert "until this command ends" in process.stderr.readline()
+        assert "press Ctrl-C to stop" in process.stderr.readline()
         yield process
     finally:
         process.kill()
@@ -110,9 +110,9 @@ def test_what_reads_files_of_variables_reads_it(project: CommandLine, served: su
 
 def test_a_reader_is_told_when_there_are_no_values(project: CommandLine, served: subprocess.Popen[str]) -> None:
     assert project("delete", "--service", "com.example.p", "a", "--yes").status == 0
-    assert (project.directory / ".env").read_text().startswith("# factorywager could not")
+    assert (project.directory / ".env").read_text().startswith("# FactoryWager could not")
     assert served.stderr is not None
-    assert "a reader got no values" in served.stderr.readline()
+    assert "cannot provide values to a process that opened" in served.stderr.readline()
 
 
 needs_memory_files = pytest.mark.skipif(not hasattr(os, "memfd_create"), reason="only Linux has files in memory")
@@ -199,9 +199,9 @@ def test_what_is_there_or_tracked_is_never_replaced(project: CommandLine) -> Non
     path.unlink()
     refused = project("env-file", ".env")
     assert refused.status == 12
-    assert "git tracks .env" in refused.err
+    assert ".env is tracked by git" in refused.err
     os.mkfifo(project.directory / "pipe")
-    assert "another `fw env-file` may serve it" in project("env-file", "pipe").err
+    assert "another `fw env-file` is using the pipe" in project("env-file", "pipe").err
 
 
 def test_a_mistake_is_reported_before_anything_is_served(project: CommandLine) -> None:

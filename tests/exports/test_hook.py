@@ -156,7 +156,7 @@ def test_a_hook_leaves_out_the_names_that_the_shell_keeps(command: CommandLine, 
         file.write('[secrets.UID]\nsecret = false\ndefault = "1"\ndeliver = "shell"\n')
     shown, errors = _run("zsh", command, "cd work/p; FW allow 2> /dev/null; prompt; show; id -u\n")
     assert shown == [f"A={_VALUE} B=unset", str(os.getuid())]
-    assert errors.count("UID is left out: the shell keeps this name for itself") == 1
+    assert errors.count("skipped UID because the shell reserves this name") == 1
 
 
 @pytest.mark.long
@@ -170,7 +170,7 @@ FW deny 2> /dev/null; prompt; show
     shown, errors = _run(shell, command, script)
     assert shown == ["A=unset B=unset", f"A={_VALUE} B=unset", "A=unset B=unset", "A=unset B=unset"]
     assert errors.count("not allowed yet") == 2  # once at the beginning, however many prompts follow; once after deny
-    assert errors.count("no longer what you allowed") == 1
+    assert errors.count("has changed since you allowed it") == 1
 
 
 @pytest.mark.long

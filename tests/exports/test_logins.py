@@ -89,7 +89,7 @@ def test_postgresql_reads_a_service_file(password: str, tmp_path: Path, monkeypa
     "value", ["made-up-token", "https://example.com", "x://[", "postgresql://a:b%0Ac@h", "postgresql://a:b\nc@h"]
 )
 def test_what_is_no_login_is_refused_by_name(form: str, value: str) -> None:
-    with pytest.raises(ArgumentValueError, match=r"^A: ") as caught:
+    with pytest.raises(ArgumentValueError, match=r"^cannot export A: ") as caught:
         EXPORTS[form].write({"A": value})
     assert value not in str(caught.value)
 

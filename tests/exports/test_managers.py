@@ -46,7 +46,7 @@ def full(command: CommandLine) -> CommandLine:
 def _exported(command: CommandLine, form: str, file: str) -> Path:
     done = command("export", "--all", "--format", form, "--output", file)
     assert (done.status, done.out) == (0, b"")
-    assert f"wrote 4 entries to {file}, in the clear" in done.err
+    assert f"exported 4 secrets to {file}; the file is not encrypted" in done.err
     path = command.directory / file
     assert path.stat().st_mode & 0o777 == 0o600
     return path
@@ -113,7 +113,10 @@ def test_pass_has_every_entry(full: CommandLine, tmp_path_factory: pytest.TempPa
         assert read == [*_ENTRIES.values()]
         assert full("set", "--service", "com.example.b", "token", stdin=b"newer").status == 0
         said = full("export", "--all", "--format", "pass")
-        assert (said.status, "com.example.b/token: pass has another value there" in said.err) == (22, True)
+        assert (said.status, "com.example.b/token: already exists in pass with a different value" in said.err) == (
+            22,
+            True,
+        )
         assert done(program, "show", "com.example.b/token") == b" spaces \n"
     finally:
         subprocess.run(["gpgconf", "--kill", "all"], env=full.env, check=False, timeout=60)
@@ -124,7 +127,7 @@ def test_what_another_program_cannot_have_is_named() -> None:
     cases = {
         ("keepass", "a\x01b", "n"): "control characters",
         ("bitwarden", long, "n"): "7,439 bytes",
-        ("bitwarden", "x", name): "no name that long",
+        ("bitwarden", "x", name): "the name is too long",
         ("1password", long, name): None,
     }
     for (form, value, called), why in cases.items():

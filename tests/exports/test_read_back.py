@@ -38,7 +38,7 @@ def _writable(form: str, values: Mapping[str, str]) -> dict[str, str]:
         try:
             EXPORTS[form].write({name: value})
         except ArgumentValueError as error:
-            assert str(error).startswith(f"{name}: ")  # noqa: PT017 - only some are refused
+            assert str(error).startswith(f"cannot export {name}: ")  # noqa: PT017 - only some are refused
         else:
             written[name] = value
     return written
@@ -91,13 +91,15 @@ def test_a_remark_names_the_variable_and_what_helps(command: CommandLine) -> Non
     assert command("set", "OTHER", stdin=b"made-up").status == 0
     done = command("export", "--secrets", "--format", "dotenv")
     assert done.out == b"DB='pa$word1'\nOTHER=made-up\n"
-    assert "DB: Next, Vite and Bun replace the $ in it; `--format dotenv-expand` writes a file for them" in done.err
+    assert (
+        "DB: Next.js, Vite and Bun will expand the $ in this value; for them, use `--format dotenv-expand`" in done.err
+    )
     done = command("export", "--secrets", "--format", "dotenv-expand")
     assert (done.out, done.err) == (b"DB='pa\\$word1'\nOTHER=made-up\n", "")
     assert command("set", "DB", "--yes", stdin=b"ab${HOME}cd").status == 0
     done = command("export", "--secrets", "--format", "dotenv")
     assert (done.status, done.out) == (2, b"")
-    assert "DB: a .env file cannot hold ${…}, which python-dotenv replaces" in done.err
+    assert "DB: a .env file cannot contain ${…}, which python-dotenv would expand" in done.err
 
 
 def test_terraform_reads_its_variables(tmp_path: Path) -> None:
@@ -114,7 +116,7 @@ def test_terraform_reads_its_variables(tmp_path: Path) -> None:
         env={"PATH": os.environ["PATH"], "HOME": str(tmp_path), "CHECKPOINT_DISABLE": "1"}, check=True,
     )  # fmt: skip
     assert json.loads(b64decode(done.stdout.strip().strip('"'))) == values
-    with pytest.raises(ArgumentValueError, match="accents"):  # it would compose them
+    with pytest.raises(ArgumentValueError, match="not NFC-normalized"):  # it would compose them
         EXPORTS["tfvars"].write({"A": "e\u0301"})
 
 

@@ -29,12 +29,12 @@ def test_a_text_without_places_passes_and_a_value_is_never_read(text: str, value
 @pytest.mark.parametrize(
     ("text", "message", "place"),
     [
-        ("x\n  {{ }}", "neither", (2, 3)),
-        ("{{ A B }}", "neither", (1, 1)),
-        ("{{ A|percnt }}", "no filter 'percnt'", (1, 1)),
-        ("{{ A|}}", "no filter ''", (1, 1)),
-        ("a {{ A", "has no }}", (1, 3)),
-        ("{{ op://a/b }}", "neither", (1, 1)),
+        ("x\n  {{ }}", "invalid expression", (2, 3)),
+        ("{{ A B }}", "invalid expression", (1, 1)),
+        ("{{ A|percnt }}", "unknown filter 'percnt'; did you mean percent?", (1, 1)),
+        ("{{ A|}}", "unknown filter ''; available filters: ", (1, 1)),
+        ("a {{ A", "unclosed {{", (1, 3)),
+        ("{{ op://a/b }}", "invalid expression", (1, 1)),
     ],
 )
 def test_a_mistake_has_its_place(text: str, message: str, place: tuple[int, int]) -> None:

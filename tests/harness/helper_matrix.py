@@ -8,30 +8,30 @@ from pathlib import Path
 from typing import Final
 
 PAGE: Final = Path(__file__).parents[2] / "docs" / "reference" / "tools.md"
-COLUMNS: Final = ("Tool", "Oldest", "Newest", "Asked for", "Store locked", "No entry", "Value of two lines")
+COLUMNS: Final = ("Tool", "Oldest", "Newest", "Tested with", "Store locked", "Secret missing", "Multiline value")
 
 # What each tool does in the tests when it needs its login.
 _ASKED: Final[Mapping[str, str]] = {
-    "Next": "`loadEnvConfig`, `env-file --link`",
-    "Vite": "`loadEnv`, `env-file --link`",
-    "Yarn": "`run yarn npm whoami`",
+    "Next": "`loadEnvConfig`, `fw env-file --link`",
+    "Vite": "`loadEnv`, `fw env-file --link`",
+    "Yarn": "`fw run yarn npm whoami`",
     "ansible-vault": "`ansible-vault view`",
     "aws": "`aws sts get-caller-identity`",
     "botocore": "`get_credentials`",
     "cargo": "`cargo owner --list`",
     "docker": "`docker manifest inspect`",
-    "dotenv": "`config`, `env-file --link`",
+    "dotenv": "`config`, `fw env-file --link`",
     "git": "`git ls-remote`",
     "git, with a token": "`git credential fill`",
     "google-auth": "`refresh`",
     "kubectl": "`kubectl get`",
-    "npm": "`run npm whoami`",
+    "npm": "`fw run npm whoami`",
     "pip": "`pip download`",
     "pnpm": "`pnpm whoami`, `pnpm install`",
-    "pnpm before 11": "`run pnpm install`",
+    "pnpm before 11": "`fw run pnpm install`",
     "podman": "`podman search`",
     "poetry": "`poetry publish`",
-    "python-dotenv": "`dotenv_values`, `env-file --link`",
+    "python-dotenv": "`dotenv_values`, `fw env-file --link`",
     "skopeo": "`skopeo inspect`",
     "ssh": "`ssh`, with an agent",
     "terraform": "`terraform init`",
@@ -77,7 +77,7 @@ def _order(version: str) -> list[int]:
 
 def _row(rows: dict[str, dict[str, str]], tool: str) -> dict[str, str]:
     row = rows.setdefault(tool, dict.fromkeys(COLUMNS, ""))
-    row |= {"Tool": tool, "Asked for": _ASKED[tool]}
+    row |= {"Tool": tool, "Tested with": _ASKED[tool]}
     return row
 
 

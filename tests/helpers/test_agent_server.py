@@ -38,7 +38,10 @@ def test_a_missing_extra_is_reported_with_the_command_that_installs_it(place: Pl
     before = texts_of(place)
     done = integrate(place, *words)
     assert done.status == 10
-    assert f"the MCP server does not start: {place.helpers.path}/factorywager lacks the extra `agents`" in done.err
+    assert (
+        f"the MCP server does not start: {place.helpers.path}/factorywager was installed without the `agents` extra"
+        in done.err
+    )
     assert "[agents]" in done.err.partition("hint: ")[2]
     assert texts_of(place) == before
 
@@ -58,8 +61,8 @@ def test_an_existing_setup_is_not_reported_as_working_and_can_be_undone(place: P
 @pytest.mark.parametrize(
     ("script", "said"),
     [
-        (None, "factorywager is in no directory of PATH"),
-        ("#!/removed/venv/bin/python\n", "factorywager cannot be run"),
+        (None, "factorywager is not in PATH"),
+        ("#!/removed/venv/bin/python\n", "cannot run "),
         ("#!/bin/sh\nexit 2\n", "mcp` exited with status 2"),  # as a version without the command
     ],
 )

@@ -105,8 +105,8 @@ def test_each_project_is_set_up_and_restored_by_itself(
         monkeypatch.chdir(file.parent)
         assert '"factorywager": {' in done_by(place, "claude", "--dry-run")
         assert file.read_text() == _BEFORE
-        assert "claude asks the store from now on" in done_by(place, "claude")
-        assert "claude asks the store already" in done_by(place, "claude")
+        assert "added the FactoryWager MCP server to this project's claude configuration" in done_by(place, "claude")
+        assert "claude is already set up" in done_by(place, "claude")
     listed = {each["tool"]: each["integrated"] for each in json.loads(integrate(place, "--list", "--json").out)}
     assert (listed["claude"], listed["codex"]) == (True, False)
     files[1].write_text(files[1].read_text() + "\n\n")

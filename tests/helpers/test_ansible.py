@@ -52,15 +52,15 @@ def test_the_password_opens_the_file(ansible: Ansible) -> None:
 @pytest.mark.parametrize(
     ("column", "said"),
     [
-        ("store_locked", "error: vault"),
-        ("no_entry", "did not find a secret for vault-id=dev"),
-        ("value_of_two_lines", "the value holds a line break"),
+        ("store_locked", "the vault is locked"),
+        ("secret_missing", "did not find a secret for vault-id=dev"),
+        ("multiline_value", "the value contains a newline"),
     ],
 )
 def test_without_a_password_ansible_says_why(ansible: Ansible, matrix: Matrix, column: str, said: str) -> None:
     if column == "store_locked":
         ansible.helpers.lock()
-    elif column == "no_entry":
+    elif column == "secret_missing":
         assert ansible.helpers.command("delete", "--service", "com.factorywager.helpers", "ansible:dev").status == 0
     else:
         ansible.helpers.set("ansible:dev", "made-up\nmore")

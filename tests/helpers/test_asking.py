@@ -134,7 +134,7 @@ def test_a_login_that_a_tool_does_not_get_stays_where_it_was(tool: str, place: P
         program.write_text("#!/bin/sh\necho 'error: made up for the test' >&2; exit 1\n")
     done = integrate(place, *words)
     assert done.status == PlatformError.exit_status
-    assert f"{tool} did not get" in done.err
+    assert f"{tool} could not get" in done.err
     assert "made up for the test" in done.err
     assert _everything(place) == before
     assert place.helpers.names() == names
@@ -154,13 +154,13 @@ def _answering(place: Place, script: str) -> str:
 
 
 def test_another_login_than_the_one_that_left_is_no_answer(place: Place) -> None:
-    assert "it answered without this login" in _answering(place, "echo password=another")
+    assert "it did not return the expected credentials" in _answering(place, "echo password=another")
 
 
 @pytest.mark.long
 def test_a_tool_that_hangs_is_ended_and_has_not_answered(place: Place) -> None:
     process = place.home.parent / "process"
-    assert "did not answer within 2 seconds" in _answering(place, f"echo $$ > {process}; exec sleep 60")
+    assert "timed out after 2 seconds" in _answering(place, f"echo $$ > {process}; exec sleep 60")
     assert place.run(["ps", "-o", "stat=", "-p", process.read_text().strip()])[:1] in ("", "Z")
 
 
@@ -180,7 +180,7 @@ def test_a_tool_is_asked_with_the_store_that_it_will_be_told(place: Place) -> No
     place.helpers.env["FACTORYWAGER_STORE"] = "memory"
     said = done_by(place, "docker", "--store", "vault")
     assert "gets docker:bob@ghcr.io from the store" in said
-    assert "set FACTORYWAGER_STORE=vault where it runs" in said
+    assert "set FACTORYWAGER_STORE=vault in its environment" in said
 
 
 def test_an_older_aws_that_cannot_be_asked_is_not_the_last_word(place: Place) -> None:
@@ -188,7 +188,7 @@ def test_an_older_aws_that_cannot_be_asked_is_not_the_last_word(place: Place) ->
     (place.helpers.path / "aws").write_text("#!/bin/sh\necho 'aws: error: Invalid choice' >&2; exit 2\n")
     (place.helpers.path / "aws").chmod(0o755)
     words = _with_login(place, "aws")
-    assert "`fw helper aws a b` gets aws:a b from the store" in done_by(place, *words)
+    assert "`factorywager helper aws a b` gets aws:a b from the store" in done_by(place, *words)
 
 
 # --- what is left behind ------------------------------------------------------------------------
@@ -281,7 +281,7 @@ def typed(place: Place) -> Callable[..., IntegrationOutcome]:
 @pytest.mark.long
 def test_a_tool_that_cannot_be_asked_keeps_its_login(place: Place, typed: Callable[..., IntegrationOutcome]) -> None:
     before = _everything(place)
-    with pytest.raises(LockedError, match=r"docker cannot be asked for docker:bob@ghcr.io"):
+    with pytest.raises(LockedError, match=r"cannot verify that docker can read docker:bob@ghcr.io"):
         typed(accept=False)
     assert _everything(place) == before
 

@@ -47,7 +47,7 @@ def test_ssh_add_ends_without_the_right_passphrase(asking: Helpers, key: str, va
         asking.set(f"ssh-key:{key}", value)
     done = _run(asking, "ssh-agent", "ssh-add", key)  # by itself it would ask for ever
     assert done.returncode != 0
-    assert ("no stored value answers" if value else "there is no such entry") in done.stderr
+    assert ("unsupported prompt" if value else "secret not found") in done.stderr
 
 
 @pytest.mark.parametrize("user", ["alice", "alice@corp.example"])

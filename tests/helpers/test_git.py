@@ -112,9 +112,9 @@ def test_a_locked_store_ends_git_instead_of_a_request_without_a_password(
     git.helpers.lock()
     done = git("clone", "-q", server.url, "there")
     assert done.returncode == 128
-    assert "error: vault" in done.stderr
+    assert "the vault is locked" in done.stderr
     assert "told us to quit" in done.stderr
-    matrix.saw("git", git.version, store_locked="git ends: `credential helper 'factorywager' told us to quit`")
+    matrix.saw("git", git.version, store_locked="git stops: `credential helper 'factorywager' told us to quit`")
     doctor = git.helpers.command("doctor").out.decode()
     assert f"http://{server.host}/team/r.git" not in doctor
     assert f"git http://{server.host}" in " ".join(doctor.split())
@@ -125,7 +125,7 @@ def test_a_missing_entry_lets_git_ask_somebody_else(git: Git, server: GitServer,
     assert done.returncode == 128
     assert "could not read Username" in done.stderr
     assert "error" not in done.stderr
-    matrix.saw("git", git.version, no_entry="git asks the next helper, then the user")
+    matrix.saw("git", git.version, secret_missing="git tries the next helper, then prompts")
 
 
 @pytest.mark.parametrize("value", ["first-line\nsecond", "made-up\r", "x" * 70_000], ids=["newline", "cr", "long"])
@@ -140,7 +140,7 @@ def test_a_value_that_git_cannot_take_is_refused_by_its_name(
     assert value[:7] not in done.stderr
     assert "second" not in done.stderr
     if value == "first-line\nsecond":
-        matrix.saw("git", git.version, value_of_two_lines="git ends; the error names the entry")
+        matrix.saw("git", git.version, multiline_value="git stops; the error includes the secret's name")
 
 
 @pytest.mark.long
@@ -213,7 +213,7 @@ def test_a_newer_git_stores_nothing_that_came_from_the_store(newer_git: Git) -> 
     accepted = newer_git("credential", "approve", stdin=filled)
     assert (accepted.returncode, accepted.stderr) == (0, "")
     assert (
-        "error: vault"
+        "the vault is locked"
         in newer_git("credential", "approve", stdin=filled.replace("made-up", "new").replace("state", "x")).stderr
     )
 
@@ -234,12 +234,12 @@ def test_a_newer_git_knows_tokens_that_are_no_passwords(newer_git: Git, matrix: 
     missing = "could not read Username"
     assert missing in git("credential", "fill", stdin=asked).stderr
     git.helpers.set("git:https://example.com", "made-up\nsecond")
-    lines, quits = "the value has several lines", "told us to quit"
+    lines, quits = "the value has multiple lines", "told us to quit"
     said = git("credential", "fill", stdin=asked).stderr
     assert (lines in said, quits in said, "second" in said) == (True, True, False)
     git.helpers.lock()
     assert quits in git("credential", "fill", stdin=asked).stderr
-    cells = {"store_locked": f"`{quits}`", "no_entry": f"`{missing}`", "value_of_two_lines": f"`{lines}`"}
+    cells = {"store_locked": f"`{quits}`", "secret_missing": f"`{missing}`", "multiline_value": f"`{lines}`"}
     matrix.saw("git, with a token", git.version, **cells)
 
 

@@ -31,20 +31,30 @@ def place(helpers: Helpers, tmp_path: Path) -> Place:
 @pytest.mark.parametrize(
     ("tool", "file", "text", "said"),
     [
-        ("docker", "docker/config.json", '{"credHelpers": {"ghcr.io": "pass"}}', "has the helper pass"),
-        ("docker", "docker/config.json", '{"auths": ', "not a JSON object"),
-        ("aws", "aws/config", "[profile work]\nsso_session = x\n", "another source of credentials"),
+        (
+            "docker",
+            "docker/config.json",
+            '{"credHelpers": {"ghcr.io": "pass"}}',
+            "already uses the credential helper pass",
+        ),
+        ("docker", "docker/config.json", '{"auths": ', "does not contain a valid JSON object"),
+        ("aws", "aws/config", "[profile work]\nsso_session = x\n", "gets its credentials from another source"),
         ("cargo", "cargo/config.toml", 'registry.global-credential-providers = ["x"]\n', "global-credential-providers"),
-        ("cargo", "cargo/config.toml", 'registry.default = "x"\n', "not written as"),
-        ("kubectl", "kubeconfig", "users:\n- name: work\n  user:\n    username: a\n", "another kind"),
-        ("kubectl", "kubeconfig", "users: [{name: work, user: {token: a}}]\n", "it has no user"),
-        ("ansible", "ansible.cfg", "[defaults]\nvault_password_file = x\n", "passwords for vaults"),
-        ("terraform", "terraformrc", 'credentials_helper "x" {}\n', "a helper for them"),
-        ("git", "gitconfig", "[user]\n\tname = x \\", "not finished"),
-        ("npm", "npmrc", "//example.com/:_authToken=${NPM_TOKEN}\n", "has a variable"),
-        ("google", "google.json", '{"type": "service_account"}', "asks no program for an account"),
-        ("pip", "pip.conf", "[global]\nkeyring-provider = disabled\n", "keyring-provider is disabled"),
-        ("uv", "uv.toml", 'keyring-provider = "disabled"\n', "keyring-provider is disabled"),
+        ("cargo", "cargo/config.toml", 'registry.default = "x"\n', "not defined as"),
+        ("kubectl", "kubeconfig", "users:\n- name: work\n  user:\n    username: a\n", "unsupported kind"),
+        ("kubectl", "kubeconfig", "users: [{name: work, user: {token: a}}]\n", "no users found"),
+        (
+            "ansible",
+            "ansible.cfg",
+            "[defaults]\nvault_password_file = x\n",
+            "another source of Ansible Vault passwords",
+        ),
+        ("terraform", "terraformrc", 'credentials_helper "x" {}\n', "another credentials helper"),
+        ("git", "gitconfig", "[user]\n\tname = x \\", "ends with a backslash"),
+        ("npm", "npmrc", "//example.com/:_authToken=${NPM_TOKEN}\n", "come from an environment variable"),
+        ("google", "google.json", '{"type": "service_account"}', "does not support credential helpers for accounts"),
+        ("pip", "pip.conf", "[global]\nkeyring-provider = disabled\n", "keyring-provider is already set to disabled"),
+        ("uv", "uv.toml", 'keyring-provider = "disabled"\n', "keyring-provider is already set to disabled"),
     ],
 )
 def test_another_arrangement_is_left_alone(place: Place, tool: str, file: str, text: str, said: str) -> None:
@@ -76,7 +86,13 @@ def test_a_line_that_moved_is_shown_without_its_value() -> None:
 def test_a_kubeconfig_that_is_not_there_is_not_said_to_have_no_user(place: Place) -> None:
     done = integrate(place, "kubectl")
     assert done.status == 3
-    assert "there is no such file" in done.err
+    assert "file not found" in done.err
+
+
+def test_a_mistyped_tool_gets_a_suggestion_and_is_not_echoed(place: Place) -> None:
+    done = integrate(place, "dokcer")
+    assert (done.status, done.err) == (2, "error: unknown tool\nhint: did you mean `fw integrate docker`?\n")
+    assert "hint: use one of: git, docker, " in integrate(place, "0123456789").err
 
 
 def test_ansible_takes_further_labels(place: Place) -> None:
@@ -87,7 +103,7 @@ def test_ansible_takes_further_labels(place: Place) -> None:
     program = shutil.which("factorywager-client", path=place.helpers.env["PATH"])
     line = f"vault_identity_list = a@~/one, a@~/two, dev@{program}, prod@{program}"
     assert file.read_text() == f"[defaults]\n{line}\n# mine\n"
-    assert "passwords for vaults" in integrate(place, "ansible", "a").err
+    assert "another source of Ansible Vault passwords" in integrate(place, "ansible", "a").err
     done_by(place, "ansible", "--undo")
     assert file.read_text() == before
 
@@ -101,7 +117,7 @@ def test_a_service_that_would_be_ignored_is_refused(place: Place) -> None:
 def test_a_store_that_the_tool_would_not_ask_is_named(place: Place) -> None:
     assert "FACTORYWAGER_STORE" not in done_by(place, "git", "--store", "vault")  # it is the one in use
     place.helpers.env["FACTORYWAGER_STORE"] = "memory"
-    assert "set FACTORYWAGER_STORE=vault where it runs" in done_by(place, "ansible", "--store", "vault")
+    assert "set FACTORYWAGER_STORE=vault in its environment" in done_by(place, "ansible", "--store", "vault")
 
 
 def test_a_dry_run_changes_nothing(place: Place) -> None:
@@ -143,7 +159,7 @@ def test_a_change_of_our_lines_is_not_overwritten(place: Place) -> None:
     file.write_text("[credential]\n\thelper = factorywager --timeout 5\n")
     done = integrate(place, "git", "--undo")
     assert done.status != 0
-    assert "has been changed since" in done.err
+    assert "has been edited since" in done.err
     assert "--timeout 5" in file.read_text()
 
 
@@ -157,7 +173,7 @@ def test_doctor_remarks_what_came_beside_ours_since(place: Place) -> None:
     login = {"example.com": {"auth": "YWxpY2U6bWFkZS11cA=="}}
     place.write("docker/config.json", json.dumps({"credHelpers": {"ghcr.io": "factorywager"}, "auths": login}))
     git, docker = _doctor(place)
-    assert "git also asks store" in git
+    assert "git also uses store" in git
     assert "config.json still has 1 in plain text" in docker
     assert "made-up" not in docker
 
@@ -166,7 +182,7 @@ def test_doctor_remarks_a_program_that_has_moved(place: Place) -> None:
     file = place.write("gitconfig", "")
     done_by(place, "git")
     file.write_text(file.read_text().replace("/git-credential", "/old/git-credential"))
-    assert "old/git-credential-factorywager, which is gone" in _doctor(place)[0]
+    assert "old/git-credential-factorywager, which no longer exists" in _doctor(place)[0]
 
 
 def _doctor(place: Place) -> list[str]:
@@ -179,9 +195,9 @@ def _doctor(place: Place) -> list[str]:
 def test_a_program_that_no_tool_would_find_is_named(place: Place) -> None:
     (place.helpers.path / "git-credential-factorywager").unlink()
     done = integrate(place, "git")
-    assert "git-credential-factorywager is in no directory of PATH" in done.err
+    assert "git-credential-factorywager is not in PATH" in done.err
     place.write("gitconfig", "[credential]\n\thelper = factorywager\n")
-    assert "yes, but our program is not in PATH" in done_by(place, "--list")
+    assert "yes, but its credential helper is not in PATH" in done_by(place, "--list")
 
 
 def test_lines_that_stand_there_twice_are_not_guessed_at() -> None:
@@ -235,6 +251,6 @@ def test_a_program_that_was_installed_anew_elsewhere_is_found(place: Place) -> N
     assert "usage: factorywager-keyring" in place.run([str(script), "--help"])
     script.write_text('#!/bin/sh\n# made by `factorywager integrate`\nexec /gone/factorywager-keyring "$@"\n')
     done = place.helpers.command("doctor", "--json", env=place.helpers.env)
-    assert "starts /gone/factorywager-keyring, which is gone" in done.out.decode()
+    assert "runs /gone/factorywager-keyring, which no longer exists" in done.out.decode()
     done_by(place, "pip")
     assert script.read_text() == now

@@ -202,18 +202,22 @@ def test_pip_and_uv_take_the_password_that_was_in_their_files(place: Place, matr
         for tool, refused in _REFUSED.items():
             said = install(tool)
             assert refused in said
-            assert "error: vault" not in said
+            assert "vault" not in said
         stored = place.helpers.command("set", "--service", index.host, "alice", stdin=b"first-line\nsecond")
         assert stored.status == 0, stored.err
-        lines = "the password has several lines"
+        lines = "the password or user name contains a newline"
         for tool in _REFUSED:
             said = install(tool)
             assert lines in " ".join(said.split())
             assert "second" not in said
         phrase = place.helpers.lock()
         for tool, refused in _REFUSED.items():
-            assert "error: vault" in install(tool)
-            cells = {"store_locked": "`error: vault`", "no_entry": f"`{refused}`", "value_of_two_lines": f"`{lines}`"}
+            assert "the vault is locked" in install(tool)
+            cells = {
+                "store_locked": "`the vault is locked`",
+                "secret_missing": f"`{refused}`",
+                "multiline_value": f"`{lines}`",
+            }
             matrix.saw(tool, version(tool), **cells)
         place.helpers.env["FACTORYWAGER_VAULT_PASSPHRASE_FILE"] = str(phrase)
         for tool in _INSTALLS:
@@ -242,19 +246,19 @@ def test_run_gives_npm_the_token_that_was_in_its_file(place: Place, matrix: Matr
         place.helpers.set(f"npm:127.0.0.1:{server.port}", "first-line\nsecond")
         server.requests.clear()
         said = place.run(["factorywager", "run", "--", *npm])
-        assert "the value has several lines" in said
+        assert "the value has multiple lines" in said
         assert "second" not in said + "".join(server.said)
         shutil.rmtree(place.home / "cache")
         done_by(place, "npm", "--undo")
         assert texts_of(place) == before
         place.write("npmrc", "")
         done_by(place, "npm", "example.com")
-        missing = "there is no such entry"
+        missing = "secret not found"
         assert missing in place.run(["factorywager", "run", "--", *npm])
         place.helpers.lock()
-        assert "error: vault" in place.run(["factorywager", "run", "--", *npm])
-        cells = {"store_locked": "`error: vault`", "value_of_two_lines": "`the value has several lines`"}
-        cells["no_entry"] = f"`{missing}`"
+        assert "the vault is locked" in place.run(["factorywager", "run", "--", *npm])
+        cells = {"store_locked": "`the vault is locked`", "multiline_value": "`the value has multiple lines`"}
+        cells["secret_missing"] = f"`{missing}`"
         matrix.saw("npm", place.run([npm[0], "--version"]).strip(), **cells)
     finally:
         server.stop()
@@ -300,7 +304,7 @@ def test_ssh_finds_the_key_in_the_agent_before_it_connects(place: Place, matrix:
     (directory / "config").write_text("Host example.com\n  User bob\n")
     before = {path: path.read_bytes() for path in directory.iterdir()}
     assert f"ssh-key:{key}" in done_by(place, "ssh")  # what has to be stored yet
-    missing = "there is no such entry"
+    missing = "secret not found"
     assert missing in place.run(["ssh-agent", "ssh", "-F", str(directory / "config"), "-G", "example.com"])
     place.helpers.set(f"ssh-key:{key}", "made up")
     # -G reads the configuration as for a connection, and ends
@@ -309,11 +313,11 @@ def test_ssh_finds_the_key_in_the_agent_before_it_connects(place: Place, matrix:
     assert said.count("user bob\n") == 2
     assert said.count("(ED25519)") == 1, said
     place.helpers.set(f"ssh-key:{key}", "first-line\nsecond")
-    lines = "the value holds a line break"
+    lines = "the value contains a newline"
     assert lines in place.run(["ssh-agent", "sh", "-c", line])
     phrase = place.helpers.lock()
     said = place.run(["ssh-agent", "sh", "-c", line])
-    assert "error: vault" in said
+    assert "the vault is locked" in said
     assert said.count("user bob\n") == 2  # ssh itself goes on, and asks
     place.helpers.env["FACTORYWAGER_VAULT_PASSPHRASE_FILE"] = str(phrase)
     without = place.run(["ssh", "-F", str(directory / "config"), "-G", "example.com"], SSH_AUTH_SOCK="")
@@ -322,7 +326,7 @@ def test_ssh_finds_the_key_in_the_agent_before_it_connects(place: Place, matrix:
     done_by(place, "ssh", "--undo")
     assert {path: path.read_bytes() for path in directory.iterdir()} == before
     release = place.run(["ssh", "-V"]).partition("_")[2].split()[0]
-    cells = {"store_locked": "`error: vault`", "no_entry": f"`{missing}`", "value_of_two_lines": f"`{lines}`"}
+    cells = {"store_locked": "`the vault is locked`", "secret_missing": f"`{missing}`", "multiline_value": f"`{lines}`"}
     matrix.saw("ssh", release, **cells)
 
 

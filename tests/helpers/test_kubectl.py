@@ -49,7 +49,7 @@ def test_a_certificate_without_its_key_is_refused(helpers: Helpers) -> None:
     info = {"apiVersion": "client.authentication.k8s.io/v1", "spec": {"cluster": {"server": "https://example.com"}}}
     done = helpers.command("helper", "kubectl", env={"KUBERNETES_EXEC_INFO": json.dumps(info) + "\n"})
     assert (done.status, done.out) == (14, b"")
-    assert "a certificate without its key" in done.err
+    assert "both a certificate and its private key" in done.err
     assert "MADEUP" not in done.err
 
 

@@ -90,7 +90,7 @@ def test_cargo_login_asks_for_the_token_at_a_terminal(place: Place, tmp_path: Pa
         }
         program = str(shutil.which("cargo"))
         terminal = Terminal([program, "login", "--registry", "private"], env=env, directory=tmp_path)
-        terminal.expect("The token that http://127.0.0.1/me gives you: ")
+        terminal.expect("Token from http://127.0.0.1/me: ")
         terminal.type("made-up\n")
         assert terminal.end() == 0, terminal.screen
         assert place.helpers.get(f"cargo:sparse+{server.url}/index/") == "made-up"

@@ -53,7 +53,7 @@ def test_git_takes_the_same_one_of_two_accounts_as_before(place: Place) -> None:
     assert "made-up-1" in before
     done_by(place, "git")
     assert _git(place, "example.com") == before
-    assert "git asks the store already" in done_by(place, "git")
+    assert "git is already set up" in done_by(place, "git")
 
 
 def test_git_s_token_in_the_place_of_a_user_is_shown_in_no_name(place: Place) -> None:
@@ -81,7 +81,7 @@ def test_a_host_s_own_helper_goes_on_and_a_general_one_is_named(place: Place) ->
     )
     text = config.read_text()
     kept = _kept_by_git(place, "https://old:x@github.com\nhttps://alice:made-up@example.com\n")
-    assert "git no longer asks libsecret" in done_by(place, "git")
+    assert "git no longer uses libsecret" in done_by(place, "git")
     assert "password=of-gh" in _git(place, "github.com")
     assert "password=made-up" in _git(place, "example.com")
     assert kept.read_text() == "https://old:x@github.com\n"
@@ -92,7 +92,7 @@ def test_a_host_s_own_helper_goes_on_and_a_general_one_is_named(place: Place) ->
 @pytest.mark.parametrize(
     ("tool", "file", "text", "said"),
     [
-        ("git", "gitconfig", "[credential]\n\thelper = store --file ~/mine\n", "move the lines of that file"),
+        ("git", "gitconfig", "[credential]\n\thelper = store --file ~/mine\n", "move that file's lines"),
         ("docker", "docker/config.json", '{"auths": {"ghcr.io": {}}, "credsStore": "pass"}', "docker logout ghcr.io"),
         ("pip", "pip.conf", "[global]\nindex-url = fw://a/url\n", "migrate --undo"),
         ("uv", "uv.toml", '[[index]]\nurl = "fw://a/url"\n', "migrate --undo"),
@@ -128,7 +128,7 @@ def test_aws_takes_the_keys_of_every_profile(place: Place) -> None:
     done_by(place, "aws")
     assert credentials.read_text() == "[work]\n[Company/Dev]\n"
     assert place.helpers.names() == ["aws:Company/Dev", "aws:work"]
-    assert "aws asks the store already" in done_by(place, "aws")
+    assert "aws is already set up" in done_by(place, "aws")
 
 
 @pytest.mark.long

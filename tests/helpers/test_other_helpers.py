@@ -62,9 +62,9 @@ def _configure(place: Place, level: str, text: str) -> Path:
 def test_git_names_the_helper_that_it_disables(place: Place, level: str) -> None:
     file = _configure(place, level, KEYCHAIN)
     assert _fill(place) == "of-osxkeychain"
-    assert f"git no longer asks osxkeychain (set in {file})" in done_by(place, "git", "--dry-run")
+    assert f"git no longer uses osxkeychain (set in {file})" in done_by(place, "git", "--dry-run")
     said = done_by(place, "git")
-    assert f"git no longer asks osxkeychain (set in {file})" in said
+    assert f"git no longer uses osxkeychain (set in {file})" in said
     assert "warning" not in said
     done_by(place, "git", "--undo")
     assert _fill(place) == "of-osxkeychain"
@@ -73,7 +73,7 @@ def test_git_names_the_helper_that_it_disables(place: Place, level: str) -> None
 def test_a_conditional_helper_is_named_from_outside_its_repository(place: Place, monkeypatch) -> None:
     _configure(place, "conditional", KEYCHAIN)
     monkeypatch.chdir("/")
-    assert "git no longer asks osxkeychain" in done_by(place, "git")
+    assert "git no longer uses osxkeychain" in done_by(place, "git")
 
 
 @pytest.mark.parametrize(
@@ -88,7 +88,7 @@ def test_git_s_syntax_is_read_as_git_reads_it(place: Place, text: str) -> None:
     place.write("gitconfig", text)
     assert _fill(place) == "of-manager"
     said = done_by(place, "git")
-    assert "git no longer asks manager (" in said
+    assert "git no longer uses manager (" in said
     assert "osxkeychain" not in said
 
 
@@ -113,7 +113,7 @@ def test_a_host_keeps_its_helper(place: Place, level: str) -> None:
 def test_integrating_one_host_names_only_its_helpers(place: Place) -> None:
     place.write("system", KEYCHAIN + GH)
     said = done_by(place, "git", "github.com")
-    assert "git no longer asks !gh auth git-credential (for https://github.com" in said
+    assert "git no longer uses !gh auth git-credential (for https://github.com" in said
     assert "osxkeychain" not in said
     assert _fill(place) == "of-osxkeychain"
 
@@ -123,7 +123,7 @@ def test_integrating_one_host_names_only_its_helpers(place: Place) -> None:
 def test_a_password_in_a_helper_is_neither_shown_nor_copied(place: Place, section: str, helper: str) -> None:
     file = _configure(place, "include", f'[{section}]\n\thelper = "{helper}"\n')
     said = done_by(place, "git")
-    assert re.search(rf"git no longer asks .*set in {re.escape(str(file))}", said)
+    assert re.search(rf"git no longer uses .*set in {re.escape(str(file))}", said)
     assert "made-up" not in said + (place.home / "gitconfig").read_text()
 
 
@@ -131,14 +131,14 @@ def test_the_store_helper_is_named_if_a_login_stays_in_its_file(place: Place) ->
     place.write("system", "[credential]\n\thelper = store\n")
     Path(place.helpers.env["HOME"], ".git-credentials").write_text("smtp://alice:made-up@example.com%3a587\n")
     assert _fill(place, "smtp://example.com:587") == "made-up"
-    assert "git no longer asks store" in done_by(place, "git")
+    assert "git no longer uses store" in done_by(place, "git")
 
 
 def test_the_store_helper_is_named_if_it_answered_before_a_host_s_helper(place: Place) -> None:
     place.write("gitconfig", '[credential]\n\thelper = store\n[credential "https://example.com"]\n\thelper = manager\n')
     Path(place.helpers.env["HOME"], ".git-credentials").write_text("https://alice:made-up@example.com\n")
     assert _fill(place) == "made-up"
-    assert "git no longer asks store" in done_by(place, "git")
+    assert "git no longer uses store" in done_by(place, "git")
 
 
 @pytest.mark.long
@@ -167,7 +167,7 @@ def test_a_later_level_that_overrides_the_store_is_named(place: Place, level: st
     for _ in range(2):  # also when nothing is left to change
         said = done_by(place, "git")
         origin = ".git/config" if level == "local" else "the GIT_CONFIG_* environment variables"
-        assert f"git asks manager (set in {origin}) instead of the store" in said
+        assert f"git uses manager (set in {origin}) instead of the store" in said
         assert "no longer" not in said
     assert _fill(place) == "of-manager"
 
@@ -178,7 +178,7 @@ def test_a_later_helper_beside_ours_is_named(place: Place) -> None:
         "GIT_CONFIG_KEY_0": "credential.helper",
         "GIT_CONFIG_VALUE_0": "manager",
     }
-    assert "git also asks manager" in done_by(place, "git")
+    assert "git also uses manager" in done_by(place, "git")
 
 
 @pytest.mark.long
@@ -187,7 +187,7 @@ def test_integrating_again_wins_over_a_helper_that_was_configured_since(place: P
     done_by(place, "git")
     file = place.write("gitconfig", (place.home / "gitconfig").read_text() + "\thelper =\n\thelper = manager\n")
     assert _fill(place) == "of-manager"
-    assert "git no longer asks manager" in done_by(place, "git")
+    assert "git no longer uses manager" in done_by(place, "git")
     assert _fill(place) == "of-the-store"
     done_by(place, "git", "--undo")
     assert "factorywager" not in file.read_text()
@@ -208,10 +208,10 @@ def test_without_git_the_other_helpers_are_reported_as_unknown(place: Place) -> 
     ("tool", "file", "text", "said"),
     [
         *(
-            ("docker", "docker/config.json", json.dumps({"auths": {}, "credsStore": store}), f"no longer asks {store}")
+            ("docker", "docker/config.json", json.dumps({"auths": {}, "credsStore": store}), f"no longer uses {store}")
             for store in ("desktop", "osxkeychain", "wincred")
         ),
-        ("pip", "pip.conf", "", "no longer asks the Python package keyring"),
+        ("pip", "pip.conf", "", "no longer uses the Python `keyring` package"),
         (
             "cargo",
             "cargo/config.toml",
@@ -228,7 +228,7 @@ def test_other_tools_name_what_they_no_longer_ask(place: Place, tool: str, file:
 def test_bazel_names_the_helper_that_it_replaces(place: Place) -> None:
     text = "build --credential_helper=/bin/tweag\ncommon --credential_helper=example.com=/bin/other\n"
     Path(place.helpers.env["HOME"], ".bazelrc").write_text(text)
-    assert "bazel no longer asks /bin/tweag. " in done_by(place, "bazel")
+    assert "bazel no longer uses /bin/tweag. " in done_by(place, "bazel")
 
 
 @pytest.mark.parametrize("tool", ["pip", "uv"])

@@ -63,6 +63,6 @@ def test_windows_starts_no_script_so_the_program_itself_has_to_be_there(tool: st
     texts: list[str | None] = [None] * len(paths)
     with pytest.raises(NotFoundError) as caught:
         module.change(paths, texts, (), "C:/own.exe")
-    assert caught.value.hint == "copy C:/own.exe there, then run this again"
+    assert caught.value.hint == "copy C:/own.exe to that path, then try again"
     texts[1] = "MZ factorywager"
     assert module.change(paths, texts, (), "C:/own.exe").texts[1] == texts[1]

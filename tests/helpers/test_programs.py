@@ -76,10 +76,10 @@ def test_a_missing_entry_is_not_a_locked_store(asking: Asking, matrix: Matrix) -
     said = asking.call()
     assert asking.program.missing in said
     assert "passphrase" not in said
-    asking.saw(matrix, no_entry=f"`{asking.program.missing}`")
+    asking.saw(matrix, secret_missing=f"`{asking.program.missing}`")
 
 
-def test_a_value_of_two_lines_arrives_whole_or_not_at_all(asking: Asking, matrix: Matrix) -> None:
+def test_a_multiline_value_arrives_whole_or_not_at_all(asking: Asking, matrix: Matrix) -> None:
     asking.place.helpers.set(asking.entry, "first-line\nsecond")
     said = asking.call()
     assert "second" not in said
@@ -88,4 +88,4 @@ def test_a_value_of_two_lines_arrives_whole_or_not_at_all(asking: Asking, matrix
     else:
         assert asking.program.lines in said
         assert "first-line" not in asking.sent()
-    asking.saw(matrix, value_of_two_lines=f"`{asking.program.lines}`" if asking.program.lines else "sent whole")
+    asking.saw(matrix, multiline_value=f"`{asking.program.lines}`" if asking.program.lines else "both lines are sent")

@@ -18,7 +18,7 @@ def test_the_disk_is_used_only_after_consent(tmp_path: Path, monkeypatch: pytest
     disk.mkdir()
     monkeypatch.setattr(files, "_mounts", dict)  # a mock: no file system is in memory
     monkeypatch.setattr(tempfile, "tempdir", str(disk))
-    with pytest.raises(PlatformError, match="no folder in memory"):
+    with pytest.raises(PlatformError, match="no in-memory directory"):
         open_private_folder(os.environ)
     assert list(disk.iterdir()) == []
 

@@ -93,7 +93,7 @@ def test_without_the_engine_values_are_masked_too_and_the_cost_is_said(command: 
         "run", "--mask", "--env-file", ".env", "sh", "-c", script, env={"PYTHONPATH": str(command.directory)}
     )
     assert done.out == b"[masked:T0] [masked:T1] [masked:T2]\n"
-    assert "without the extra `scan`" in done.err
+    assert "without the `scan` extra" in done.err
 
 
 @pytest.mark.long

@@ -10,15 +10,15 @@ from harness.command_line import CommandLine
 from harness.terminal import Terminal
 
 RUN = ("run", "echo", "it runs")
-NOTHING = "the command gets nothing from the store"
+NOTHING = "the command gets no secrets"
 
 
 @pytest.mark.parametrize(
     ("files", "helps"),
     [
-        ({}, "`fw init` begins a project"),
-        ({".env": "API_TOKEN=made-up\n"}, "`fw import` moves the secrets"),
-        ({"factorywager.toml": '[project]\nname = "p"\n'}, "`fw add NAME` declares one"),
+        ({}, "run `fw init` to create a project"),
+        ({".env": "API_TOKEN=made-up\n"}, "run `fw import` to import the secrets"),
+        ({"factorywager.toml": '[project]\nname = "p"\n'}, "run `fw add NAME` to declare one"),
         ({"factorywager.toml": '[project]\nname = "p"\n[secrets.A]\nrequired = false\n'}, "`fw check`"),
     ],
 )
@@ -62,17 +62,20 @@ def test_the_other_commands_say_why_they_print_nothing(command: CommandLine) -> 
     for arguments in (("export",), ("export", "--secrets", "--format", "dotenv"), ("export", "--unset")):
         done = command(*arguments)
         assert done.out == b""
-        assert done.err == "the project's file declares no variable; `fw add NAME` declares one\n"
+        assert done.err == "factorywager.toml declares no variables; run `fw add NAME` to declare one\n"
     file.write_text('[project]\nname = "p"\n[secrets.A]\nrequired = false\n')
-    assert "no variable of the project has a value" in command("export", "--secrets").err
+    assert "no variable has a value to export" in command("export", "--secrets").err
     (command.directory / "template").write_text("listen 80;\n")
     done = command("inject", "template")
-    assert (done.out, done.err) == (b"listen 80;\n", "template names no value: {{ NAME }} stands for one\n")
+    assert (done.out, done.err) == (
+        b"listen 80;\n",
+        "template has nothing to fill in; write {{ NAME }} where a value should go\n",
+    )
 
 
 def test_allow_says_what_a_shell_loads(command: CommandLine) -> None:
     file = command.directory / "factorywager.toml"
     file.write_text('[project]\nname = "p"\n[secrets.A]\n')
-    assert 'if one should be, write `deliver = "shell"` into the variable' in command("allow").err
+    assert 'add `deliver = "shell"` to its declaration' in command("allow").err
     file.write_text('[project]\nname = "p"\n[secrets.A]\ndeliver = "shell"\n[secrets.B]\n')
-    assert command("allow").err.endswith("a shell with the hook (`fw hook`) loads A here\n")
+    assert command("allow").err.endswith("The shell hook (`fw hook`) will load A in this directory.\n")

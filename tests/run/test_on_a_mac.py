@@ -63,7 +63,7 @@ def test_without_a_volume_nothing_is_written(project: CommandLine) -> None:
     program.chmod(0o755)
     done = project.on_a_mac("run", "touch", "started")
     assert done.status == 17
-    assert "macOS gives no folder in memory" in done.err
+    assert "cannot create a RAM disk" in done.err
     assert "Volume on disk4 failed to mount" in done.err
     assert not (project.directory / "started").exists()
 

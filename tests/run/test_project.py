@@ -69,7 +69,7 @@ def test_a_file_of_variables_sets_nothing_that_is_declared(project: CommandLine)
     (project.directory / ".env").write_text("DB_HOST=other\nBOOTSTRAP=b\nPLAIN=plain\n")
     done = project("run", "--env-file", ".env", "sh", "-c", 'echo "$DB_HOST,$BOOTSTRAP,$PLAIN"')
     assert done.out == b"localhost,,plain\n"
-    assert "declares BOOTSTRAP, DB_HOST" in done.err
+    assert "ignoring BOOTSTRAP, DB_HOST from --env-file" in done.err
 
 
 @pytest.mark.parametrize("name", ["TLS_KEY", "TLS_KEY_FILE"])
@@ -114,7 +114,8 @@ def test_a_named_command_runs_once_its_project_is_allowed(project: CommandLine) 
     assert project("run", "@hidden").out == b"[masked:API_TOKEN]\n"
     unknown = project("run", "@nothing")
     assert unknown.status == 2
-    assert "it has @show, @hidden" in unknown.err
+    assert "use one of: @show, @hidden" in unknown.err
+    assert "hint: did you mean @show?" in project("run", "@shwo").err
     assert project("run", "@watched").status == 0
 
 
@@ -127,7 +128,7 @@ def test_a_profile_can_demand_a_reason(project: CommandLine) -> None:
     for words in (["run", "touch", "started"], ["export", "--secrets"], ["check"]):
         refused = project(words[0], "--profile", "prod", *words[1:])
         assert (refused.status, refused.out) == (2, b""), words
-        assert "requires a reason" in refused.err
+        assert "a reason is required" in refused.err
     assert not (project.directory / "started").exists()
     given = project("run", "--profile", "prod", "--reason", "ticket 7", "printenv", "API_TOKEN")
     assert given.out.decode() == f"{TOKEN}\n"
@@ -248,7 +249,7 @@ def test_many_kills_leave_no_trace(with_key: CommandLine) -> None:
 def test_references_that_were_not_read_are_named(command: CommandLine) -> None:
     """Without a project's file only its user may say that ``.env`` counts: it may be another person's."""
     (command.directory / ".env").write_text("TOKEN=fw://com.factorywager.cli/token\nLEVEL=debug\n")
-    said = "the references in .env were not read"
+    said = "the references in .env were not resolved"
     assert said in command("run", "true").err
     assert said not in command("run", "true", env={"TOKEN": "set"}).err
     (command.directory / ".env").write_text("LEVEL=debug\n")

@@ -47,7 +47,7 @@ def test_only_and_except_hide_variables(stored: CommandLine) -> None:
     assert (hidden.out.decode(), hidden.err) == (f"{VALUE}||c|", "")
     wrong = stored("run", "--env-file", ".env", "--only", "a", *show)
     assert (wrong.status, wrong.out) == (2, b"")
-    assert "there is no such variable: a" in wrong.err
+    assert "unknown variable: a" in wrong.err
 
 
 def test_all_missing_entries_are_named_and_nothing_is_started(stored: CommandLine) -> None:
@@ -64,14 +64,14 @@ def test_what_only_looks_like_a_reference_starts_nothing(stored: CommandLine, va
     (stored.directory / ".env").write_text(f"A={value}\n")
     done = stored("run", "--env-file", ".env", "--", "touch", "started")
     assert done.status in (2, 14)
-    assert "A in the file" in done.err
+    assert "A in the env file" in done.err
     assert not (stored.directory / "started").exists()
 
 
 def test_no_reference_leads_to_what_is_this_programs_own(stored: CommandLine) -> None:
     done = stored("run", "--", "env", env={"A": "fw://com.factorywager.vault/x"})
     assert (done.status, done.out) == (4, b"")
-    assert "A could not be read: com.factorywager.vault belongs to factorywager itself" in done.err
+    assert "cannot read A: the service com.factorywager.vault is reserved" in done.err
 
 
 def test_everything_from_the_command_on_is_the_commands(command: CommandLine) -> None:
@@ -84,14 +84,14 @@ def test_everything_from_the_command_on_is_the_commands(command: CommandLine) ->
 @pytest.mark.parametrize(
     ("line", "status", "said"),
     [
-        (["no-such-command"], 127, "no-such-command: there is no such command"),
-        (["./none"], 127, "./none: there is no such command"),
-        (["npm start"], 127, "write sh -c before it"),
-        (["MODE=fast", "npm", "start"], 127, "write env before it"),
-        (["./data"], 126, "./data cannot be run: permission denied"),
-        (["./bad"], 126, "./bad cannot be run: what its first line names is not there"),
+        (["no-such-command"], 127, "command not found: no-such-command"),
+        (["./none"], 127, "command not found: ./none"),
+        (["npm start"], 127, "put `sh -c` before it"),
+        (["MODE=fast", "npm", "start"], 127, "put `env` before NAME=VALUE"),
+        (["./data"], 126, "cannot run ./data: permission denied"),
+        (["./bad"], 126, "cannot run ./bad: the interpreter in its #! line was not found"),
         (["./script", "word"], 0, ""),
-        (["./"], 126, "cannot be run"),
+        (["./"], 126, "cannot run ./"),
     ],
 )
 def test_the_status_of_what_cannot_be_started_is_a_shells(
@@ -120,7 +120,7 @@ def test_what_makes_an_environment_too_large_is_named(command: CommandLine) -> N
     path.write_text(f"LARGE={'x' * (131_072 - 6)}\n")
     one = command("run", "--env-file", "large.env", "--", "true")
     assert one.status == 126
-    assert "one variable has at most 131,072 bytes; LARGE (131,073 bytes)" in one.err
+    assert "the limit for one variable is 131,072 bytes, exceeded by LARGE (131,073 bytes)" in one.err
     path.write_text("".join(f"V{number}={'x' * (100_000 + number)}\n" for number in range(80)))
     many = command("run", "--env-file", "large.env", "--", "true")
     assert many.status == 126

@@ -103,7 +103,7 @@ def test_a_command_starts_again_with_what_has_changed(project: CommandLine, star
     assert _says(process)[1:] == [token("made-up-2"), "db.example.com", "b"]
     status, said = _ends(process)
     assert status == 7  # the command's own
-    assert said.count("restarted, because") == 3
+    assert said.count("because its variables changed") == 3
 
 
 def test_a_file_that_is_a_source_is_watched(project: CommandLine, start: Start) -> None:
@@ -123,7 +123,7 @@ def test_what_makes_no_difference_leaves_the_command_alone(project: CommandLine,
     _set(project, "other", "made-up")  # of no declaration
     (project.directory / "factorywager.toml").write_text(_FILE + "[secrets.")
     assert process.stderr is not None
-    assert b"the command keeps what it has" in process.stderr.readline()
+    assert b"the command keeps its current values" in process.stderr.readline()
     assert lives(int(pid))
     (project.directory / "factorywager.toml").write_text(_FILE.replace("localhost", "db.example.com"))
     assert _says(process) == ["got", "SIGTERM"]
@@ -147,7 +147,9 @@ def test_a_named_command_says_how_it_is_watched(project: CommandLine, start: Sta
     assert _says(process)[1] == "made-up-1"
     path.write_text((_FILE + commands).replace("localhost", "db.example.com"))
     assert process.stderr is not None
-    assert b"no longer what you allowed" in process.stderr.readline()  # a file that has changed must be allowed again
+    assert (
+        b"has changed since you allowed it" in process.stderr.readline()
+    )  # a file that has changed must be allowed again
     assert project("allow").status == 0
     assert _says(process) == ["got", "SIGUSR1"]
     assert _says(process)[1:3] == ["made-up-1", "db.example.com"]
@@ -186,7 +188,7 @@ def test_a_new_command_that_cannot_start_leaves_the_old_one(project: CommandLine
     assert project("allow").status == 0
     assert _says(process) == ["got", "SIGTERM"]
     assert _says(process)[1] == "made-up-1"
-    assert "started as it was" in _ends(process)[1]
+    assert "restarting the previous command" in _ends(process)[1]
 
 
 def test_what_can_be_read_once_is_not_watched(project: CommandLine) -> None:
@@ -194,7 +196,7 @@ def test_what_can_be_read_once_is_not_watched(project: CommandLine) -> None:
     os.mkfifo(fifo)
     refused = project("run", "--watch", "--env-file", "fifo", "true")
     assert refused.status == 2
-    assert "can be read only once" in refused.err
+    assert "not a regular file" in refused.err
 
 
 def test_a_kill_ends_the_command_too(project: CommandLine, start: Start) -> None:

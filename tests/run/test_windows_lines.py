@@ -36,7 +36,7 @@ def test_the_batch_file_itself_is_no_variable() -> None:
 @pytest.mark.parametrize("ending", ["cmd", "BAT", "cmd. ."])  # Windows drops dots and spaces at a name's end
 @pytest.mark.parametrize("sign", ["\n", "\r", "\0"])
 def test_what_cannot_be_said_is_refused_by_its_place(ending: str, sign: str) -> None:
-    with pytest.raises(PlatformError, match="its argument 2 ") as caught:
+    with pytest.raises(PlatformError, match="argument 2 ") as caught:
         command_line(f"x.{ending}", ["x", "get", f"made-up{sign}& calc"])
     assert "made-up" not in str(caught.value)
 
@@ -61,7 +61,7 @@ def test_an_argument_of_a_program(words: list[str], written: str) -> None:
 def test_a_line_that_is_too_long_is_refused(path: str, most: int) -> None:
     line = command_line(path, ["x", "a" * 100])
     assert len(command_line(path, ["x", "a" * (100 + most - len(line))])) == most
-    with pytest.raises(PlatformError, match=f"more than {most:,} characters"):
+    with pytest.raises(PlatformError, match=f"longer than {most:,} characters"):
         command_line(path, ["x", "a" * (101 + most - len(line))])
 
 

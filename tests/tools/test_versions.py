@@ -54,8 +54,7 @@ def _here(name: str) -> str:
     return str(Path(sys.executable).with_name(name))
 
 
-_PROCESS = "Error when retrieving credentials from custom-process"
-_SERVED = ("the vault is locked", "has no such entry", "")  # by `env-file`, which does not begin then
+_SERVED = ("the vault is locked", "not found in store", "")  # by `env-file`, which does not begin then
 
 
 def _npms() -> list[Copy]:
@@ -86,7 +85,7 @@ TOOLS: Mapping[str, Tool] = {
             of_debian("awscli", "usr/bin/aws"),  # the only package of version 2
         ],
         "aws work",
-        (f"{_PROCESS}: error: vault", "there is no such entry", "the value is not an AWS credential"),
+        ("the vault is locked", "secret not found", "the value does not contain AWS credentials"),
     ),
     "botocore": Tool(
         "python",
@@ -132,7 +131,7 @@ TOOLS: Mapping[str, Tool] = {
         partial(trials.pnpm, by_run=True),
         lambda: _pnpms()[:2],
         "npm",
-        ("error: vault", "there is no such entry", "the value has several lines"),
+        ("the vault is locked", "secret not found", "the value has multiple lines"),
     ),
     "podman": Tool(
         "podman",
@@ -171,7 +170,7 @@ TOOLS: Mapping[str, Tool] = {
         trials.yarn,
         lambda: [of_node(alias, "bin/yarn.js") for alias in ("yarn-1", "yarn-4.0", "yarn-4.18")],
         "npm",  # version 1 reads its file
-        ("error: vault", "there is no such entry", "Invalid character in header content"),
+        ("the vault is locked", "secret not found", "Invalid character in header content"),
     ),
 }
 
@@ -243,13 +242,13 @@ def _faults(trial: Trial, ask: Ask, says: Sequence[str]) -> Iterator[tuple[str, 
         assert lines in " ".join(said.split()), said
     else:
         assert value in said or b64encode(f"alice:{value}".encode()).decode() in said, said
-    yield "value_of_two_lines", f"`{lines}`" if lines else "sent whole"
+    yield "multiline_value", f"`{lines}`" if lines else "both lines are sent"
     service, name = trial.entry
     done = trial.place.helpers.command("delete", "--yes", "--service", service, "--", name)
     assert done.status == 0, done.err
     said = " ".join(ask(True).split())
     assert missing in said, said
-    yield "no_entry", f"`{missing}`"
+    yield "secret_missing", f"`{missing}`"
     trial.store(service, name)
     trial.place.helpers.lock()
     said = " ".join(ask(True).split())

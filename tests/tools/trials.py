@@ -332,7 +332,7 @@ def _served(*words: str) -> Callable[[Trial], Ask]:
             )
             assert serving.stderr is not None
             begun = serving.stderr.readline()
-            said = trial.run(*words) if "until this command ends" in begun else begun
+            said = trial.run(*words) if "press Ctrl-C to stop" in begun else begun
             serving.terminate()
             return said + serving.communicate(timeout=60)[1]
 

@@ -158,7 +158,7 @@ def test_psql_uses_a_database_whose_password_it_does_not_have(shop: Shop) -> Non
         shop.places[place] = postgres.port
         assert shop("set", "DATABASE_URL", "--yes", stdin=postgres.url(ADMIN).encode()).status == 0
         terminal = at_terminal(shop, "rule", "add", "DATABASE_URL")
-        terminal.expect(f'+ requests = ["{place}"]\nadd this? [y/N]')
+        terminal.expect(f'+ requests = ["{place}"]\nAdd this rule? [y/N]')
         terminal.type("y\n")
         assert terminal.end() == 0
         words = ("sh", "-c", 'psql "$DATABASE_URL" -XAtc "select current_user"; echo "$DATABASE_URL"')
@@ -185,7 +185,7 @@ def test_the_broker_verifies_a_database_as_the_command_would(shop: Shop, options
         shop.places[place] = postgres.port
         assert shop("set", "DATABASE_URL", "--yes", stdin=f"{postgres.url(ADMIN)}{options}".encode()).status == 0
         terminal = at_terminal(shop, "rule", "add", "DATABASE_URL")
-        terminal.expect("add this? [y/N]")
+        terminal.expect("Add this rule? [y/N]")
         terminal.type("y\n")
         assert terminal.end() == 0
         runs = []
@@ -207,5 +207,5 @@ keys = {"aws_access_key_id": os.environ["GITHUB_TOKEN"], "aws_secret_access_key"
 boto3.client("secretsmanager", endpoint_url="https://api.example.test", **keys).list_secrets()
 """
     done = shop.behind(sys.executable, "-c", program)
-    assert "the broker cannot sign this request to AWS again; use a lease" in done.err
+    assert "the broker cannot re-sign this kind of AWS request; use a lease with --give instead" in done.err
     assert shop.services.seen == []

@@ -173,7 +173,7 @@ def test_no_file_is_named_that_would_undo_it(shop: Shop, named: str) -> None:
     _extend(shop, f'[agents]\nfiles = ["{named}"]\n')
     done = shop.behind("true", options=["--contain"])
     assert done.status == 2
-    assert "error: a contained command must not see " in done.err
+    assert "error: cannot share " in done.err
 
 
 @pytest.mark.long
@@ -183,7 +183,7 @@ def test_a_command_that_it_would_not_see_is_named(shop: Shop) -> None:
     program.write_text("#!/bin/sh\necho it runs\n")
     program.chmod(0o755)
     done = shop.behind(str(program), options=["--contain"])
-    assert (done.status, f"error: {program} is {program}, which a contained command does not see" in done.err) == (
+    assert (done.status, f"error: cannot run {program}: {program} is outside the sandbox" in done.err) == (
         126,
         True,
     )
@@ -197,7 +197,7 @@ def test_a_link_that_it_could_replace_is_refused(shop: Shop) -> None:
     require("bwrap")
     (shop.directory / ".envrc").symlink_to("other")
     done = shop.behind("true", options=["--contain"])
-    assert (done.status, "/.envrc is a link, which a contained command could replace" in done.err) == (2, True)
+    assert (done.status, "/.envrc in the sandbox: it is a symbolic link" in done.err) == (2, True)
 
 
 @pytest.mark.long
@@ -222,12 +222,12 @@ for each in .git {main}/.git/config {main}/.git/hooks/pre-commit; do echo '#' >>
 @pytest.mark.parametrize(
     ("system", "said"),
     [
-        ("mount --bind /dev/null /usr/bin/bwrap", "--contain needs bubblewrap, which is not installed"),
+        ("mount --bind /dev/null /usr/bin/bwrap", "--contain requires bubblewrap, which is not installed"),
         (
             "echo 0 > /proc/sys/user/max_user_namespaces",
-            "cannot be contained here: this system gives it no user namespace",
+            "cannot create the sandbox: user namespaces are not available",
         ),
-        ("mount -t tmpfs none /proc/sys", "cannot be contained here: bwrap: "),  # as in a container
+        ("mount -t tmpfs none /proc/sys", "cannot create the sandbox: bwrap: "),  # as in a container
     ],
 )
 def test_a_system_that_cannot_contain_it_is_told_before_any_value_is_read(shop: Shop, system: str, said: str) -> None:

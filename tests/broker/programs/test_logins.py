@@ -124,7 +124,10 @@ def test_npm_itself_gets_placeholders_from_run(shop: Shop) -> None:
     done = shop.behind(*_VIEW.split())
     assert done.out == b"demo-package\n", done.err
     done = shop.behind(*_VIEW.split(), env={"NO_PROXY": OTHER})
-    assert f"npm does not get its login for {OTHER}/: NO_PROXY has {OTHER}" in done.err
+    assert (
+        f"npm its credentials for {OTHER}/: cannot use these credentials: NO_PROXY makes requests to {OTHER}"
+        in done.err
+    )
 
 
 @pytest.mark.long
@@ -140,8 +143,11 @@ printf '{{"ServerURL":"{OTHER}","Username":"bob","Secret":"%s"}}' "$mark" | {_HE
 echo "$mark" | factorywager-keyring set {OTHER} ada
 """
     done = shop.behind("sh", "-c", script)
-    assert done.out.decode().splitlines() == ["same", "a program behind the broker cannot change a login"], done.err
-    assert done.err.count("error: a program behind the broker cannot change a login") == 2
+    assert done.out.decode().splitlines() == [
+        "same",
+        "credentials cannot be stored or deleted under `fw run --broker`",
+    ], done.err
+    assert done.err.count("error: credentials cannot be stored or deleted under `fw run --broker`") == 2
     names = json.loads(shop("list", "--service", SERVICE, "--json").out)
     assert [each["name"] for each in names] == [f"git:https://{OTHER}"]
     assert shop("get", "-n", "--service", SERVICE, "--", f"git:https://{OTHER}").out.decode() == TOKEN
@@ -166,11 +172,12 @@ factorywager-keyring get my-app ada
     done = shop.behind("sh", "-c", script)
     assert done.out == b""
     assert [*dict.fromkeys(line for line in done.err.splitlines() if line.startswith("error: "))] == [
-        "error: kubectl cannot use a placeholder, and the broker has the value",
-        "error: docker has its daemon send the login, which does not use the broker",
-        "error: http://127.0.0.1 is no server that is reached with https, and the broker has the login",
-        f"error: NO_PROXY has {OTHER}, so requests there do not pass the broker, which has the login",
-        "error: HTTPS_PROXY does not lead to the broker, which has the login",
-        "error: my-app is no server that is reached with https, and the broker has the login",
+        "error: kubectl needs the real credentials, which are not available under the broker",
+        "error: docker cannot use a placeholder, because the Docker daemon sends credentials without going through "
+        "the broker",
+        "error: the broker can only send credentials to HTTPS servers, not to http://127.0.0.1",
+        f"error: cannot use these credentials: NO_PROXY makes requests to {OTHER} bypass the broker",
+        "error: cannot use these credentials: HTTPS_PROXY no longer points to the broker",
+        "error: the broker can only send credentials to HTTPS servers, not to my-app",
     ], done.err
     assert TOKEN not in done.err

@@ -19,7 +19,7 @@ from harness.process import eventually
 pytestmark = pytest.mark.long
 MODES = ["auto", "legacy"]
 _BEARER = {"Authorization": "Bearer $GITHUB_TOKEN"}
-_SET = "Run this in a terminal, in the project's directory"
+_SET = "`fw set STRIPE_KEY` in a terminal in the project directory"
 
 
 @asynccontextmanager
@@ -58,7 +58,7 @@ def test_an_agent_uses_a_credential_by_its_name(shop: Shop, mode: str) -> None:
             assert (answer["status"], answer["text"]) == (200, '{"login": "ada"}')
             answer = await call("request", method="POST", url=f"https://{API}/orgs", headers=_BEARER, body="{}")
             assert answer["status"] == 403
-            assert f"factorywager rule add GITHUB_TOKEN 'POST {API}/orgs'" in answer["text"]
+            assert f"fw rule add GITHUB_TOKEN 'POST {API}/orgs'" in answer["text"]
 
     anyio.run(use)
     assert shop.services.seen == [("GET", API, "/user")]
@@ -104,11 +104,11 @@ def test_no_way_to_a_value_shows_it(shop: Shop) -> None:
     assert [way for way, text in zip([*ways, *"12345"], said, strict=True) if "Qb2" in text or "4Xd7" in text] == []
     assert "ghp_" in said[0]  # the placeholder, which has the token's form
     assert "GITHUB_TOKEN=[masked:GITHUB_TOKEN]" in said[3]
-    assert "gives no values to a program behind the broker" in said[7]
+    assert "is disabled under `fw run --broker` because it would reveal secrets" in said[7]
     assert "[masked:GITHUB_TOKEN]" in said[9]
     assert said[-5].startswith("no rule allows DATABASE_URL in a request")
     assert said[-4].startswith("HOME is not declared")
-    assert said[-2:] == ["expected a URL that begins with https://", "GITHUB_TOKEN is stored"]
+    assert said[-2:] == ["invalid URL: it must start with https://", "GITHUB_TOKEN is stored"]
 
 
 @pytest.mark.parametrize("mode", MODES)
@@ -128,15 +128,15 @@ def test_a_person_is_asked_for_a_missing_secret(shop: Shop, mode: str) -> None:
         async with _agent(shop, mode, elicitation_callback=person) as call:
             said = [await call("ask_for_secret", name="STRIPE_KEY") for _ in range(4)]
             assert said == [
-                "the person does not want to store STRIPE_KEY",
-                f"STRIPE_KEY is not stored yet. Tell the person: {_SET}: factorywager set STRIPE_KEY",
+                "the user declined to store STRIPE_KEY",
+                f"STRIPE_KEY is not stored yet. Ask the user to run {_SET}.",
                 "STRIPE_KEY is stored",
                 "STRIPE_KEY is stored",
             ]
             assert (await call("ask_for_secret", name="OTHER")).startswith("OTHER is not declared")
 
     anyio.run(ask)
-    assert asked == [(f"The agent needs STRIPE_KEY. {_SET}, then accept: factorywager set STRIPE_KEY", {})] * 3
+    assert asked == [(f"The agent needs STRIPE_KEY. Run {_SET}, then accept.", {})] * 3
 
 
 @pytest.mark.parametrize("mode", MODES)
@@ -156,7 +156,7 @@ def test_an_agent_without_forms_gets_the_question_as_the_answer(
         async with _agent(shop, mode, **options) as call:
             return await call("ask_for_secret", name="STRIPE_KEY")
 
-    assert anyio.run(ask) == f"STRIPE_KEY is not stored yet. Tell the person: {_SET}: factorywager set STRIPE_KEY"
+    assert anyio.run(ask) == f"STRIPE_KEY is not stored yet. Ask the user to run {_SET}."
 
 
 def test_a_secret_in_a_locked_store_is_not_called_missing(shop: Shop) -> None:

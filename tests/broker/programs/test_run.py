@@ -47,14 +47,14 @@ def test_a_program_uses_a_credential_that_it_does_not_have(shop: Shop) -> None:
     done = shop.behind(sys.executable, "-c", _ASK)
     assert done.err.splitlines() == [
         f"{_PROGRAM} gets placeholders for GITHUB_TOKEN and STRIPE_KEY",
-        f"{_PROGRAM} does not get DATABASE_URL, which has no rule: "
-        "`fw rule add DATABASE_URL` adds one, and `--give DATABASE_URL` gives it the value itself",
-        f"{_PROGRAM} can still ask the store, which `--contain` prevents",
+        f"{_PROGRAM} does not get DATABASE_URL, which has no rule; "
+        "run `fw rule add DATABASE_URL` to add one, or use `--give DATABASE_URL` to pass the real value",
+        f"{_PROGRAM} is not sandboxed and can still read the store directly; add `--contain` to prevent that",
     ]
     assert done.out.decode().splitlines() == [
         """b'{"login": "ada"}'""",
         "HTTP Error 403: factorywager: no rule allows GITHUB_TOKEN in this request: GET api.example.test/orgs; "
-        "to allow it, run: factorywager rule add GITHUB_TOKEN 'GET api.example.test/orgs'",
+        "to allow it, run: fw rule add GITHUB_TOKEN 'GET api.example.test/orgs'",
     ]
     assert shop.services.seen == [("GET", API, "/user")]
 
@@ -100,7 +100,7 @@ curl -sS -u "$STRIPE_KEY:" https://api.example.test/charges
         missing,
         missing,  # nobody has allowed the changed file yet
         '{"login": "ada"}',
-        "factorywager: STRIPE_KEY is not stored yet; run: factorywager set STRIPE_KEY",
+        "factorywager: STRIPE_KEY is not stored yet; run: fw set STRIPE_KEY",
         '{"message": "Bad credentials"}',  # from the server, which has got this value
     ], done.err
 
@@ -141,10 +141,10 @@ done
     *statuses, inner = done.out.decode().split()
     assert len(set(statuses)) == 1
     assert (inner[:4], inner == TOKEN) == ("ghp_", False)
-    assert "error: `fw get` gives no values to a program behind the broker\n" in done.err
-    assert "error: `fw rule add` is not for a program behind the broker\n" in done.err
-    assert "the command gets the placeholders that its caller has" in done.err
-    assert "error: this program runs behind a broker already\n" in done.err
+    assert "error: `fw get` is disabled under `fw run --broker` because it would reveal secrets\n" in done.err
+    assert "error: `fw rule add` is disabled under `fw run --broker`\n" in done.err
+    assert "so the command inherits its placeholders" in done.err
+    assert "error: already running under `fw run --broker`\n" in done.err
 
 
 @pytest.mark.long
@@ -226,7 +226,7 @@ esac
     done = shop.behind("sh", "-c", _GET.replace("GITHUB_TOKEN", "LENT") + wait)
     assert done.out == b'{"login": "ada"}\n', done.err
     assert "Bad credentials" in done.err
-    assert "ends now" in done.err
+    assert "is about to expire" in done.err
     steps = (shop.directory / "steps").read_text().split()
     assert steps == ["obtain", "renew", "obtain", "revoke", "obtain", "revoke", "revoke"]  # the second one fails
 
@@ -253,7 +253,7 @@ def test_the_caller_s_own_secrets_and_authorities_are_named(shop: Shop) -> None:
     assert (
         f"warning: {_PROGRAM} inherits MADE_UP_API_KEY from this shell: `--except MADE_UP_API_KEY` hides it" in done.err
     )
-    assert "warning: CURL_CA_BUNDLE names /nowhere.pem, where no certificate can be read" in done.err
+    assert "warning: cannot read any certificate from /nowhere.pem (set in CURL_CA_BUNDLE)" in done.err
     got = json.loads(done.out)
     assert got["OF_A_TOOL"] == got["CURL_CA_BUNDLE"] == got["SSL_CERT_FILE"] != bundle
     again = shop.behind(sys.executable, "-c", show, env=env)
@@ -263,9 +263,13 @@ def test_the_caller_s_own_secrets_and_authorities_are_named(shop: Shop) -> None:
 @pytest.mark.parametrize(
     ("options", "said"),
     [
-        (["--broker", "--give", "NOWHERE"], "error: there is no such variable: NOWHERE"),
-        (["--give", "DATABASE_URL"], "error: --give is for --broker"),
-        (["--contain"], "error: --contain is for --broker"),
+        (["--broker", "--give", "NOWHERE"], "error: unknown variable in --give: NOWHERE"),
+        (
+            ["--broker", "--give", "DB_URL"],
+            "error: unknown variable in --give: DB_URL\nhint: did you mean DATABASE_URL?",
+        ),
+        (["--give", "DATABASE_URL"], "error: --give requires --broker"),
+        (["--contain"], "error: --contain requires --broker"),
     ],
 )
 def test_options_that_make_no_sense_are_refused(shop: Shop, options: list[str], said: str) -> None:
@@ -277,5 +281,5 @@ def test_options_that_make_no_sense_are_refused(shop: Shop, options: list[str], 
 def test_rules_of_a_project_that_nobody_has_allowed_do_not_count(shop: Shop) -> None:
     assert shop("deny").status == 0
     done = shop.behind("true")
-    assert "this project is not allowed yet, so its rules do not count" in done.err
+    assert "this project has not been allowed yet, so its broker rules are not in effect" in done.err
     assert done.status != 0

@@ -61,7 +61,7 @@ def run(session: Session, options: Options) -> Result[RuleAdded]:
             hint=f'to allow it in requests, set `deliver = "broker"` for {options.name} in factorywager.toml',
         )
     rule = options.request or _proposed(session, declaration)
-    can = f"{options.name} can now be used in {'these requests:' if rule.methods else 'requests to'} {rule}"
+    can = f"{options.name} can be used in {'these requests:' if rule.methods else 'requests to'} {rule}"
     if rule in declaration.requests:
         place = project.manifest.origin(options.name, "requests")[-1]
         allowed = Trust().is_allowed(project)
