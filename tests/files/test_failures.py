@@ -77,7 +77,7 @@ def test_a_room_adds_its_store_and_its_hint() -> None:
 def test_a_link_or_a_loop_of_links_is_refused() -> None:
     loop = OSError(errno.ELOOP, "x")
     assert type(PLAIN.of(loop, "f", "use", follows=False)) is AccessDeniedError
-    assert "form a loop" in PLAIN.of(loop, "f", "read").message
+    assert "too many levels of symbolic links" in PLAIN.of(loop, "f", "read").message
 
 
 def test_a_path_through_a_file_is_missing_or_wrong() -> None:
@@ -88,9 +88,9 @@ def test_a_path_through_a_file_is_missing_or_wrong() -> None:
 @pytest.mark.parametrize(
     ("number", "clause"),
     [
-        (errno.ENOENT, "vanished meanwhile"),
-        (errno.ESTALE, "vanished meanwhile"),
-        (errno.EACCES, "not readable by you"),
+        (errno.ENOENT, "vanished during the scan"),
+        (errno.ESTALE, "vanished during the scan"),
+        (errno.EACCES, "permission denied"),
         (errno.ELOOP, "a symbolic link"),
         (errno.EIO, os.strerror(errno.EIO)),
     ],
@@ -110,7 +110,7 @@ def test_a_file_that_the_user_named(tmp_path: Path) -> None:
     assert read_named(str(tmp_path / "link"), KIND, Deadline(5)).raw == path.read_bytes()
     assert "x" not in repr(read_named(str(path), KIND, Deadline(5))), "a value in a traceback"
     path.write_bytes(b"x" * 1001)
-    with pytest.raises(TooLongError, match="a file of the test has at most 1,000 bytes"):
+    with pytest.raises(TooLongError, match="the limit for a file of the test is 1,000 bytes"):
         read_named(str(path), KIND, Deadline(5))
 
 
@@ -118,12 +118,12 @@ def test_what_the_user_named_and_is_not_a_file(tmp_path: Path) -> None:
     with pytest.raises(ArgumentValueError, match="a directory") as caught:
         read_named(str(tmp_path), KIND, Deadline(5))
     assert caught.value.hint == "name a file"
-    with pytest.raises(ArgumentValueError, match="not a file"):
+    with pytest.raises(ArgumentValueError, match="not a regular file"):
         read_named("/dev/null", KIND, Deadline(5))
     with pytest.raises(NotFoundError):
         read_named(str(tmp_path / "none"), KIND, Deadline(5))
     (tmp_path / "round").symlink_to("round")
-    with pytest.raises(PlatformError, match="form a loop"):
+    with pytest.raises(PlatformError, match="too many levels of symbolic links"):
         read_named(str(tmp_path / "round"), KIND, Deadline(5))
     with socket.socket(socket.AF_UNIX) as server:
         server.bind(str(tmp_path / "socket"))
@@ -137,7 +137,7 @@ def test_a_pipe_whose_writer_never_ends(tmp_path: Path) -> None:
     holder = os.open(path, os.O_RDWR)
     try:
         os.write(holder, b"some")
-        with pytest.raises(DeadlineError, match="did not end"):
+        with pytest.raises(DeadlineError, match="could not finish reading"):
             read_named(str(path), KIND, Deadline(0.2))
     finally:
         os.close(holder)
@@ -205,9 +205,9 @@ def test_what_lies_in_a_private_files_place(tmp_path: Path) -> None:
     with pytest.raises(PlatformError, match="not a regular file"):
         read_private(str(tmp_path / "pipe"), into)
     (tmp_path / "open").touch(0o644)
-    with pytest.raises(AccessDeniedError, match="others may use") as caught:
+    with pytest.raises(AccessDeniedError, match="accessible to other users") as caught:
         read_private(str(tmp_path / "open"), into)
-    assert caught.value.hint == f"run: chmod 600 {tmp_path / 'open'}"
+    assert caught.value.hint == f"run `chmod 600 {tmp_path / 'open'}`"
 
 
 def test_what_cannot_be_removed_is_an_error(tmp_path: Path) -> None:
@@ -315,7 +315,7 @@ def disk(tmp_path: Path) -> Iterator[Path]:
 def test_a_full_disk_leaves_the_old_file_and_nothing_else(disk: Path) -> None:
     data = b"x" * (60 << 10)
     (disk / "filler").write_bytes(b"x" * (48 << 10))
-    with pytest.raises(StorageFullError, match="no room"):
+    with pytest.raises(StorageFullError, match="no space left"):
         FileDraft(str(disk / "old"), str(disk / "draft"), KIND).write(data)
     with pytest.raises(StorageFullError):
         create_private(str(disk / "key"), data)
@@ -359,11 +359,11 @@ def test_a_directory_of_another_user(tmp_path: Path) -> None:
 
     def work() -> None:
         os.seteuid(65534)
-        with pytest.raises(AccessDeniedError, match="no permission to replace"):
+        with pytest.raises(AccessDeniedError, match="permission denied: cannot replace"):
             FileDraft(str(place / "old"), str(place / "draft"), KIND).write(b"new")
-        with pytest.raises(AccessDeniedError, match="no permission to write"):
+        with pytest.raises(AccessDeniedError, match="permission denied: cannot write"):
             write_over(str(place / "old"), b"new", 0o600)
-        with pytest.raises(AccessDeniedError, match="belongs to user 0"):
+        with pytest.raises(AccessDeniedError, match=r"owned by .*user 0"):
             read_private(str(place / "old"), memoryview(bytearray(3)))
 
     try:
@@ -408,10 +408,10 @@ def test_a_file_that_another_program_changed_is_left_as_it_is(tmp_path: Path) ->
     draft = FileDraft(str(path), str(tmp_path / "draft"), KIND)
     draft.write(b"new")
     path.write_bytes(b"theirs")
-    with pytest.raises(ConflictError, match="another program"):
+    with pytest.raises(ConflictError, match="another process"):
         draft.swap(b"old")
     draft.write(b"new")
-    with pytest.raises(ConflictError, match="another program"):
+    with pytest.raises(ConflictError, match="another process"):
         draft.place()
     assert path.read_bytes() == b"theirs"
     path.unlink()

@@ -107,5 +107,5 @@ def test_a_file_whose_values_grow_is_refused_before_they_do(form: str, tmp_path:
         timeout=60,
         check=True,
     )
-    assert "characters of this file" in done.stdout or "nested too deeply" in done.stdout
+    assert "produces more than" in done.stdout or "nested too deeply" in done.stdout
     assert int(done.stderr) < 300 << 10

@@ -73,7 +73,8 @@ def test_a_value_of_several_lines_in_backticks_is_what_node_reads(value: str, en
     if end == "\n":
         assert node().ask("dotenv", text) == {"A": "1", "KEY": value, "DB_PASSWORD": "x"}
     assert founds["KEY"].remarks == (
-        "python-dotenv and docker compose do not read it: ` is a quote for Node, Bun and npm's dotenv only",
+        "only Node, Bun and npm's dotenv accept backtick quotes; python-dotenv and docker compose "
+        "cannot read this value",
     )
     after = rewritten(text.encode(), [(founds["KEY"], "fw://a/b")])
     assert by_name("dotenv").read_values(after, ".env", {}) == {"A": "1", "KEY": "fw://a/b", "DB_PASSWORD": "x"}
@@ -209,8 +210,8 @@ def test_bun_reads_the_same_or_a_remark_says_so(tmp_path: Path) -> None:
     [
         ("A=1\nA=2\n", "lines 1, 2"),
         ("A=1\nA=2\n", "stay in the file"),
-        ("A=${NOBODY}\n", "nothing sets ${NOBODY}"),
-        ("B=1\nA=x${B}\n", "changes with that one"),
+        ("A=${NOBODY}\n", "no value for ${NOBODY}"),
+        ("B=1\nA=x${B}\n", "changes with it"),
     ],
 )
 def test_remarks(text: str, remark: str) -> None:

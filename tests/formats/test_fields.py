@@ -129,21 +129,21 @@ def test_comments_and_last_commas_are_ordinary(text: str) -> None:
 @pytest.mark.parametrize(
     ("form", "text", "what"),
     [
-        ("json", '{"a": "made-up" "b": 1}', "line 1: this is not JSON: a comma is missing"),
-        ("json", "{'a': 'made-up'}", "a name is not in double quotes"),
-        ("json", '{"a": made-up}', "a text is not in double quotes"),
-        ("json", '{"a": "made-up}', "a quote is not closed"),
-        ("json", '{"a": "made\nup"}', "a line break or a tab is within quotes"),
-        ("json", '{"a": "C:\\made-up"}', "a backslash is not doubled"),
-        ("json", '{"a": "made-up"}\n{"a": 2}', "line 2: this is not JSON: several documents"),
-        ("yaml", "a:\n\tb: made-up\n", "line 2: this is not YAML: a tab"),
-        ("yaml", "a: made-up: b\n", "a text with a colon"),
-        ("yaml", "a: @made-up\n", "needs quotes"),
-        ("yaml", 'a: "made-up\n', "a quote is not closed"),
-        ("json", '{"a": "made-up"\n', "the file ends before its last bracket"),
-        ("toml", 'a = "made-up\n', "line 1: this is not TOML: a quote is not closed"),
-        ("toml", "a = made-up\n", "line 1: this is not TOML: invalid value"),
-        ("toml", 'made-up = "1"\nmade-up = "1"\n', "line 2: this is not TOML: "),
+        ("json", '{"a": "made-up" "b": 1}', "line 1: invalid JSON: missing comma"),
+        ("json", "{'a': 'made-up'}", "expected a key in double quotes"),
+        ("json", '{"a": made-up}', "a string without double quotes"),
+        ("json", '{"a": "made-up}', "unclosed quote"),
+        ("json", '{"a": "made\nup"}', "newline or tab inside a string"),
+        ("json", '{"a": "C:\\made-up"}', "unescaped backslash"),
+        ("json", '{"a": "made-up"}\n{"a": 2}', "line 2: invalid JSON: more than one document"),
+        ("yaml", "a:\n\tb: made-up\n", "line 2: invalid YAML: indentation must use spaces"),
+        ("yaml", "a: made-up: b\n", "string containing a colon"),
+        ("yaml", "a: @made-up\n", "must be quoted"),
+        ("yaml", 'a: "made-up\n', "unclosed quote"),
+        ("json", '{"a": "made-up"\n', "unexpected end of file"),
+        ("toml", 'a = "made-up\n', "line 1: invalid TOML: unclosed quote"),
+        ("toml", "a = made-up\n", "line 1: invalid TOML: invalid value"),
+        ("toml", 'made-up = "1"\nmade-up = "1"\n', "line 2: invalid TOML: "),
     ],
 )
 def test_a_refusal_names_its_cause(form: str, text: str, what: str) -> None:
@@ -156,12 +156,12 @@ def test_a_refusal_names_its_cause(form: str, text: str, what: str) -> None:
 @pytest.mark.parametrize(
     ("file", "text", "hint"),
     [
-        ("x.json", "```json\n{}\n```\n", "the fence of a code block"),
-        ("x.yaml", "a: b\na:\u00a0b\n", "a no-break space"),
-        ("x.toml", "a\u00a0= 1\n", "a no-break space"),
-        ("x.json", "{\u201ca\u201d: 1}", "typographic quotes"),
+        ("x.json", "```json\n{}\n```\n", "Markdown code fence"),
+        ("x.yaml", "a: b\na:\u00a0b\n", "non-breaking space"),
+        ("x.toml", "a\u00a0= 1\n", "non-breaking space"),
+        ("x.json", "{\u201ca\u201d: 1}", "curly quotes"),
         ("x.toml", "\u200ba = 1\n", "an invisible character"),
-        (".env", "A b\u00a0= made-up\n", "a no-break space"),
+        (".env", "A b\u00a0= made-up\n", "non-breaking space"),
         (".env", "DB_PASSWORD: made-up\n", "write NAME=VALUE"),
         (".env", "set -a\nA=1\n", "(format=shell)"),
     ],
@@ -196,5 +196,5 @@ def test_a_field_that_the_user_names() -> None:
     form = registry.chosen(registry.by_name("json"), ["Llave"])
     founds = form.read(b'{"a": {"llave": "x"}, "b": "y"}', "any", {})
     assert [found.key for found in founds if judged(found).suspicion] == ["a.llave"]
-    with pytest.raises(CorruptError, match="no value has the name"):
+    with pytest.raises(CorruptError, match="column or field was not found"):
         form.read(b'{"a": "x"}', "any", {})

@@ -37,7 +37,7 @@ def test_its_values_go_to_the_store(command: CommandLine, database: Path) -> Non
         "migrate", database.name, "--all", "--service", "com.example.team", stdin=f"{kdbx.PASSWORD}\n".encode()
     )
     assert done.status == 0, done.err
-    assert "in the clear" not in done.err
+    assert "in plaintext" not in done.err
     assert '"Recycle Bin.Old".Password' in done.err
     assert "thrown away" not in done.err
     got = command("get", "--service", "com.example.team", "mail[1].password")
@@ -63,5 +63,5 @@ def test_what_cannot_be_opened(
 def test_what_unpacks_to_gigabytes_is_refused() -> None:
     raw = kdbx.Seal(kdbx.database()).of_packed(_bomb())
     assert len(raw) < 4 << 20
-    with pytest.raises(TooLongError, match=r"bomb\.kdbx: .* more memory"):
+    with pytest.raises(TooLongError, match=r"bomb\.kdbx: .* too much memory"):
         run(unlocked(raw, "bomb.kdbx", Secret(kdbx.PASSWORD), Deadline(60)))

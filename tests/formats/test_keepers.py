@@ -40,8 +40,8 @@ def test_a_keepass_database(database: bytes) -> None:
     founds = unlock(database, "any.kdbx")
     stay = {found.key: judged(found).why_not for found in founds if judged(found).stays}
     assert stay == {
-        **dict.fromkeys(('"Recycle Bin.Old".UserName', '"Recycle Bin.Old".Password'), "it is in the recycle bin"),
-        "Mail[0].former[0].Password": "a former value",
+        **dict.fromkeys(('"Recycle Bin.Old".UserName', '"Recycle Bin.Old".Password'), "in the recycle bin"),
+        "Mail[0].former[0].Password": "a previous version",
     }
     assert {found.key: found.value for found in founds if found.key not in stay} == {
         '"work.GitHub".UserName': "somebody",
@@ -66,7 +66,7 @@ def test_a_wrong_password_is_its_own_error(database: bytes, password: str | None
 
 @pytest.mark.long
 def test_without_a_password_it_is_asked_for(database: bytes) -> None:
-    with pytest.raises(AuthenticationError, match="needs its password"):
+    with pytest.raises(AuthenticationError, match="a password is required"):
         keepass.read(database, "any.kdbx", {})
     with pytest.raises(CorruptError):
         keepass.read(b"no database", "any.kdbx", {})
@@ -209,7 +209,7 @@ def test_an_export_of_1password() -> None:
     taken = {found.key for found in founds if judged(found).suspicion}
     assert taken >= {"GitHub.password", "API.password", "archived.Old.password", "GitHub.answer"}
     stay = {found.key: judged(found).why_not for found in founds if judged(found).stays}
-    assert stay == {"API.former[0]": "a former password", "deleted.Gone.password": "its item is deleted"}
+    assert stay == {"API.former[0]": "a previous password", "deleted.Gone.password": "the item is deleted"}
 
 
 @pytest.mark.parametrize("export", [b"[]", b"null", b'{"accounts": {}}', b'{"accounts": [1, {"vaults": [[]]}]}'])

@@ -109,8 +109,8 @@ def test_a_remark_shows_no_part_of_a_value(form: str, text: str) -> None:
 
 def test_one_remark_for_all_variables() -> None:
     (found,) = read("dotenv", "A=${B}${C}${D}\n")
-    assert [remark for remark in found.remarks if "nothing sets" in remark] == [
-        "nothing sets ${B}, ${C}, ${D}, so that part is empty"
+    assert [remark for remark in found.remarks if "no value for" in remark] == [
+        "no value for ${B}, ${C}, ${D}, so an empty string is used"
     ]
 
 
@@ -143,9 +143,9 @@ def test_the_number_depends_on_the_names_only() -> None:
 
 def test_a_repeated_name_is_reported_with_its_lines() -> None:
     (found,) = read("json", '{"a": "1", "a": "2"}')
-    assert found.remarks[0] == "it is 2 times on line 1: the last one counts"
+    assert found.remarks[0] == "set 2 times on line 1; the last one is used"
     (found,) = read("json", '{"a": "1",\n"a": "2"}')
-    assert found.remarks[0] == "it is on lines 1, 2: the last one counts"
+    assert found.remarks[0] == "set on lines 1, 2; the last one is used"
 
 
 @pytest.mark.parametrize(

@@ -69,10 +69,10 @@ def check_rewriting(tool: Tool, data: st.DataObject) -> None:
     if not tool.holds(found.key, text):
         with pytest.raises(ArgumentValueError) as caught:
             rewritten(sample, [(found, text)])
-        assert caught.value.message.startswith("a value with")
+        assert caught.value.message.startswith(("cannot write a value with", "cannot write a value containing"))
         return
     changed = rewritten(sample, [(found, text)])
-    dependent = [one.key for one in founds if any("changes with that one" in remark for remark in one.remarks)]
+    dependent = [one.key for one in founds if any("changes with it" in remark for remark in one.remarks)]
     before, after = (_without(values, found.key, *dependent) for values in (tool.read(sample), tool.read(changed)))
     assert after == before
     assert tool.read(changed).get(found.key, "") == text

@@ -134,7 +134,7 @@ def test_what_tells_nothing_is_asked_for(raw: bytes) -> None:
 
 @pytest.mark.parametrize(("name", "raw"), [("json", b'"made-up"'), ("yaml", b"made-up\n")])
 def test_a_value_without_a_name_is_refused(name: str, raw: bytes) -> None:
-    with pytest.raises(CorruptError, match="one value without a name"):
+    with pytest.raises(CorruptError, match="expected named values"):
         registry.by_name(name).read(raw, "file", {})
 
 
@@ -149,26 +149,26 @@ def test_an_empty_file_has_no_values(file: str, raw: bytes) -> None:
     [
         ("application.properties", "Java"),
         ("prod.tfvars", "HCL"),
-        ("settings.py", "a program"),
-        ("profile.ps1", "scripts"),
+        ("settings.py", "source code"),
+        ("profile.ps1", "type of script"),
     ],
 )
 def test_what_other_languages_say_is_never_read_as_variables(file: str, what: str) -> None:
     with pytest.raises(ArgumentValueError, match=what) as caught:
         recognized(b"DB_PASSWORD = 'made-up'\n", file)
-    assert "factorywager set NAME" in (caught.value.hint or "")
+    assert "fw set NAME" in (caught.value.hint or "")
 
 
 @pytest.mark.parametrize(
     ("raw", "what"),
     [
-        ("A=b\n".encode("utf-16"), "UTF-16 text"),
-        ("A=b\n".encode("utf-16-le"), "UTF-16LE text"),
-        ("A=b\n".encode("utf-16-be"), "UTF-16BE text"),
-        ("A=b\n".encode("utf-32"), "UTF-32 text"),
+        ("A=b\n".encode("utf-16"), "found UTF-16"),
+        ("A=b\n".encode("utf-16-le"), "found UTF-16LE"),
+        ("A=b\n".encode("utf-16-be"), "found UTF-16BE"),
+        ("A=b\n".encode("utf-32"), "found UTF-32"),
         (b"\x7fELF\2\1\1\0\0\0\0\0\0\0", "a binary file"),
         (b"\x1f\x8b\x08\0\0\0\0\0", "a binary file"),
-        (b"A=\xff\n", "not UTF-8 text"),
+        (b"A=\xff\n", "invalid UTF-8"),
     ],
 )
 @pytest.mark.parametrize("file", ["some/file", ".env", "x.json", ".netrc", "x.yaml"])
@@ -233,7 +233,7 @@ def test_the_hint_for_what_a_tool_refuses_works(file: str, raw: bytes, tmp_path:
     [
         (b"PK\3\4\x14\0xl/workbook.xml", "a spreadsheet", "as CSV"),
         (b"\xd0\xcf\x11\xe0\xa1\xb1", "Microsoft Office", "as CSV"),
-        (b"%PDF-1.7\n", "a PDF", "factorywager set NAME"),
+        (b"%PDF-1.7\n", "a PDF", "fw set NAME"),
         (b"-----BEGIN PGP MESSAGE-----\n\nmade\n", "encrypted", "gpg --decrypt FILE | "),
         (b"age-encryption.org/v1\n-> X25519 made\n\xff", "encrypted", "age --decrypt"),
         (b"$ANSIBLE_VAULT;1.1;AES256\n6638\n", "encrypted", "ansible-vault view FILE | "),
@@ -248,7 +248,7 @@ def test_a_file_that_is_something_else_is_called_that(raw: bytes, what: str, hin
 
 @pytest.mark.parametrize("made", ["<key>\nmade-up\n</key>\n", "# created\nAGE-SECRET-KEY-1MADEUP\n"])
 def test_a_file_that_is_one_secret_is_stored_whole(made: str) -> None:
-    with pytest.raises(ArgumentValueError, match="one value without a name") as caught:
+    with pytest.raises(ArgumentValueError, match="expected named values") as caught:
         recognized(made.encode(), "client.conf")
     assert "fw set NAME < FILE" in (caught.value.hint or "")
 
@@ -259,7 +259,7 @@ def test_a_script_of_windows_has_no_carriage_returns() -> None:
     founds = {found.key: found for found in form.read(text.replace("\n", "\r\n").encode(), "x.sh", {})}
     assert {key: found.value for key, found in founds.items()} == {"A": "one", "C": "two", "D": "three"}
     assert all(found.places for found in founds.values())
-    assert any("as on Windows" in remark for remark in founds["A"].remarks)
+    assert any("Windows line ending" in remark for remark in founds["A"].remarks)
 
 
 def test_databases_and_archives_by_other_names() -> None:
@@ -278,7 +278,7 @@ def test_the_last_extension_counts(last: str) -> None:
 
 def test_a_section_in_a_file_of_variables_is_an_error() -> None:
     """python-dotenv ignores the line, so of two profiles only the last would remain."""
-    with pytest.raises(CorruptError, match="line 1: this begins a section") as caught:
+    with pytest.raises(CorruptError, match=r"line 1: unexpected \[section\] header") as caught:
         recognized(b"[a]\nb=c\n[d]\nb=e\n", ".env").read(b"[a]\nb=c\n[d]\nb=e\n", ".env", {})
     assert "(format=ini)" in (caught.value.hint or "")
 
@@ -291,9 +291,9 @@ def test_a_hyphen_is_standard_input(arguments: tuple[str, ...], how: tuple[str, 
     assert "API_TOKEN" in done.out.decode() + done.err
     refused = command("migrate", "-", "--all", "--replace", *arguments, stdin=b"API_TOKEN=made-up\n")
     assert refused.status != 0
-    assert "standard input cannot be changed" in refused.err
+    assert "cannot remove values from standard input" in refused.err
     asked = command("migrate", "-", "--all", *how, stdin=b"hunter two\n")
     assert asked.status != 0
-    assert "standard input: neither its name" in asked.err
+    assert "standard input: cannot detect the file format" in asked.err
     assert "--format" in asked.err
     assert "hunter2" not in asked.err

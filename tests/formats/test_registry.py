@@ -67,6 +67,7 @@ def test_an_unknown_name_is_told_the_known_ones() -> None:
     with pytest.raises(ArgumentValueError) as caught:
         by_name("dotnev")
     assert all(name in (caught.value.hint or "") for name in NAMES)
+    assert (caught.value.hint or "").startswith("did you mean dotenv?")
 
 
 def test_every_format_with_places_is_held_against_its_tool() -> None:

@@ -155,9 +155,9 @@ def test_a_column_that_the_user_names(columns: list[str], text: str, expected: M
 @pytest.mark.parametrize(
     ("text", "what"),
     [
-        ("github,hunter2\nnpm,x\n", "does not name columns"),
-        ("General,General,Konto\nname,user,password\na,b,c\n", "above the line that names the columns"),
-        ('name,password\na,"b\n', "not CSV"),
+        ("github,hunter2\nnpm,x\n", "no header row found"),
+        ("General,General,Konto\nname,user,password\na,b,c\n", "above the header row"),
+        ('name,password\na,"b\n', "invalid CSV"),
     ],
 )
 def test_a_refusal_names_the_cause_and_what_helps(text: str, what: str) -> None:
@@ -173,7 +173,7 @@ def test_the_option(command: CommandLine) -> None:
     assert refused.status != 0
     assert "--column NAME" in refused.err
     wrong = command("migrate", "--secrets", "list.csv", "--column", "Clave")
-    assert "there is no column clave" in wrong.err
+    assert "column not found: clave" in wrong.err
     done = command("migrate", "--secrets", "--replace", "list.csv", "--column", "Llave", "--json")
     document = json.loads(done.out)
     assert [(each["variable"], each["looks_like"]) for each in document["entries"]] == [

@@ -104,10 +104,10 @@ if shutil.which("terraform"):  # no package index has it
         for treatment in ("--replace", "--blank"):
             refused = command("migrate", "--secrets", treatment, state.name)
             assert refused.status == 2
-            assert "cannot be taken out" in refused.err
+            assert "cannot remove outputs.handle.value" in refused.err
         done = command("migrate", "--secrets", state.name)
         assert done.status == 0
-        assert "delete those lines" not in done.err
+        assert "Delete those lines" not in done.err
         assert state.read_bytes() == before
         assert run("plan", "-detailed-exitcode") == 0  # nothing to change
         names = command("list", "--json").out.decode()

@@ -143,8 +143,8 @@ def test_a_later_conflict_stops_run_until_the_next_import(command: CommandLine) 
     import_files(command, {**NEXT, ".env": f"API_KEY={SECRET}\n"})
     write(command, {"test/.env.ci": "API_KEY=of-ci\n"})
     stopped = command("run", "--", "echo", "started")
-    assert (stopped.status, stopped.out, "test/.env.ci sets API_KEY too" in stopped.err) == (12, b"", True)
-    assert "Updated the lines of API_KEY" in import_files(command, {})
+    assert (stopped.status, stopped.out, "API_KEY is also set in test/.env.ci" in stopped.err) == (12, b"", True)
+    assert "Updated the lines for API_KEY" in import_files(command, {})
     assert run_env(command) == {find_reference(command, ".env", "API_KEY"): SECRET}
 
 
@@ -160,7 +160,7 @@ def test_a_file_that_is_never_loaded_may_be_hidden(command: CommandLine) -> None
 
 def test_without_a_loader_tests_do_not_get_the_development_value(command: CommandLine) -> None:
     said = import_files(command, {".env": f"DATABASE_URL={_URL}\n", ".env.test": "DATABASE_URL=sqlite://\n"})
-    assert ".env.test sets it too" in said
+    assert "also set in .env.test" in said
     assert run_env(command) == {"DATABASE_URL": _URL}
     assert run_env(command, env={"NODE_ENV": "test"}) == {"NODE_ENV": "test"}
 
@@ -197,7 +197,7 @@ def test_laravels_tests_get_nothing_of_the_file_that_theirs_replaces(command: Co
 def test_a_file_that_may_replace_the_imported_one_is_named(command: CommandLine) -> None:
     script = 'require("dotenv").config({ path: process.env.NODE_ENV === "test" ? ".env.test" : ".env" });'
     said = import_files(command, {"app.js": script, ".env": f"API_KEY={SECRET}\n", ".env.test": "DEBUG=1\n"})
-    assert "loads .env.test instead of .env now gets API_KEY too" in said
+    assert "load .env.test instead of .env will now also get API_KEY" in said
 
 
 def test_a_value_that_is_back_in_the_file_is_left_to_the_loader(command: CommandLine) -> None:

@@ -102,7 +102,7 @@ def test_a_tracked_file_is_named(command: CommandLine) -> None:
     write(command, {".env": f"API_KEY={SECRET}\n"})
     commit(command, ".env")
     said = import_files(command, {})
-    assert "git tracks .env" in said
+    assert ".env is tracked by git" in said
     assert "rotate them" in said
 
 
@@ -126,7 +126,7 @@ def test_settings_that_init_declared_are_named(command: CommandLine) -> None:
         {**NEXT, ".env": f"API_KEY={SECRET}\nAPI_URL=http://localhost\n", ".env.production": "API_URL=http://a\n"},
     )
     assert command("init").status == 0
-    assert "overrides API_URL of .env.production" in import_files(command, {})
+    assert "overrides API_URL in .env.production" in import_files(command, {})
 
 
 def test_a_changed_value_needs_force(command: CommandLine) -> None:
@@ -165,8 +165,8 @@ def test_other_files_with_secrets_are_named(command: CommandLine) -> None:
 @pytest.mark.parametrize(
     ("files", "why"),
     [
-        ({**DJANGO, ".env.test": "API_KEY=1\n"}, ".env.test sets it too, and django-environ does not expand"),
-        ({**NEXT, ".env": f"API_KEY=pa$word{SECRET}\n"}, "Next.js may change its special characters"),
+        ({**DJANGO, ".env.test": "API_KEY=1\n"}, "also set in .env.test, and django-environ does not expand"),
+        ({**NEXT, ".env": f"API_KEY=pa$word{SECRET}\n"}, "Next.js may alter the special characters"),
         ({"factorywager.toml": '[project]\nname = "shop"\n[secrets.API_KEY]\ntype = "int"\n'}, "would reject it"),
     ],
 )

@@ -260,9 +260,9 @@ def test_values_that_cannot_be_written_are_named(shop: Path) -> None:
     _fw(shop, "set", "key", "--service", "other", stdin="made-up-other-1")
     _append(shop / ".env", "# OTHER_KEY=fw://other/key\n")
     said = _fw(shop, "import", "--undo", "--all", status=20)
-    assert "API_TOKEN into .env: no quoting gives python-dotenv the exact value" in said
+    assert "API_TOKEN into .env: the value cannot be quoted so that python-dotenv will read it exactly" in said
     assert "DB_PASSWORD into .env: not found in the store" in said
-    assert "OTHER_KEY into .env: not this project's secret" in said
+    assert "OTHER_KEY into .env: the secret belongs to another project" in said
     assert dotenv_values(shop / ".env") == {"PORT": "80", "SESSION_SECRET": "made-up-session-1"}
     _fw(shop, "import", "--undo", "--all", "--service", "other")
     assert dotenv_values(shop / ".env")["OTHER_KEY"] == "made-up-other-1"

@@ -72,5 +72,5 @@ def test_import_warns_if_the_loaders_disagree_about_the_callers_variable(command
     project.record(PROBES["dotenv"], SITUATIONS)
     project.record(PROBES["bash"], SITUATIONS)
     said = project.run_import(moved=moved)
-    assert re.search("warning: .*API_TOKEN.*a variable that you set now wins", said), said
+    assert re.search("warning: .*API_TOKEN.*a variable set in your shell now takes precedence", said), said
     assert project.find_differences() == f"shell, caller: API_TOKEN was {moved['API_TOKEN']!r}, is 'from-the-caller'"

@@ -68,9 +68,9 @@ def test_a_file_that_was_edited_after_the_kill_is_left_alone(on_vault: Workshop)
     """That version did not write down whether it had begun to change the file."""
     leave(on_vault, "recorded", values=VALUES)
     on_vault.file.write_text("ONE=mine\n")
-    with pytest.raises(ConflictError, match="was changed since the migration began"):
+    with pytest.raises(ConflictError, match="was modified after the migration started"):
         on_vault.resume()
-    with pytest.raises(ConflictError, match="was changed since: nothing was undone"):
+    with pytest.raises(ConflictError, match="was modified after the migration; nothing was undone"):
         on_vault.undo()
     assert on_vault.file.read_text() == "ONE=mine\n"
     assert on_vault.undo(force=True)

@@ -114,7 +114,7 @@ def test_a_full_disk(on_vault: Workshop, small_disk: Callable[[str], None]) -> N
     raw = text(400, "long").encode()[:30_000].rpartition(b"\n# K")[0] + b"\n"
     on_vault.file.write_bytes(raw)
     (on_vault.file.parent / "filler").write_bytes(b"x" * 32_000)
-    with pytest.raises(StorageFullError, match="no room"):
+    with pytest.raises(StorageFullError, match="no space left"):
         on_vault.migrate(Treatment.REPLACE)
     assert on_vault.left_over() == ["filler"]
     untouched(on_vault, raw)
@@ -252,7 +252,7 @@ def test_a_change_between_the_look_and_the_swap_comes_back(
         return swap(first, second)
 
     monkeypatch.setattr(exchange, "_exchange", late)
-    with pytest.raises(ConflictError, match="another program"):
+    with pytest.raises(ConflictError, match="another process"):
         on_vault.migrate()
     assert len(times) == 2
     assert file.read_bytes() == b"ONE=theirs\n"

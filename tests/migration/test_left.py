@@ -24,7 +24,7 @@ def test_a_reference_of_another_keeper_is_never_replaced(command: CommandLine) -
         why = {one["variable"]: one["why"] for one in document["left"]}
         assert why["API_TOKEN"] == "a reference of 1Password (op://)"
         assert why["B_TOKEN"] == "encrypted by dotenvx"
-        assert why["C_TOKEN"] == "made of ${HOME}, which this file does not set"
+        assert why["C_TOKEN"] == "built from ${HOME}, which this file does not set"
         assert done.status == (FOUND if "API_TOKEN" in options[-1] else 0), (options, done.err)
     listed = json.loads(command("list", "--service", "com.example.a", "--json").out)
     assert [entry["name"] for entry in listed] == ["db-password"]
@@ -34,7 +34,7 @@ def test_what_is_left_is_said_with_its_reason(command: CommandLine) -> None:
     (command.directory / ".env").write_text("API_KEY=changeme\nVITE_KEY=a\nPORT=1\nDB_PASSWORD=made-up\n")
     done = command("migrate", "--secrets", "--dry-run")
     assert done.status == 0
-    assert "API_KEY stays as it is: a placeholder" in done.err
+    assert "Skipped API_KEY: a placeholder" in done.err
     document = json.loads(command("migrate", "--secrets", "--dry-run", "--json").out)
     assert [(one["variable"], one["why"].partition(":")[0]) for one in document["left"]] == [
         ("API_KEY", "a placeholder"),
@@ -47,8 +47,8 @@ def test_nothing_to_migrate_is_never_said_beside_a_secret(command: CommandLine) 
     (command.directory / ".env").write_text("PGPASSWORD=made-up\nDB_PASSWORD=${OTHER:-made-up}\n")
     done = command("migrate")
     assert done.status == FOUND
-    assert "DB_PASSWORD stays as it is" in done.err
-    assert "nothing to migrate" not in done.err
+    assert "Skipped DB_PASSWORD: " in done.err
+    assert "Nothing to migrate" not in done.err
     done = command("migrate", "--secrets", "--dry-run")
     assert done.status == FOUND  # the text of the default stays in the file
     (command.directory / ".env").write_text("PGPASSWORD=made-up\n")
@@ -70,13 +70,13 @@ def test_a_secret_that_an_option_leaves_is_named(command: CommandLine) -> None:
     (command.directory / ".env").write_text("A_TOKEN=made-up-1\nB_TOKEN=made-up-2\nC_TOKEN=${X:-made-up-3}\nPORT=1\n")
     done = command("migrate", "--only", "A_TOKEN")
     assert done.status == 0
-    assert "B_TOKEN looks like a secret and stays\n" in done.err
-    assert "C_TOKEN stays as it is: " in done.err
+    assert "B_TOKEN looks like a secret but was not selected.\n" in done.err
+    assert "Skipped C_TOKEN: " in done.err
     assert "PORT" not in done.err
     done = command("migrate", "--from-env", env={"MADE_UP_API_TOKEN": "made-up-4", "DATABASE_USER": "wager"})
     assert done.status == 0
     assert "MADE_UP_API_TOKEN" in done.err
-    assert "; --secrets takes what does" in done.err
+    assert "Use --secrets to migrate every detected secret" in done.err
     assert "PWD" not in done.err
     assert "made-up-4" not in done.err
 
@@ -85,23 +85,23 @@ def test_a_secret_that_an_option_leaves_is_named(command: CommandLine) -> None:
 def test_a_second_run_says_that_everything_is_a_reference(command: CommandLine) -> None:
     (command.directory / ".env").write_text("A_TOKEN=made-up-1\nPORT=1\n")
     first = command("migrate", "--replace")
-    assert "changed .env: programs read references" in first.err
-    assert first.err.index("docker compose, Node, Bun") < first.err.index("changed .env")
+    assert "Replaced the secrets in .env with references" in first.err
+    assert first.err.index("docker compose, Node, Bun") < first.err.index("Replaced the secrets")
     for options in ([], ["--secrets"], ["--replace"], ["--dry-run"]):
         done = command("migrate", *options)
         assert done.status == 0
-        assert "every secret is a reference already: there is nothing to migrate" in done.err
+        assert "Nothing to migrate: every secret is already a reference" in done.err
         assert "docker compose" not in done.err
     done = command("migrate", "--all", "--except", "PORT", "--replace")
-    assert "every value is a reference already, or empty: nothing was changed" in done.err
+    assert "Nothing was changed: every value is empty or already a reference" in done.err
 
 
 def test_an_earlier_line_that_still_has_a_value_is_said_again(command: CommandLine) -> None:
     (command.directory / ".env").write_text("A_TOKEN=made-up-1\nA_TOKEN=made-up-2\n")
     command("migrate", "--replace")
     done = command("migrate")
-    assert "A_TOKEN stays as it is: the other lines have other values" in done.err
-    assert "every secret is a reference" not in done.err
+    assert "Skipped A_TOKEN: duplicate lines with different values" in done.err
+    assert "every secret is already a reference" not in done.err
 
 
 @pytest.mark.long
@@ -139,7 +139,7 @@ def test_a_secret_that_a_script_has_in_a_list_is_left_and_said(command: CommandL
 def test_what_programs_find_after_blanking_is_said_before(command: CommandLine) -> None:
     (command.directory / ".git-credentials").write_text("https://bob:made-up-1@example.com\n")
     done = command("migrate", "--blank", ".git-credentials")
-    assert "git sends an empty password, and erases the line" in done.err
+    assert "git will send an empty password, and delete the line" in done.err
     assert "reference" not in done.err
 
 
@@ -149,7 +149,7 @@ def test_the_same_remark_on_many_values_is_one_line(command: CommandLine) -> Non
     (command.directory / "s.yaml").write_text(secret)
     done = command("migrate", "--replace", "s.yaml")
     assert done.status == 0
-    assert done.err.count("the file has it as base64") == 1
+    assert done.err.count("decoded from base64") == 1
     (command.directory / "a.csv").write_text("name,value,notes\n" + "".join(f"n{n},made-up,\n" for n in range(60)))
     done = command("migrate", "--all", "a.csv", "--service", "com.example.csv")
     assert done.status == 0
@@ -163,11 +163,11 @@ def test_who_deletes_an_entry_is_told_which_file_refers_to_it(
     file.write_text(before)
     shared = ("--service", "com.factorywager.cli")
     command("migrate", "--replace", *shared)
-    said = f"{file} refers to com.factorywager.cli/a-token: "
+    said = f"{file} refers to com.factorywager.cli/a-token; "
     for options in (["--dry-run", *shared], [*shared]):
         done = command("delete", "a-token", *options)
         assert (done.status, done.err.count(said)) == (0, 1), done.err
-    (shown,) = re.findall(r"`factorywager (migrate --undo --run \w+)`", done.err)
+    (shown,) = re.findall(r"`fw (migrate --undo --run \w+)`", done.err)
     assert command(*shown.split()).status == 0
     assert file.read_text() == before
     command("migrate", "--replace", "--force", *shared)
@@ -191,7 +191,7 @@ def test_a_secret_in_a_comment_is_left_and_said(file: str, text: str, line: int,
     (command.directory / file).write_text(text)
     for options in (["--dry-run"], ["--replace"], []):
         done = command("migrate", file, *options)
-        said = done.err.count(f"line {line} stays as it is: a secret in a comment")
+        said = done.err.count(f"Skipped line {line}: contains a secret in a comment")
         assert (done.status, said) == (FOUND, 1), done.err
         assert "Xk29" not in done.err + done.out.decode()
     (command.directory / file).write_text(text.replace("Xk29vqLw7Tz", "changeme"))
@@ -239,10 +239,27 @@ def test_a_value_around_a_secret_that_cannot_go_is_named(command: CommandLine) -
 def test_git_still_has_the_values_of_a_committed_file(command: CommandLine) -> None:
     require("git")
     (command.directory / ".env").write_text("API_TOKEN=Kq9vT2xLw8Zr01\n")
-    assert "git still has" not in command("migrate", "--replace", "--declare").err
+    assert "still in the git history" not in command("migrate", "--replace", "--declare").err
     assert command("import", "--undo").status == 0
     command.shell("git init -q && git add -f .env && git -c user.name=a -c user.email=a@example.com commit -q -m a")
     assert (
-        "git still has .env with these values: `fw scan` shows which to replace"
+        "still in the git history of .env. Run `fw scan` to see which ones to rotate"
         in command("migrate", "--replace", "--declare").err
     )
+
+
+@pytest.mark.parametrize("name", ["import", "migrate"])
+def test_a_mistyped_variable_gets_a_suggestion(name: str, command: CommandLine) -> None:
+    (command.directory / ".env").write_text("API_TOKEN=made-up-1234567\n")
+    done = command(name, "--only", "API_TOKN")
+    assert (done.status, done.err.splitlines()[-1]) == (3, "hint: did you mean API_TOKEN?")
+
+
+def test_labels_are_plain_for_people_and_unchanged_in_json(command: CommandLine) -> None:
+    (command.directory / ".env").write_text("API_TOKEN=made-up-1234567\nVITE_NAME=shop\n")
+    done = command("migrate", "--dry-run")
+    assert b"name suggests a secret" in done.out
+    assert "Skipped VITE_NAME: public (exposed to the browser)." in done.err
+    document = json.loads(command("migrate", "--dry-run", "--json").out)
+    assert document["entries"][0]["looks_like"] == "name"
+    assert document["left"][0]["why"] == "public: it becomes part of web pages"

@@ -45,7 +45,7 @@ def test_a_value_that_was_given_since_is_not_replaced(on_vault: Workshop) -> Non
     on_vault.file.write_text(_BEFORE)
     on_vault.migrate()
     on_vault.file.write_text(f"C=first\n{on_vault.file.read_text()}".replace("C=\n", ""))
-    with pytest.raises(ConflictError, match="was changed since"):
+    with pytest.raises(ConflictError, match="was modified after the migration"):
         on_vault.undo()
 
 

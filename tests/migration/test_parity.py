@@ -49,7 +49,7 @@ def test_what_only_the_source_code_or_another_profile_has_is_not_required(comman
     for name, text in files.items():
         (command.directory / name).write_text(text)
     done = command("migrate", "--replace", "--declare")
-    assert "moves the secrets of .env.local or .env.production, too" in done.err
+    assert "Found more secrets in .env.local, .env.production." in done.err
     shown = command("run", "--", "sh", "-c", "echo $API_KEY ${PORT-none}")
     assert shown.out == b"kjhsdf87sdfkjh234 none\n", shown.err  # .env.local decides on PORT in programs that read it
     missing = command("run", "--profile", "production", "--", "true")
@@ -62,7 +62,7 @@ def test_a_profile_s_file_goes_to_the_profile(files: tuple[str, ...], command: C
     production = command.directory / ".env.production"
     production.write_text("API_KEY=made-up-production-1\n")
     refused = command("migrate", "--replace", "--declare", *files)
-    assert refused.err.endswith("hint: migrate the files one after the other\n")
+    assert refused.err.endswith("hint: migrate the files one at a time\n")
     for file in files:
         assert command("import", file).status == 0
     assert command("run", "--", "printenv", "API_KEY").out == b"kjhsdf87sdfkjh234\n"
@@ -89,7 +89,7 @@ def test_run_warns_of_a_file_that_has_another_value(command: CommandLine) -> Non
         file.write("API_KEY=made-up-and-later\nOTHER=1\n")
     done = command("run", "--", "printenv", "API_KEY")
     assert done.out == b"kjhsdf87sdfkjh234\n"
-    assert ".env has a different value of API_KEY, which the command does not get: `fw import`" in done.err
+    assert ".env has a different value for API_KEY, which the command will not get; run `fw import`" in done.err
     assert "made-up" not in done.err
     assert command("run", "--", "true").err == ""  # a script is told once
     refused = command("migrate", "--replace", "--declare")
@@ -104,8 +104,8 @@ def test_a_program_gets_what_was_left_in_the_file(command: CommandLine) -> None:
         f"{_KEY}B_TOKEN=made-up-b\nC_URL=redis://:${{C_PASSWORD:-made-up-c}}@localhost\n"
     )
     done = command("migrate", "--replace", "--declare", "--except", "B_TOKEN")
-    assert "C_URL stays as it is" in done.err
-    assert "others have to type" not in done.err  # they have to type every secret
+    assert "Skipped C_URL: " in done.err
+    assert "Teammates will be asked" not in done.err  # they have to type every secret
     line = 'echo "$API_KEY $B_TOKEN $C_URL"'
     assert command("run", "--", "sh", "-c", line).out == b"kjhsdf87sdfkjh234 made-up-b redis://:made-up-c@localhost\n"
     assert command("migrate", "--replace", "--declare", "--only", "B_TOKEN").status == 0

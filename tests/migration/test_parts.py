@@ -55,17 +55,17 @@ def test_a_part_never_gets_the_value_of_the_project_above(repository: CommandLin
 
 def test_run_warns_in_a_part_that_was_not_imported(repository: CommandLine) -> None:
     assert repository("migrate", "--replace", "--declare").status == 0
-    assert "warning: .env has different values of DATABASE_URL, PORT" in _delivered(repository, "web")
+    assert "warning: .env has different values for DATABASE_URL, PORT" in _delivered(repository, "web")
 
 
 def test_a_file_is_imported_from_the_folder_above(repository: CommandLine) -> None:
     (repository.directory / "web/package.json").write_text('{"scripts": {"start": "node server.js"}}')
     done = repository("migrate", "--replace", "--declare", "web/.env")
-    assert "wrote web/factorywager.toml" in done.err
-    assert "in web, `fw run -- npm start` gives a program the values" in done.err
+    assert "Wrote web/factorywager.toml" in done.err
+    assert "Start your app in web with `fw run -- npm start`" in done.err
     assert repository("migrate", "--replace", "--declare").status == 0
     refused = repository("migrate", "--replace", "--declare", "api/.env")
-    assert (refused.status, "give api values of its own" in refused.err) == (12, True)
+    assert (refused.status, "run the command in api to store its secrets separately" in refused.err) == (12, True)
     assert [_delivered(repository, part)[22:25] for part in (".", "web")] == ["-.@", "-we"]
 
 
@@ -91,7 +91,7 @@ def test_work_trees_share_entries_that_have_one_name(command: CommandLine) -> No
     (trees["feature"].directory / file.name).write_text(file.read_text())
     refused = trees["feature"]("import")
     assert refused.status == 12
-    assert f"{trees['main'].directory}/.env refers to local.main/api-token, too" in refused.err
+    assert f"{trees['main'].directory}/.env also refers to local.main/api-token" in refused.err
     local = trees["feature"].directory / "factorywager.local.toml"
     local.write_text('[secrets.API_TOKEN]\nname = "api-token-of-the-feature"\n')
     assert trees["feature"]("import").status == 0

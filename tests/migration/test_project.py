@@ -81,7 +81,7 @@ def test_earlier_lines_of_a_variable_do_not_come_into_force(end: str, shop: Comm
     env.write_bytes(raw)
     done = shop("import")
     assert done.status == 20  # the earlier values stay
-    assert "an earlier line of A_TOKEN stays in .env" in done.err
+    assert "an earlier line for A_TOKEN stays in .env" in done.err
     assert dotenv_values(env, encoding="utf-8-sig") == {"PORT": "3000"}
     assert shop("run", "--", "printenv", "A_TOKEN").out == b"made-up-3\n"
     with env.open("ab") as file:
@@ -106,7 +106,7 @@ def test_undo_takes_the_project_file_back_unless_it_has_changed(shop: CommandLin
     file.write_text(f"{before}# mine\n")
     done = shop("migrate", "--undo")
     assert b"factorywager.toml  kept" in done.out
-    assert "factorywager.toml is kept: it was changed since" in done.err
+    assert "Kept factorywager.toml: it was edited after the migration" in done.err
     assert (shop.directory / ".env").read_text() == _ENV
 
 

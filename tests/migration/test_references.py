@@ -71,7 +71,7 @@ def test_declare_declares_what_stays_if_there_is_no_secret(command: CommandLine)
     (command.directory / ".env").write_text("PORT=3000\n")
     assert "`fw import`" in command("run", "--", "true").err
     done = command("migrate", "--replace", "--declare")
-    assert (done.status, "wrote factorywager.toml with one variable" in done.err) == (0, True)
+    assert (done.status, "Wrote factorywager.toml with 1 variable" in done.err) == (0, True)
     assert command("run", "--", "printenv", "PORT").out == b"3000\n"
     (command.directory / "factorywager.toml").unlink()
     (command.directory / ".env").write_text("")
@@ -82,7 +82,7 @@ def test_declare_declares_what_stays_if_there_is_no_secret(command: CommandLine)
 def test_import_takes_env_local_where_there_is_no_env(command: CommandLine) -> None:
     """Next.js begins with this file alone."""
     (command.directory / ".env.local").write_text("API_TOKEN=made-up-1234567\nPORT=3000\n")
-    assert "`fw import` moves the secrets of .env.local there" in command("run", "--", "true").err
+    assert "run `fw import` to import the secrets in .env.local" in command("run", "--", "true").err
     assert command("import").status == 0
     assert command("run", "--", "printenv", "API_TOKEN").out == b"made-up-1234567\n"
     assert command("import", "--undo").status == 0
@@ -95,5 +95,5 @@ def test_a_link_to_the_file_counts_as_the_file(command: CommandLine) -> None:
     (command.directory / ".env").symlink_to("shared/.env")
     done = command("import")
     assert b"fw run -- COMMAND" in done.out
-    assert b"More secrets" not in done.out
+    assert b"Import more files" not in done.out
     assert command("run", "--", "printenv", "API_TOKEN").out == b"made-up-1234567\n"

@@ -88,7 +88,7 @@ def test_equal_values_are_shared_until_one_folder_changes_its_own(command: Comma
         assert _migrate(_folder(command, name, "made-up-1"), "--blank") == SHARED
     done = _folder(command, changed, "made-up-2")("migrate", "--force")
     assert f"its own service, local.{changed}" in done.err
-    assert f"earlier values of this folder are in the service {SHARED}" in done.err
+    assert f"secrets migrated from this folder earlier are in the service {SHARED}" in done.err
     assert _shared_password(command) == "made-up-1"
 
 
@@ -114,5 +114,5 @@ def test_a_later_init_finds_the_values_and_says_that_they_are_shared(command: Co
     assert _migrate(shop, "--blank") == SHARED
     done = shop("init", "--json")
     assert json.loads(done.out)["project"] == "shop"
-    assert "which other folders can change too" in done.err
+    assert "where other projects can overwrite them" in done.err
     assert shop("run", "--", "printenv", "DATABASE_PASSWORD").out == b"made-up-1\n"

@@ -1,4 +1,4 @@
-"""Files that the real sops has encrypted are left as they are, so that it can still decrypt them."""
+"""Files that the real encrypted with sops are left as they are, so that it can still decrypt them."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ def test_an_encrypted_file_stays(command: CommandLine, name: str, options: tuple
     done = command(*line.split())
     assert (command.directory / name).read_bytes() == before
     assert b"Xk29" in _sops(command, "decrypt", name)
-    assert "sops has encrypted" in done.out.decode() + done.err
+    assert "encrypted with sops" in done.out.decode() + done.err
     assert done.status == (20 if b"Vx8Rm2Kq9TzLw4" in before else 0), done.err
 
 

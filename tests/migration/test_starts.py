@@ -285,7 +285,7 @@ def test_the_named_command_serves_chained_scripts_without_an_edit(command: Comma
     (command.directory / ".env").write_text(f"API_TOKEN={TOKEN}\n")
     (command.directory / "a.js").write_text("console.log(process.env.API_TOKEN)\n")
     (command.directory / "package.json").write_text('{"scripts": {"start": "false", "dev": "node a.js; node a.js"}}')
-    (named,) = re.findall("`([^`]*)` gives a program the values", command("migrate", "--replace", "--declare").err)
+    (named,) = re.findall("Start your app with `([^`]*)`", command("migrate", "--replace", "--declare").err)
     done = _shell(command, f"{named} --silent")
     assert done.out.decode() == f"{TOKEN}\n" * 2, done.err
 
@@ -297,7 +297,7 @@ def test_a_makefile_that_includes_the_file_gets_its_variables_from_run(line: str
     (command.directory / "config.mk").touch()
     (command.directory / "Makefile").write_text(f"{line}\ndev:\n\t@echo $(API_TOKEN)\n")
     (command.directory / ".env").write_text(f"API_TOKEN={TOKEN}\n")
-    assert f"`{RUN} make dev` gives a program the values" in command("migrate", "--replace", "--declare").err
+    assert "Start your app with `fw run -- make dev`" in command("migrate", "--replace", "--declare").err
     assert _shell(command, "make dev").out == b"\n"
     assert _shell(command, f"{RUN} make dev").out.decode() == f"{TOKEN}\n"
 
@@ -320,12 +320,12 @@ def test_the_report_shows_the_first_edit_of_each_file_and_counts_the_rest(comman
         *[".vscode/launch.json"] * 3,
         "and",
     ]
-    assert "  and 4 more in the same way" in report
+    assert "  and 4 more (use --json" in report
 
 
 def test_without_a_project_run_is_told_the_file(command: CommandLine) -> None:
     (command.directory / ".env").write_text(f"API_TOKEN={TOKEN}\n")
     said = command("migrate", "--replace").err
-    assert "`fw run --env-file .env -- COMMAND` gives a program the values" in said
+    assert "Start your app with `fw run --env-file .env -- COMMAND`" in said
     assert command("migrate", "--undo").status == 0
-    assert f"after `fw init`, `{RUN} COMMAND` gives a program the values" in command("migrate", "--blank").err
+    assert "Run `fw init` first. Start your app with `fw run -- COMMAND`" in command("migrate", "--blank").err

@@ -213,7 +213,7 @@ def test_a_change_while_the_question_waits_is_noticed(on_vault: Workshop, treatm
         read = run(source.read(str(on_vault.file), None, Deadline(60)))
         on_vault.file.write_text("KEY=newer\n")
         job = Job(on_vault.service, select([read], Selection(every=True), on_vault.service), treatment)
-        with pytest.raises(ConflictError, match="changed"):
+        with pytest.raises(ConflictError, match="modified by another process"):
             run(migrations.migrate(job, Tally()))
     assert on_vault.held() == {}
     assert on_vault.file.read_text() == "KEY=newer\n"
@@ -221,7 +221,7 @@ def test_a_change_while_the_question_waits_is_noticed(on_vault: Workshop, treatm
 
 def test_a_kept_file_that_changes_while_values_are_stored_is_noticed(on_vault: Workshop) -> None:
     on_vault.file.write_text("KEY=old\n")
-    with pytest.raises(ConflictError, match="changed"):
+    with pytest.raises(ConflictError, match="modified by another process"):
         on_vault.migrate(Treatment.KEEP, change(on_vault.file, "KEY=newer\n", Phase.STORING))
     assert on_vault.file.read_text() == "KEY=newer\n"
 
@@ -304,7 +304,7 @@ def test_service_and_id_choose(on_vault: Workshop) -> None:
             run(migrations.undo(Which(service="com.example.neither")))
         with pytest.raises(NotFoundError):
             run(migrations.undo(Which(run="ffff0000")))
-        with pytest.raises(ArgumentValueError, match="fits 2"):
+        with pytest.raises(ArgumentValueError, match="matches 2"):
             run(migrations.undo(Which(run=first.identity[:6])))
         assert run(migrations.undo(Which(service=on_vault.service)))[0].identity == first.identity
         assert run(migrations.undo(Which(run=second.identity[-8:])))[0].identity == second.identity
@@ -355,7 +355,7 @@ def test_plain_text_left_between_exchange_and_unlink_is_noticed(workshop: Worksh
         (journal,) = run(migrations.journals())
         assert remaining_drafts(journal) == [str(workshop.file.parent / left)]
     workshop.file.write_text(workshop.file.read_text() + "TWO=2\n")
-    with pytest.raises(ConflictError, match="in the clear"):
+    with pytest.raises(ConflictError, match="may contain plaintext secrets"):
         workshop.migrate()
     with workshop.migrations() as migrations:
         run(migrations.forget(force=True))

@@ -305,7 +305,7 @@ def _remarks(text: str, lines: list[_Line]) -> Iterator[str]:
     alike = all(line.value == last.value for line in lines)
     yield from repeated((line.line for line in lines), "the last one is used", alike=alike)
     if last.unresolved:
-        yield f"{variables(last.unresolved)} is not set and expands to an empty string"
+        yield f"no value for {variables(last.unresolved)}, so an empty string is used"
     if last.inner:
         yield f"the value contains {variables(last.inner)} from this file and changes with it"
     if last.span is not None:

@@ -236,7 +236,7 @@ def by_name(name: str) -> Format:
         from ..model.suggestions import suggest_name
 
         near = suggest_name(name, NAMES)
-        hint = f"did you mean {near}?" if near else f"use one of: {', '.join(NAMES)}"
+        hint = f"{f'did you mean {near}? Use' if near else 'use'} one of: {', '.join(NAMES)}"
         raise ArgumentValueError(f"unknown format {name!r}", hint=hint)
     return Discreet(_module(form) if isinstance(form, str) else form)
 

@@ -55,20 +55,21 @@ class Starting(NamedTuple):
         variables = [step.found.key for step in plan.steps if step.source is source and step.state != "empty"]
         folder, file = os.path.split(path)
         undeclared = _undeclared(session, folder, variables)
-        words = ["fw run"]
+        words = ["run"]
         if undeclared is not None and (profile := profile_of(file)) is not None:
             words.append(f"--profile {profile}")
         elif undeclared is None and plan.treatment is Treatment.REPLACE:
             words.append("--env-file {}")
         before = " ".join([*words, "--"])
-        edits = find_edits(path, variables, before.replace("{}", quote(file)))
+        edits = find_edits(path, variables, "factorywager " + before.replace("{}", quote(file)))
         start = find_start_command(folder) if _USUAL.fullmatch(file) else None
         is_here = undeclared is None or undeclared == _undeclared(session, None, variables)
         where = "" if is_here else os.path.relpath(folder)
         if undeclared is None and os.path.realpath(folder) != os.path.realpath(os.curdir):
             start = None  # the command is typed here, and that one works only there
         alone = source.given if file.startswith(_ALONE) else None
-        return cls(where, before.replace("{}", quote_argument(source.given or "")), start, edits, undeclared, alone)
+        typed = "fw " + before.replace("{}", quote_argument(source.given or ""))
+        return cls(where, typed, start, edits, undeclared, alone)
 
     @property
     def has_project(self) -> bool:
