@@ -18,7 +18,7 @@ from _pytest.runner import runtestprotocol  # private, but pytest has no other w
 from hypothesis import HealthCheck, settings
 
 from factorywager.formats.classification import suspect
-from harness import disk, parts, repeats, unsteady
+from harness import disk, parts, quick, repeats, unsteady
 from harness.bus import Bus
 from harness.caller import FACADES, Caller, callers
 from harness.command_line import CommandLine
@@ -73,6 +73,12 @@ def pytest_configure(config: pytest.Config) -> None:
     repeats.configure(config)
     if any("::" in argument for argument in config.args):  # whoever names a test wants it to run, also a long one
         config.option.markexpr = ""
+    if quick.is_bare_run(config):
+        quick.watch_programs()
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    return (quick.is_bare_run(config) and quick.has_no_quick_tests(collection_path)) or None
 
 
 @pytest.hookimpl(optionalhook=True)
@@ -83,14 +89,17 @@ def pytest_configure_node(node: Any) -> None:
 def pytest_terminal_summary(terminalreporter: Any, config: pytest.Config) -> None:
     unsteady.summarize(terminalreporter)
     if _draws_sets(config):
-        terminalreporter.write_line(f"of larger tests {repeats.DRAWN_SETS} cases ran: `pytest tests` runs all")
-    terminalreporter.write_line(f"seed {config.option.seed}: `--seed {config.option.seed}` draws the same again")
+        terminalreporter.write_line(
+            f"ran the quick tests, {repeats.DRAWN_SETS} cases of each at most; see CONTRIBUTING.md"
+        )
+    terminalreporter.write_line(
+        f"seed {config.option.seed}: `--seed {config.option.seed}` repeats this run's random choices"
+    )
 
 
 def _draws_sets(config: pytest.Config) -> bool:
     """Whether this is the README's command on a developer's machine: whoever selects tests gets all their cases."""
-    selected = config.option.file_or_dir or config.option.keyword or config.option.markexpr != "not long"
-    return not (selected or config.option.share >= 100 or _IN_CI)
+    return quick.is_bare_run(config) and config.option.share < 100 and not _IN_CI
 
 
 _MOST_WORKERS = 4  # each starts daemons of its own, so memory limits them before processors do
@@ -130,6 +139,8 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     xdist's work would grow with the square of their number (``_pending_of`` in its ``scheduler/loadscope.py``).
     """
     repeats.mark_suites(items)
+    if quick.is_bare_run(config):
+        quick.deselect_external(config, items)
     if config.option.sets is not None:
         repeats.thin_out(items, config.option.sets)
     if not any("::" in argument for argument in config.args):
@@ -187,13 +198,18 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[Any]) -> 
     if missing is not None:  # whoever wanted to start the program: a test, a fixture, the harness
         report.outcome = "skipped"
         report.longrepr = (str(item.path), item.location[1], missing)
+    if (started := quick.take_started_programs()) and report.passed:
+        report.outcome = "failed"
+        report.longrepr = f"this test starts {', '.join(started)}: mark it with @pytest.mark.external"
     return _no_skip(report)
 
 
 @pytest.hookimpl(wrapper=True)
 def pytest_make_collect_report(collector: pytest.Collector) -> Any:
     with _in_turn(collector):
-        return _no_skip((yield))
+        report = yield
+    quick.take_started_programs()  # not the first test's fault
+    return _no_skip(report)
 
 
 @contextlib.contextmanager

@@ -21,6 +21,14 @@ def test_program():
     subprocess.run(["age-keygen"])
 """
 
+STARTING = """
+import subprocess, pytest
+def test_quick(): pass
+@pytest.mark.external
+def test_marked(): subprocess.run(["/bin/true"])
+def test_unmarked(): subprocess.run(["/bin/true"])
+"""
+
 TABLE = """
 import pytest
 @pytest.mark.parametrize("number", range(40))
@@ -30,9 +38,9 @@ def test_table(number):
 """
 
 
-def _run(directory: Path, *options: str, module: str = MODULE) -> str:
+def _run(directory: Path, *options: str, module: str = MODULE, statuses: tuple[int, ...] = (0, 5)) -> str:
     (directory / "test_made.py").write_text(module)
-    options = ("-p", "conftest", "-p", "no:cacheprovider", "-rs", "--rootdir=.", *options)
+    options = ("-p", "conftest", "-p", "no:cacheprovider", "-rsf", "--rootdir=.", *options)
     done = subprocess.run(
         [sys.executable, "-m", "pytest", *options],
         cwd=directory,
@@ -42,7 +50,7 @@ def _run(directory: Path, *options: str, module: str = MODULE) -> str:
         timeout=120,
         check=False,
     )
-    assert done.returncode in (0, 5), done.stdout + done.stderr
+    assert done.returncode in statuses, done.stdout + done.stderr
     return done.stdout
 
 
@@ -65,11 +73,20 @@ def test_no_test_begins_when_the_time_is_over(tmp_path: Path) -> None:
 
 
 @pytest.mark.long
+def test_the_bare_command_runs_no_test_that_starts_a_program(tmp_path: Path) -> None:
+    (tmp_path / "test_whole.py").write_text("import not_installed\npytestmark = pytest.mark.external\n")
+    printed = _run(tmp_path, "-m", "not long", module=STARTING, statuses=(1,))
+    assert "1 failed, 1 passed, 1 deselected" in printed
+    assert "this test starts true: mark it with @pytest.mark.external" in printed
+    assert "3 passed" in _run(tmp_path, "test_made.py", module=STARTING)
+
+
+@pytest.mark.long
 def test_only_the_bare_command_draws_cases_and_says_so(tmp_path: Path) -> None:
     def cases(*options: str) -> tuple[list[int], bool]:
         (tmp_path / "cases").write_text("")
         printed = _run(tmp_path, "-m", "not long", *options, module=TABLE)
-        return [int(line) for line in (tmp_path / "cases").read_text().split()], "24 cases ran" in printed
+        return [int(line) for line in (tmp_path / "cases").read_text().split()], "24 cases of each" in printed
 
     drawn, said = cases("--seed", "1")
     assert (len(drawn), said) == (24, True)

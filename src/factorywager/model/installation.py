@@ -43,7 +43,8 @@ def with_extra(extra: str) -> str:
     source = _source(installed, {extra, *extras})
     if _is_the_systems():
         if not source:
-            return f"install {' and '.join(name for _, name in required.get(extra, ()))} with your system's package manager"
+            names = " and ".join(name for _, name in required.get(extra, ()))
+            return f"install {names} with your system's package manager"
         return f"run: {_line('pipx', 'install', *source)}"
     if source and owner is not None:
         return f"run: {_line(*owner, 'install', '--force', *source)}"

@@ -96,7 +96,7 @@ static int plain(int argc, char **argv, const char *option, long long number) {
     *next++ = (char *)name;
     for (int i = 1; i <= argc; i++) *next++ = argv[i];
     execute_plain(words);
-    fprintf(stderr, "error: factorywager-plain, which belongs beside %s, cannot be run\n", self);
+    fprintf(stderr, "error: cannot run factorywager-plain, which must be in the same directory as %s\n", self);
     return UNKNOWN;
 }
 
