@@ -40,9 +40,9 @@ _FOUND: Final = 20  # a copy was found: the .env file is one
 
 # Line, and its exit statuses where 0 is not the only one.
 _STATUSES: Final = {
-    "factorywager scan": {0, _FOUND},
-    "factorywager scan ~ /etc": {0, _FOUND},
-    "factorywager prove ~/project --html > report.html": {_FOUND},
+    "fw scan": {0, _FOUND},
+    "fw scan ~ /etc": {0, _FOUND},
+    "fw prove ~/project --html > report.html": {_FOUND},
     "factorywager setup": {8},  # nobody is there to be asked
     "factorywager check --code": {3},  # values are missing
 }

@@ -14,40 +14,41 @@ from factorywager.matching.parts import parts
 
 # The kinds of a value's forms, as reports name them, and the parts of a value.  The page is written from this.
 KINDS: Final = {
-    "plain": "unchanged; a word of 16 characters or more also cut at the width of a terminal, or by tags of HTML or "
-    "Word; several lines also indented, commented, quoted, with other line ends, or joined by spaces; "
-    "a private key also in one line, without its first and last line, and converted between PKCS #1 and PKCS #8",
-    "json": "in a JSON string as the libraries of .NET, Go, Java, JavaScript, PHP and Python escape it, also in JSON "
-    "within JSON, in YAML and in Jupyter's notebooks",
-    "shell": "as bash, zsh, fish, PowerShell and cmd quote it; with `\\x` or octal escapes; as Python's `repr`, "
-    "`.properties` and the histories of zsh, fish, psql and mysql have it",
-    "percent": "percent-encoded, also several times",
+    "plain": "unchanged. This includes a word of 16 or more characters that is wrapped by a terminal or split by HTML "
+    "or Word tags; a multi-line value that is indented, commented out, quoted, joined with spaces or has different "
+    "newlines; and a private key that is on one line, lacks its BEGIN and END lines, or was converted between "
+    "PKCS #1 and PKCS #8",
+    "json": "escaped as a JSON string by .NET, Go, Java, JavaScript, PHP or Python, including nested JSON, YAML and "
+    "Jupyter notebooks",
+    "shell": "quoted for bash, zsh, fish, PowerShell or cmd; with `\\x` or octal escapes; or escaped as in Python's "
+    "`repr`, `.properties` files, and the history files of zsh, fish, psql and mysql",
+    "percent": "percent-encoded (URL-encoded), once or repeatedly",
     "url": "as the password in a URL",
-    "basic-auth": "in the header of HTTP basic authentication",
-    "html": "as entities of HTML or XML",
-    "css": "with the escapes of CSS",
-    "quoted-printable": "as e-mail has it",
-    "doubled-quotes": "with quotes, `$`, `%` or braces doubled: SQL, CSV, YAML, compose, systemd, Terraform",
-    "hex": "the hexadecimal digits of its bytes, together or separated; in a dump with offsets only for "
-    "`scan` and `prove`",
-    "decimal": "the numbers of its bytes: arrays of Node, Python, Java, Go and Rust",
-    "base64": "alone or within larger encoded data, in one line or in several; also encoded twice, or from UTF-16",
-    "base64url": "the same with `-` and `_`",
-    "binary": "the bytes that a private key in PEM encodes",
-    "line": "a single line of a private key",
-    "latin-1": "in the character set of western Windows",
-    "utf-16": "in this character set, in either byte order",
+    "basic-auth": "in an HTTP Basic authentication header",
+    "html": "with HTML or XML entities",
+    "css": "with CSS escapes",
+    "quoted-printable": "quoted-printable, as used in email",
+    "doubled-quotes": "with quotes, `$`, `%` or braces doubled, as in SQL, CSV, YAML, Compose, systemd and Terraform",
+    "hex": "as hex digits, with or without separators. `fw scan` and `fw prove` also read hex dumps with offsets",
+    "decimal": "as an array of byte values, as printed by Node, Python, Java, Go or Rust",
+    "base64": "in base64, alone or inside larger data, on one or several lines; also double-encoded, or encoded from "
+    "UTF-16",
+    "base64url": "in URL-safe base64, which uses `-` and `_`",
+    "binary": "as the decoded bytes of a PEM private key",
+    "line": "as a single line of a private key",
+    "latin-1": "in the Western European Windows character set",
+    "utf-16": "in UTF-16, in either byte order",
 }
 
 PARTS: Final = {
-    "a member of a JSON, YAML or TOML document, at any depth": '{"username": "app", "password": "made-up-4711"}',
-    "a line of a `.env` or `.ini` file": "DB_USER=app\nDB_PASSWORD=made-up-4711\n",
-    "the first line of an entry of `pass`": "made-up-4711\nlogin: app\n",
-    "the password in a URL": "postgresql://app:made-up-4711@db.example.com/shop",
-    "a parameter of a URL": "jdbc:postgresql://db.example.com/shop?user=app&password=made-up-4711",
-    "a field of a connection string": "Server=db.example.com;User Id=app;Password=made-up-4711",
-    "libpq's own notation": "host=db.example.com user=app password=made-up-4711",
-    "a header's value": "Basic YXBwOm1hZGUtdXAtNDcxMQ==",
+    "a field of a JSON, YAML or TOML document, at any depth": '{"username": "app", "password": "example-4711"}',
+    "a line of a `.env` or `.ini` file": "DB_USER=app\nDB_PASSWORD=example-4711\n",
+    "the first line of a `pass` entry": "example-4711\nlogin: app\n",
+    "the password in a URL": "postgresql://app:example-4711@db.example.com/shop",
+    "a URL query parameter": "jdbc:postgresql://db.example.com/shop?user=app&password=example-4711",
+    "a field of a connection string": "Server=db.example.com;User Id=app;Password=example-4711",
+    "a libpq keyword/value string": "host=db.example.com user=app password=example-4711",
+    "an HTTP header value": "Basic YXBwOmV4YW1wbGUtNDcxMQ==",
 }
 
 PAGE = Path(__file__).parents[2] / "docs" / "reference" / "forms.md"
@@ -82,4 +83,4 @@ def test_every_kind_is_promised() -> None:
 
 @pytest.mark.parametrize("text", PARTS.values(), ids=PARTS)
 def test_every_part_is_found(text: str) -> None:
-    assert [part.text for part in parts(text)] == ["made-up-4711"]
+    assert [part.text for part in parts(text)] == ["example-4711"]
