@@ -80,7 +80,7 @@ def test_an_authority_that_gives_none(capfd: pytest.CaptureFixture[str]) -> None
         assert main(["audit", "checkpoint", "--output", "note", "--stamp", server.url]) == 17
     finally:
         server.stop()
-    assert "gives no time stamp" in capfd.readouterr().err
+    assert "did not return a valid timestamp" in capfd.readouterr().err
     assert main(["audit", "checkpoint", "--stamp", server.url]) == 2
 
 
@@ -99,4 +99,4 @@ def test_a_repository_keeps_checkpoints_beside_its_branches(capfd: pytest.Captur
     assert run("status", "--porcelain", "--branch").startswith("## No commits yet")
     Path("note").write_text(run("show", f"{REF}:checkpoint"))
     assert main(["audit", "verify", "--checkpoint", "note"]) == 0
-    assert "records of the checkpoint are all there" in capfd.readouterr().out
+    assert "records covered by the checkpoint are intact" in capfd.readouterr().out

@@ -87,7 +87,7 @@ def test_a_log_is_compared_with_an_earlier_checkpoint() -> None:
     for changed in (kept.replace("\n2", "\n1", 1), kept.replace("A", "B").replace("a", "b")):
         with pytest.raises((AuthenticationError, CorruptError)):
             compare(changed, directory)
-    with pytest.raises(AuthenticationError, match="has not signed"):
+    with pytest.raises(AuthenticationError, match="was not signed with key"):
         compare(kept, directory, Signer(Secret("01" * 32)).public)
 
 
@@ -103,7 +103,7 @@ def test_a_log_that_was_written_anew_is_not_the_checkpoints() -> None:
     anew = before._replace(step=first(seed), before=NO_CODE, size=0)
     (directory / "state").write_bytes(encode(anew))
     write(60)
-    with pytest.raises(CorruptError, match="are not those of the checkpoint"):
+    with pytest.raises(CorruptError, match="do not match the checkpoint"):
         compare(kept, directory)
 
 

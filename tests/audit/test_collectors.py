@@ -158,8 +158,8 @@ def test_an_export_says_what_it_cannot_give(
     run(pruning.prune(str(directory), pruning.find(str(directory), seed, time.time() + 1)))
     capfd.readouterr()
     assert main(export) == 0
-    assert "records were removed before they were exported" in capfd.readouterr().err
+    assert "records were removed before they could be exported" in capfd.readouterr().err
     for path, content in before.items():  # somebody has put an old copy in the log's place
         path.write_bytes(content)
     assert main(export) == 14
-    assert "have been exported, and the log has" in capfd.readouterr().err
+    assert "but the log has only" in capfd.readouterr().err

@@ -238,7 +238,7 @@ def test_a_known_fault_is_recorded_and_only_a_new_one_is_reported(
     assert "audit verify --accept" in capfd.readouterr().err
     assert main(["audit", "verify", "--accept"]) == 0
     assert main(["audit", "verify"]) == 0
-    assert "(known)" in capfd.readouterr().out
+    assert "(accepted)" in capfd.readouterr().out
     write(5)
     content = lines(directory)
     content[10] = content[10].replace(b'"ok"', b'"no"')

@@ -146,13 +146,13 @@ def test_nobody_gets_a_value_without_a_record(monkeypatch: pytest.MonkeyPatch, b
     with monkeypatch.context() as disk:
         disk.setattr("factorywager.transports.files.shared.write_at", full)
         for operation in (vault.get(TOKEN), vault.set(TOKEN, Secret("other")), vault.list(SERVICE)):
-            with pytest.raises(UnrecordedError, match="no room"):
+            with pytest.raises(UnrecordedError, match="no space left"):
                 run(operation)
     assert run(vault.get(TOKEN)).reveal() == "made-up"
 
 
 def test_a_program_can_demand_a_log_that_is_not_there() -> None:
-    with pytest.raises(UnrecordedError, match="there is none"):
+    with pytest.raises(UnrecordedError, match="audit logging is not enabled"):
         run(operations(audit=True).get(TOKEN))
 
 

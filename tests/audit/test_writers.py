@@ -134,7 +134,7 @@ def test_a_writer_that_was_stopped_is_waited_for_once(monkeypatch: pytest.Monkey
     child = fork(hold)
     os.read(ready, 1)
     log = Log(switching.directory())
-    with pytest.raises(DeadlineError, match="another process held the audit log"):
+    with pytest.raises(DeadlineError, match="another process to unlock the audit log"):
         run(log.write([read_of(1)]))
     monkeypatch.setattr(log_module, "_PATIENCE", 3600)
     with pytest.raises(DeadlineError):
@@ -175,11 +175,11 @@ def test_what_could_not_be_recorded_is_counted(monkeypatch: pytest.MonkeyPatch) 
     run(vault.set(TOKEN, Secret("made-up")))
 
     def full(*_: object) -> None:
-        raise StorageFullError("there is no room")
+        raise StorageFullError("no space left")
 
     with monkeypatch.context() as disk:
         disk.setattr(SharedFile, "write", full)
-        with pytest.warns(ObserverWarning, match="there is no room"):
+        with pytest.warns(ObserverWarning, match="no space left"):
             assert run(vault.get(TOKEN)) is not None
         assert run(vault.get(TOKEN)) is not None, "and one warning is enough"
     run(vault.get(TOKEN))

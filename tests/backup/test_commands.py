@@ -50,7 +50,7 @@ def test_a_passphrase_brings_everything_back(command: CommandLine, new: CommandL
     file = command.directory / "file"
     assert (file.stat().st_mode & 0o777, document["size"]) == (0o600, file.stat().st_size)
     wrong = new("vault", "restore", "file", stdin=b"something else")
-    assert (wrong.status, wrong.err.splitlines()[0]) == (7, "error: this passphrase does not open file")
+    assert (wrong.status, wrong.err.splitlines()[0]) == (7, "error: cannot decrypt file with this passphrase")
     assert new("vault", "restore", "file", "--dry-run", stdin=_PHRASE).err.startswith(
         "this would restore 1 of 1 entry into"
     )
@@ -92,7 +92,7 @@ def test_what_can_be_undone_can_be_undone_on_the_new_computer(command: CommandLi
     assert command("rotate", "token", "--driver", "generated").status == 0
     assert command("vault", "backup", "file", "--to", key).status == 0
     done = new("vault", "restore", "file", "--key", "key")
-    assert "1 earlier run can be resumed or undone here" in done.err
+    assert "also restored the records of 1 earlier run" in done.err
     assert new("rotate", "token", "--undo").status == 0
     assert new("get", "token").out == b"one\n"
     # again, beside a run of its own, whose fingerprints are made with another key
@@ -160,7 +160,7 @@ def test_records_that_stay_closed_cost_no_entry(command: CommandLine, new: Comma
         header.write_text("damaged")
         next(header.parent.glob("*.copy")).unlink()
     done = new("vault", "restore", "saved", "--key", "key")
-    assert (done.status, "the rotations of the backup are not restored" in done.err) == (14, True)
+    assert (done.status, "could not restore the backup's records of rotations" in done.err) == (14, True)
     assert new("get", "other").out == b"two\n"
 
 
@@ -173,7 +173,7 @@ def test_newer_values_stay_and_are_named(command: CommandLine, key: str) -> None
     done = command("vault", "restore", "file", "--key", "key")
     assert done.status == 0
     assert done.out.decode().splitlines()[1].split()[:3] == ["newer", "here", "com.factorywager.cli/changed"]
-    assert "restored 1 of 3 entries" in done.err
+    assert "restored 1 of 3 secrets" in done.err
     assert command("get", "changed").out == b"new\n"
     assert command("get", "gone").out == b"old\n"
 
@@ -182,7 +182,7 @@ def test_a_file_that_is_there_is_replaced_only_on_demand(command: CommandLine, k
     assert command("set", "token", stdin=b"one").status == 0
     (command.directory / "file").write_text("somebody's")
     refused = command("vault", "backup", "file", "--to", key)
-    assert (refused.status, "--force replaces it" in refused.err) == (12, True)
+    assert (refused.status, "--force to overwrite it" in refused.err) == (12, True)
     assert (command.directory / "file").read_text() == "somebody's"
     assert command("vault", "backup", "file", "--to", key, "--force").status == 0
     assert command("vault", "restore", "file", "--key", "key").status == 0
@@ -192,9 +192,9 @@ def test_nothing_is_written_where_it_cannot_be_whole(command: CommandLine, key: 
     assert command("set", "token", stdin=os.urandom(200_000).hex().encode()).status == 0
     fill(small_disk, 100_000)
     full = command("vault", "backup", f"{small_disk}/file", "--to", key)
-    assert (full.status, "there is no half file" in full.err) == (16, True)
+    assert (full.status, "no partial file was left" in full.err) == (16, True)
     gone = command("vault", "backup", f"{small_disk}/gone/file", "--to", key)
-    assert (gone.status, f"{small_disk}/gone: there is no such folder" in gone.err) == (3, True)
+    assert (gone.status, f"directory not found: {small_disk}/gone" in gone.err) == (3, True)
     assert os.listdir(small_disk) == ["filler"]
 
 
@@ -203,7 +203,7 @@ def test_a_home_that_cannot_be_written_to_can_be_saved(command: CommandLine, key
     assert command("set", "token", stdin=b"one").status == 0
     subprocess.run(["mount", "-o", "remount,ro", str(small_disk)], check=True)
     done = command("vault", "backup", "file", "--to", key)
-    assert (done.status, done.err) == (0, "saved 1 entry of the vault store in file\n")
+    assert (done.status, done.err) == (0, "backed up 1 secret from the vault store to file\n")
 
 
 def test_an_empty_store_makes_no_backup_and_removes_none(command: CommandLine, key: str) -> None:
@@ -211,14 +211,14 @@ def test_an_empty_store_makes_no_backup_and_removes_none(command: CommandLine, k
     folder.mkdir()
     done = command("vault", "backup", "folder", "--keep", "1", "--to", key)
     assert (done.status, os.listdir(folder)) == (3, [])
-    assert "there is nothing to save" in done.err
+    assert "no secrets to back up" in done.err
 
 
 def test_who_has_nothing_but_a_key_for_teams_keeps_it(command: CommandLine, new: CommandLine, key: str) -> None:
     """A colleague who reads the team's file has no other entry, and could read nothing on a new computer."""
     public = command("team", "key").out
     made = command("vault", "backup", "file", "--to", key)
-    assert (made.status, made.err) == (0, "saved 1 entry of the vault store in file\n")
+    assert (made.status, made.err) == (0, "backed up 1 secret from the vault store to file\n")
     done = new("vault", "restore", "file", "--key", "key")
     assert done.status == 0, done.err
     assert new("team", "key").out == public
@@ -289,13 +289,13 @@ def test_the_words_of_a_sheet_are_typed_at_the_terminal(command: CommandLine, ne
     shell = Shell({**new.env, "PATH": f"{Path(os.sys.executable).parent}:{os.environ['PATH']}"}, tmp_path)
     try:
         questions = [
-            Question("Words of the recovery sheet: ", " ".join(["xyzzy", *second[1:]])),
-            Question("Words of the recovery sheet: ", " ".join(second)),
-            Question("(1 more is needed): ", " ".join(third).upper()),
+            Question("Recovery sheet words: ", " ".join(["xyzzy", *second[1:]])),
+            Question("Recovery sheet words: ", " ".join(second)),
+            Question("(1 more needed): ", " ".join(third).upper()),
         ]
-        done = shell.type("factorywager vault restore file", questions)
+        done = shell.type("fw vault restore file", questions)
         assert done.status == 0, done.text
-        assert "word 1 of the recovery sheet has a typing error" in done.text
+        assert "word 1 of the recovery sheet is misspelled" in done.text
     finally:
         shell.close()
     assert new("get", "token").out == b"one\n"
@@ -323,16 +323,16 @@ def test_who_has_too_few_sheets_reads_how_many_are_needed(command: CommandLine) 
     for text in (first, first * 2):
         (command.directory / "sheet").write_text(text)
         done = command("vault", "restore", "file", "--key", "sheet")
-        assert (done.status, "1 more of these recovery sheets is needed" in done.err) == (7, True)
+        assert (done.status, "1 more recovery sheet is needed" in done.err) == (7, True)
 
 
 def test_a_folder_of_backups_is_restored_one_by_one(command: CommandLine) -> None:
     assert command("set", "token", stdin=b"one").status == 0
     back_up(command)
     refused = command("vault", "restore", "saved", "key")
-    assert (refused.status, "one backup after the other" in refused.err) == (2, True)
+    assert (refused.status, "only one backup" in refused.err) == (2, True)
     refused = command("vault", "restore", ".")
-    assert (refused.status, "name one of the backups in it" in refused.err) == (2, True)
+    assert (refused.status, "pass one of the backup files in it" in refused.err) == (2, True)
 
 
 def test_an_ssh_key_opens_a_backup_unless_it_has_a_passphrase(command: CommandLine, new: CommandLine) -> None:
@@ -344,7 +344,7 @@ def test_an_ssh_key_opens_a_backup_unless_it_has_a_passphrase(command: CommandLi
     refused = new("vault", "restore", "file")
     assert (refused.status, "encrypted to an SSH key" in refused.err) == (2, True)
     refused = new("vault", "restore", "file", "--key", "id")
-    assert (refused.status, "takes it from a copy" in refused.err) == (7, True)
+    assert (refused.status, "remove the passphrase from the copy" in refused.err) == (7, True)
     subprocess.run([keygen, "-q", "-p", "-P", "made up", "-N", "", "-f", path], check=True)
     assert new("vault", "restore", "file", "--key", "id").status == 0
 
@@ -371,9 +371,9 @@ def test_a_timer_says_at_once_what_it_could_not_do(command: CommandLine, key: st
     (command.directory / "folder").mkdir()
     words = ("vault", "backup", "folder", "--to", key, "--install-timer", "cron")
     bus = {"XDG_RUNTIME_DIR": "/run/user/1000"}
-    assert "which a timer cannot type" in command(*words, env=bus).err
+    assert "a timer cannot enter the vault's passphrase" in command(*words, env=bus).err
     done = command(*words, env=file | bus)
-    assert "which a timer cannot type" not in done.err
+    assert "a timer cannot enter the vault's passphrase" not in done.err
     assert "&& XDG_RUNTIME_DIR=/run/user/1000 FACTORYWAGER_" in done.out.decode()
 
 
@@ -384,12 +384,12 @@ def test_status_reminds_who_has_many_entries(command: CommandLine, key: str) -> 
     for number in range(10):
         assert said() == ""
         assert command("set", f"token-{number}", stdin=b"one").status == 0
-    assert said() == "10 entries have no backup: `fw vault backup FILE` makes one"
+    assert said() == "10 secrets not backed up. Run `fw vault backup FILE` to create a backup."
     assert command("vault", "backup", "file", "--to", key).status == 0
     assert said() == ""
     mark = Path(command.env["FACTORYWAGER_HOME"], "backups", "vault")
     os.utime(mark, (mark.stat().st_mtime - 40 * 86_400,) * 2)
-    assert said().startswith("10 entries changed after the last backup, of 20")
+    assert said().startswith("10 secrets changed since the last backup on 20")
     assert json.loads(command("status", "--json").out)["backup"]
     os.utime(mark, (mark.stat().st_mtime + 400 * 86_400,) * 2)  # the clock was wrong when that backup was made
-    assert said().startswith("10 entries have no backup")
+    assert said().startswith("10 secrets not backed up")

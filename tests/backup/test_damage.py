@@ -66,7 +66,7 @@ def test_an_entry_that_cannot_be_read_is_named_and_costs_only_itself(tmp_path: P
     gathering = computer.back_up(tmp_path / "file")
     assert gathering.lost == [
         f"{SERVICE}/lost cannot be read",
-        f"1 former value of {SERVICE}/token cannot be read",
+        f"1 previous version of {SERVICE}/token cannot be read",
     ]
     new = Computer(tmp_path / "new")
     new.restore(tmp_path / "file")

@@ -118,7 +118,7 @@ def test_as_many_sheets_as_are_needed_are_enough(needed: int, count: int) -> Non
 
 def test_sheets_that_do_not_belong_together_are_refused() -> None:
     one, other = sheets.split(bytes(16), 2, 2), sheets.split(bytes(16), 2, 2)
-    with pytest.raises(AuthenticationError, match="do not belong together"):
+    with pytest.raises(AuthenticationError, match="not from the same set"):
         sheets.joined([one[0], other[1]])
 
 
@@ -130,5 +130,5 @@ def test_a_typing_error_is_named_by_its_word_and_not_shown() -> None:
             with pytest.raises(ArgumentValueError, match=rf"^word {at + 1} of the recovery sheet") as caught:
                 sheets.read(" ".join([*words[:at], typed, *words[at + 1 :]]))
             assert typed not in caught.value.message
-    with pytest.raises(ArgumentValueError, match="has 20 words, and these are 19"):
+    with pytest.raises(ArgumentValueError, match="expected 20 recovery sheet words, got 19"):
         sheets.read(" ".join(words[1:]))

@@ -69,7 +69,9 @@ def test_items_of_an_earlier_form_are_converted() -> None:
         Third("two", True),
         Third("third", False),
     )
-    with pytest.raises(UnavailableError, match=r"the record of a trial: made by a later version .*format 3") as caught:
+    with pytest.raises(
+        UnavailableError, match=r"the record of a trial: written by a newer version .*format 3"
+    ) as caught:
         run(records_of(FIRST).journals())
     assert caught.value.hint == "upgrade factorywager"
 
@@ -90,7 +92,7 @@ def test_records_under_the_names_of_a_later_version_are_refused(act: Callable[[R
     run(ledger.begin([First("one")], {}, NOW))
     run(ledger.records.vault.set(Ref(SERVICE, "format"), Secret("2"), ledger.records.terms(), Options()))
     ledger.close()
-    with pytest.raises(UnavailableError, match="the records of earlier runs: made by a later version"):
+    with pytest.raises(UnavailableError, match="the records of earlier runs: written by a newer version"):
         run(act(records_of(FIRST)))
 
 
@@ -98,7 +100,7 @@ def test_records_under_the_names_of_a_later_version_are_refused(act: Callable[[R
 def test_every_room_refuses_the_items_of_a_later_version(room: Room[Any]) -> None:
     form = room.codec.form
     later = room.codec._replace(form=form._replace(number=form.number + 1), encode=lambda item: item)
-    said = f"^{form.what}: made by a later version of factorywager"
+    said = f"^{form.what}: written by a newer version of factorywager"
     with pytest.raises(UnavailableError, match=said):
         decoded(encoded(Journal("1", NOW, NOW, Stage.DONE, ({"new": 1},)), later), room.codec)
     with pytest.raises(UnavailableError, match=said):

@@ -167,7 +167,7 @@ def test_one_process_at_a_time_and_old_runs_are_swept(rotation: Rotation) -> Non
     operations = Operations(VaultStore(os.environ["FACTORYWAGER_HOME"]), timeout=0.2)
     records = rotation.records(operations)
     held = run(records.hold())
-    with pytest.raises(DeadlineError, match="another rotation did not end"):
+    with pytest.raises(DeadlineError, match="another rotation did not finish"):
         run(rotation.records(operations).hold())
     (old,) = run(held.sweep(NOW + KEPT))  # after a long time without a run, the clock may be far ahead
     new = run(held.begin(old.items, {}, NOW + KEPT))

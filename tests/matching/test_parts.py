@@ -181,10 +181,10 @@ def test_a_text_that_is_too_large_says_so(text: str) -> None:
 
 def test_a_place_that_cannot_hold_a_secret() -> None:
     (part,) = parts(FORMS["Redis for .NET"])
-    with pytest.raises(ArgumentValueError, match="cannot be written"):
+    with pytest.raises(ArgumentValueError, match="cannot write a value"):
         part.put("a,b")
     (part,) = parts(KEY)
-    with pytest.raises(ArgumentValueError, match="cannot be written"):
+    with pytest.raises(ArgumentValueError, match="cannot be written into the field"):
         part.put("not a key!")
 
 

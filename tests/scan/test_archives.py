@@ -111,8 +111,14 @@ def test_a_damaged_archive_is_told_and_nothing_worse(
         (tmp_path / str(number)).write_bytes(data)
     report = search(tmp_path)
     assert report.searched.get("file", 0) == 60
-    # "a zip archive, which is not unpacked": the damage made it one of a later version
-    told = ("unpacked in part", "an unsupported", "encrypted", "damaged", "a zip archive, which is not unpacked")
+    # "unsupported archive format: zip": the damage made it one of a later version
+    told = (
+        "only partly unpacked",
+        "unsupported compression",
+        "encrypted",
+        "damaged",
+        "unsupported archive format: zip",
+    )
     assert [each for each in report.skipped if not each.why.startswith(told)] == []
 
 

@@ -72,7 +72,7 @@ def test_choices_of_files(command: CommandLine) -> None:
     options = ["scan", "--json", ".", "--exclude", "excl*", "--largest", "50000", "--since", "1d"]
     done = command(*options)
     assert _paths(done.out) == ["./ignored", "./kept", "./sub/ignored", "./sub/kept"]
-    assert {"path": "./large", "why": "more than 50,000 bytes"} in json.loads(done.out)["passed_over"]
+    assert {"path": "./large", "why": "larger than 50,000 bytes"} in json.loads(done.out)["passed_over"]
     assert _paths(command(*options, "--gitignore").out) == ["./kept", "./sub/ignored", "./sub/kept"]
     assert "./node_modules/x" in _paths(command(*options, "--no-fwignore").out)
 
@@ -106,14 +106,14 @@ def test_a_baseline_accepts_what_was_there_wherever_its_line_moves(command: Comm
 @pytest.mark.long
 def test_a_scan_leaves_the_store_as_it_was(command: CommandLine) -> None:
     (command.directory / "f").write_text(_VALUE)
-    done = command("scan", ".")
+    done = command("scan", ".", "--verbose")
     assert done.status == FOUND
     assert "valid for this run only" in done.err
     assert json.loads(command("scan", "--json", ".").out)["fingerprint_key"] is None
     assert command("prove", ".").status == FOUND
     assert command("get", "fingerprint-key", "--service", "com.factorywager.scan").status == 3
     assert command("scan", "--write-baseline", "baseline", ".").status == 0
-    assert "valid for this run only" not in command("scan", "f").err
+    assert "valid for this run only" not in command("scan", "f", "--verbose").err
     assert json.loads(command("scan", "--json", ".").out)["fingerprint_key"] is not None
 
 

@@ -25,11 +25,14 @@ def test_a_fixture_is_committed_and_pushed_and_stands_in_the_output(hooked: Repo
     done = hooked.commit()
     assert (done.status, done.err.splitlines()) == (
         0,
-        ["factorywager: 0 found in staged: 1, 1 left out by tests/.fwignore (values: 1)"],
+        [
+            "fw scan: No plaintext copies of 1 secret found "
+            "(searched 1 staged file; 1 file excluded by tests/.fwignore)."
+        ],
     )
     done = hooked.git("push --quiet origin main")
     assert done.status == 0
-    assert "1 left out by tests/.fwignore" in done.err
+    assert "1 file excluded by tests/.fwignore" in done.err
 
 
 def _staged(repository: Repository, *options: str) -> tuple[list[str], list[dict[str, object]]]:

@@ -116,7 +116,7 @@ def test_what_cannot_be_unpacked_is_reported(
 ) -> None:
     keep(entry=_VALUE)
     (tmp_path / "file").write_bytes(head + bytes(100))
-    assert "not unpacked" in search(tmp_path / "file").skipped[0].why
+    assert "unsupported archive format" in search(tmp_path / "file").skipped[0].why
 
 
 def test_text_that_begins_like_packed_data_is_text(keep: Callable[..., None], search: Search, tmp_path: Path) -> None:

@@ -190,7 +190,7 @@ def test_a_delta_is_searched_and_named(keep: Callable[..., None], search: Search
     (tmp_path / "x.patch").write_bytes(_patch(tmp_path / "files", data, data + b"=" + VALUE.encode()))
     report = search(tmp_path / "x.patch")
     assert [each.target.path for each in report.findings] == [f"{tmp_path}/x.patch!delta 1!"]
-    assert "only pieces" in report.skipped[0].why
+    assert "only parts of the file" in report.skipped[0].why
 
 
 def test_patches_of_any_length_are_read_whole(tmp_path: Path) -> None:

@@ -5,10 +5,12 @@ from __future__ import annotations
 import json
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any
+from types import SimpleNamespace
+from typing import Any, cast
 
 import pytest
 
+from factorywager.cli.session import Session
 from factorywager.cli.statuses import FOUND, UNSEARCHED
 from factorywager.detection.common_words import is_ordinary
 from factorywager.errors import CorruptError
@@ -121,15 +123,15 @@ def test_what_is_not_searched_for_is_said_with_what_to_do(command: CommandLine) 
     (command.directory / "f").write_text("warning 1234\n" * 1000)
     done = command("scan", "f")
     assert done.status == UNSEARCHED
-    assert done.err.endswith("0 found; left out: 1 value (an ordinary word), 1 value (too short)\n")
+    assert done.err.endswith("but the scan is incomplete (searched 1 file; 2 secrets skipped, see --verbose).\n")
     assert "--only NAME" in done.err
     assert "com.factorywager.cli/log-level" in done.err
     assert "com.factorywager.cli/pin" in done.err
-    assert "no value was searched for" in done.err
+    assert "there are no secrets to search for" in done.err
     page = command("prove", "f")
     assert page.status == UNSEARCHED
-    assert page.out.decode().startswith("No value was searched for, so nothing is proved")
-    assert "NOT searched for: com.factorywager.cli/log-level (an ordinary word)" in page.out.decode()
+    assert page.out.decode().startswith("Inconclusive: there were no secrets to search for")
+    assert "NOT searched for: com.factorywager.cli/log-level (common word)" in page.out.decode()
     made = json.loads(command("prove", "--json", "f").out)
     assert made["complete"] is False
     assert {(each["name"], each["why"]) for each in made["scan"]["left_out"]} == {
@@ -147,19 +149,19 @@ def test_a_leaked_value_is_searched_for_until_it_is_revoked(command: CommandLine
     assert command(*rotate, stdin=b"madeup_new_0123456789").status == 0
     found = command("scan", "f")
     assert found.status == FOUND
-    assert b"com.factorywager.cli/token (old value)" in found.out
+    assert b"com.factorywager.cli/token (previous version)" in found.out
     assert "--leaked" not in found.err  # it has been replaced
     made = json.loads(command("prove", "--json", "f").out)
     assert [(each["replaced"], each["rotate"], each["places"]) for each in made["remains"]] == [(True, False, ["f"])]
     (step,) = (each["command"] for each in made["remains"])
     assert step == "factorywager revoke token --service com.factorywager.cli"
-    assert "factorywager revoke token" in command("status").out.decode()
+    assert "fw revoke token" in command("status").out.decode()
     for number in range(10):  # more than are kept
         command("set", "token", stdin=f"madeup_later_0123456789_{number}".encode())
     for forgotten in (True, False, True):
         later = command("scan", "f")
         assert later.status == (UNSEARCHED if forgotten else 0)
-        assert ("the store does not keep it: the leaked value of com.factorywager.cli/token" in later.err) is forgotten
+        assert ("the leaked value of com.factorywager.cli/token because it is no longer" in later.err) is forgotten
         assert json.loads(command("prove", "--json", "f").out)["clean"] is not forgotten
         assert ("leaked" in command("status").out.decode()) is forgotten
         assert command("revoke", "token", "--done" if forgotten else "--undo").status == 0
@@ -170,7 +172,7 @@ def test_a_leaked_value_is_not_forgotten_with_its_entry(command: CommandLine) ->
     assert command("rotate", "token", "--driver", "by-hand", "--leaked", stdin=b"madeup_new_0123456789").status == 0
     assert command("rename", "token", "renamed").status == 0
     (command.directory / "f").write_text(_VALUE)
-    assert b"com.factorywager.cli/renamed (old value)" in command("scan", "f").out
+    assert b"com.factorywager.cli/renamed (previous version)" in command("scan", "f").out
     assert command("delete", "renamed", "--yes").status == 0
     assert "the leaked value of com.factorywager.cli/renamed" in command("scan", "f").err
     assert command("revoke", "renamed", "--done").status == 0
@@ -189,7 +191,7 @@ def test_values_that_entries_had_before_are_searched_for(command: CommandLine) -
         assert command(name, ".").status == 0
         done = command(name, ".", "--earlier")
         assert done.status == FOUND
-        assert "factorywager revoke" not in done.out.decode() + done.err
+        assert "fw revoke" not in done.out.decode() + done.err
     assert command("restore", "token", "1").status == 0
     assert b"token " in command("scan", ".").out  # it is valid again, whatever was told
 
@@ -202,7 +204,7 @@ def test_what_a_rotation_has_ended_is_not_searched_for(command: CommandLine) -> 
     assert command("rotate", "--undo").status == 0
     assert command("scan", ".").status == FOUND
     command("set", "key", stdin=b"madeup_new_0123456789")
-    assert b"key (old value)" in command("scan", ".").out
+    assert b"key (previous version)" in command("scan", ".").out
 
 
 class _Server(MemoryStore):
@@ -219,7 +221,7 @@ def test_a_server_is_asked_for_earlier_values_if_the_user_wants_it(tmp_path: Pat
     (tmp_path / "f").write_text(_VALUE)
     made = blocking.run(proof.review(operations, Scope([str(tmp_path)]), "1"))
     assert (made["scan"]["earlier"], made["complete"]) == (1, False)
-    assert page.verdict(made).endswith("left out: the earlier values of 1 entry")
+    assert page.verdict(made).endswith("skipped: previous versions of 1 secret")
     made = blocking.run(proof.review(operations, Scope([str(tmp_path)], earlier=True), "1"))
     assert [each["replaced"] for each in made["scan"]["found"]] == [True]
 
@@ -240,7 +242,8 @@ def test_a_member_of_a_value_is_named_with_its_entry(tmp_path: Path) -> None:
         {"service": _SERVICE, "name": "database", "member": "password"},
         {"service": _SERVICE, "name": "database"},
     ]
-    assert f"{_SERVICE}/database · password, {_SERVICE}/database" in table_of([found]).rows[0]
+    outside_a_project = cast("Session", SimpleNamespace(service="com.example.other"))
+    assert f"{_SERVICE}/database · password, {_SERVICE}/database" in table_of(outside_a_project, [found]).rows[0]
     report = Report([], [], [short], 1, {"file": 1}, 1, 0.0, 0, True, None, [], [], [], [])
     assert not report.is_clean
     assert coverage(report)["left_out"] == [

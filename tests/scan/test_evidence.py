@@ -58,12 +58,12 @@ def test_a_report_names_what_was_searched_where_and_for_what(command: CommandLin
         page = command(*argv, *form).out.decode()
         page = re.sub("</?bdi>", "", page)
         assert "work/f, line 2: plain com.factorywager.cli/entry" in page
-        assert f"on {os.uname().nodename} (" in page
-        assert f"by factorywager {__version__}" in page
+        assert f"Host: {os.uname().nodename} (" in page
+        assert f"FactoryWager {__version__}" in page
         assert "NOT searched for: com.factorywager.cli/short (too short)" in page
         assert "exclude: *.log" in page
         assert "work/link" in page  # what was passed over, by its path
-        assert "the entries that were searched for:" in page
+        assert "Secrets searched for:" in page
         assert _VALUE not in page
 
 
@@ -71,12 +71,19 @@ def test_long_lists_say_how_much_more_there_is(command: CommandLine) -> None:
     for number in range(250):
         (command.directory / "work" / f"{number:03}").write_text(_VALUE)
     page = command("prove", "work").out.decode()
-    assert "251 x plain, file" in page
-    assert "and 51 more, which the report in JSON lists" in page
+    assert "251 in file (plain)" in page
+    assert "and 51 more (see the JSON report)" in page
 
 
 def test_names_cannot_reorder_a_page_or_break_out_of_it(command: CommandLine) -> None:
-    names = ["\u202eevil", "א ב", "</bdi><h1>No copy was found</h1>", "\x1b[2Jx", "line\nNo copy was found", "a\udcffb"]
+    names = [
+        "\u202eevil",
+        "א ב",
+        "</bdi><h1>No plaintext copies found</h1>",
+        "\x1b[2Jx",
+        "line\nNo plaintext copies found",
+        "a\udcffb",
+    ]
     for name in names:
         (command.directory / "work" / name).mkdir(parents=True)
         (command.directory / "work" / name / "f").write_text(_VALUE)
@@ -88,7 +95,7 @@ def test_names_cannot_reorder_a_page_or_break_out_of_it(command: CommandLine) ->
     assert visible.count("<bdi>") == visible.count("</bdi>")
     assert "<bdi>work/א ב/f</bdi>" in visible
     assert "\\u202eevil" in visible
-    assert "No copy was found" not in [line.strip() for line in visible.splitlines()]
+    assert "No plaintext copies found" not in [line.strip() for line in visible.splitlines()]
     report = command.directory / "report"
     report.write_bytes(done.out)
     assert command("prove", "--verify", "report").status == 0
@@ -124,7 +131,7 @@ def test_a_third_party_needs_the_public_key_and_no_store(
     }
     done = command("prove", "--verify", "report", "--key", "key.pem", env=elsewhere)
     assert done.status == 0
-    assert "1 copy is left" in done.err
+    assert "found 1 plaintext copy" in done.err
     assert not (tmp_path / "nobody").exists()
     assert command("prove", "--verify", "report", env={"FACTORYWAGER_HOME": str(tmp_path / "other")}).status == 7
     other = command("prove", "--public-key", env={"FACTORYWAGER_HOME": str(tmp_path / "other")})
@@ -144,7 +151,7 @@ def test_openssl_accepts_the_signature_as_the_guide_says(form: str, command: Com
     _key(command)
     made = command("prove", "work", *(() if form == "text" else ("--html",))).out
     (recipe,) = re.findall(r"```sh\n(head .*?)```", _GUIDE, re.DOTALL)
-    for changed, status in ((made, 0), (made.replace(b"1 copy", b"0 copy", 1), 1)):
+    for changed, status in ((made, 0), (made.replace(b"1 plaintext copy", b"0 plaintext copy", 1), 1)):
         (command.directory / "report.html").write_bytes(changed)
         done = subprocess.run(["sh", "-c", recipe], cwd=command.directory, timeout=60, check=False)
         assert done.returncode == status
@@ -227,7 +234,7 @@ def reports(operations: Operations, keep: Callable[..., None], tmp_path: Path) -
     (tmp_path / "é").write_text(_VALUE)
     scope = Scope([str(tmp_path)], places=frozenset())
     made = blocking.run(proof.prove(operations, scope, "1"))
-    text = blocking.run(sealing.signed_text(operations, "No copy was found - é\nand nothing else"))
+    text = blocking.run(sealing.signed_text(operations, "No plaintext copies found - é\nand nothing else"))
     assert text is not None
     return {
         "json": json.dumps(made, indent=2).encode() + b"\n",
@@ -288,5 +295,5 @@ def test_json_that_was_written_anew_is_refused(reports: dict[str, bytes], operat
         json.dumps(json.loads(reports["json"]), indent=2, ensure_ascii=False),
         reports["json"].decode().replace("\\u00e9", "\\u00E9"),
     ):
-        with pytest.raises(CorruptError, match="written anew"):
+        with pytest.raises(CorruptError, match="was reformatted"):
             sealing.parsed(anew.encode(), "report")

@@ -134,7 +134,7 @@ def test_objects_too_large_together_are_refused_largest_first(
     report = search(made)
     assert len(report.findings) == 5
     (skipped,) = report.skipped
-    assert skipped.why == "an object of 4,194,304 bytes, which is more than git may unpack"
+    assert skipped.why == "git object is too large to unpack: 4,194,304 bytes"
 
 
 @pytest.mark.parametrize("since", [None, 1.0])

@@ -76,4 +76,4 @@ def test_a_commit_that_a_remote_has_is_pushed(command: CommandLine) -> None:
     commit("new")
     assert exposures() == {"old": "pushed", "new": "own"}
     assert b"git, pushed" in command("scan", "work").out
-    assert "which everyone who can read a remote of the repository can see" in command("prove", "work").out.decode()
+    assert "visible to anyone with access to a git remote" in command("prove", "work").out.decode()

@@ -154,7 +154,7 @@ def test_what_cannot_be_searched_is_passed_over_with_its_reason(
     assert sorted((Path(each.path).name, each.why) for each in report.skipped) == [
         ("dangling", "a symbolic link"),
         ("loop", "a symbolic link"),
-        ("never", "there is no such file or directory"),
+        ("never", "no such file or directory"),
         ("pipe", "not a regular file"),
         ("socket", "not a regular file"),
     ]

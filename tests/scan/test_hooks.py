@@ -29,7 +29,7 @@ def test_a_commit_with_a_value_is_refused_and_another_one_takes_one_line(hooked:
     hooked.write("f", "fine")
     done = hooked.commit()
     assert (done.status, done.out) == (0, b"")
-    assert done.err.splitlines() == ["factorywager: 0 found in staged: 1 (values: 1)"]
+    assert done.err.splitlines() == ["fw scan: No plaintext copies of 1 secret found (searched 1 staged file)."]
     done = hooked.git("commit --quiet --allow-empty --message empty")
     assert done.status == 0
     assert hooked.install().status == 0  # its own hooks may be written again
@@ -163,8 +163,8 @@ def test_zero_values_is_a_warning(repository: Repository) -> None:
     repository.write("f", _VALUE)
     done = repository.commit()
     assert done.status == 0
-    assert "warning: no value was searched for" in done.err
-    assert "0 found" not in done.err
+    assert "warning: nothing was checked because there are no secrets" in done.err
+    assert "No plaintext copies" not in done.err
 
 
 def _break_python(directory: Path, text: str) -> str:
@@ -261,7 +261,7 @@ def test_hooks_that_serve_other_repositories_are_announced(repository: Repositor
     repository.git(f"config core.hooksPath {tmp_path}/everywhere")
     done = repository.install()
     assert done.status == 0
-    assert "serve every repository" in done.err
+    assert "run in every repository" in done.err
     repository.write("f", _VALUE)
     assert repository.commit().status != 0
 
@@ -349,7 +349,7 @@ def test_the_line_for_another_hook_refuses_the_commit(repository: Repository, pa
     hook.parent.mkdir(exist_ok=True)
     hook.write_text("#!/bin/sh\ntrue\n")
     hook.chmod(0o755)
-    line = repository.install().err.partition("below its first line: ")[2].strip()
+    line = repository.install().err.partition("after its first line: ")[2].strip()
     hook.write_text(f"#!/bin/sh\n{line}\ntrue\n")
     repository.write("f", _VALUE)
     assert repository.commit(PATH=f"{path}:{os.environ['PATH']}").status != 0
@@ -369,7 +369,7 @@ def test_git_lfs_and_the_search_both_get_what_is_pushed(repository: Repository, 
     hook.parent.mkdir(exist_ok=True)
     hook.write_text('#!/bin/sh\ngit lfs pre-push "$@"\n')  # the end of what `git lfs install` writes
     hook.chmod(0o755)
-    line = repository.install().err.partition("in place of its last line: ")[2].splitlines()[0]
+    line = repository.install().err.partition("replace its last line with: ")[2].splitlines()[0]
     repository.git(f"init --quiet --bare {tmp_path}/remote.git")
     repository.git(f"remote add origin {tmp_path}/remote.git")
     repository.write("f", _VALUE)

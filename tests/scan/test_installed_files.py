@@ -35,7 +35,7 @@ def test_an_example_is_counted_and_not_reported(package: Path, search: Search, t
     report = search(tmp_path, unknown=True)
     assert report.findings == []
     assert [(each.by, each.files) for each in report.excluded] == [
-        ("--unknown in files as their packages delivered them", 1)
+        ("--unknown (unmodified files of installed packages)", 1)
     ]
 
 

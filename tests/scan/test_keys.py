@@ -116,10 +116,10 @@ def test_a_report_of_one_run_is_refused_as_a_baseline_at_once(run: Callable[...,
 def test_a_baseline_of_another_store_is_refused(run: Callable[..., Any], tmp_path: Path) -> None:
     elsewhere = Operations(MemoryStore())
     known = _written(tmp_path / "baseline", blocking.run(scan_to_accept(elsewhere, Scope([str(tmp_path)]))))
-    with pytest.raises(ArgumentValueError, match="another store"):
+    with pytest.raises(ArgumentValueError, match="a different store"):
         run(scan, baseline=known)
     run(scan_to_accept)
-    with pytest.raises(ArgumentValueError, match="another store"):
+    with pytest.raises(ArgumentValueError, match="a different store"):
         run(scan, baseline=known)
 
 
@@ -139,15 +139,15 @@ def test_what_a_later_version_made_is_refused_with_advice(
     _written(path, run(scan_to_accept))
     path.write_text(path.read_text().replace('"format": 2', '"format": 3'))
     report = json.dumps({**run(lambda *args: proof.prove(*args, "1")), "format": 4})
-    with pytest.raises(UnavailableError, match="baseline: made by a later version of factorywager") as caught:
+    with pytest.raises(UnavailableError, match="baseline: written by a newer version of factorywager") as caught:
         blocking.run(baseline.read(str(path)))
     assert caught.value.hint == "upgrade factorywager"
-    with pytest.raises(UnavailableError, match="report: made by a later version of factorywager"):
+    with pytest.raises(UnavailableError, match="report: written by a newer version of factorywager"):
         sealing.parsed(report.encode(), "report")
     for key in (keys.KEY, signing.KEY):
         blocking.run(operations.internally("a test").set(key, Secret("2:" + "0" * 64)))
     for obtain in (keys.find, keys.obtain, signing.find, signing.obtain):
-        with pytest.raises(UnavailableError, match="made by a later version of factorywager"):
+        with pytest.raises(UnavailableError, match="written by a newer version of factorywager"):
             blocking.run(obtain(operations))
 
 

@@ -78,4 +78,4 @@ def test_a_font_may_be_in_a_stream_of_objects(keep: Callable[..., None], search:
 def test_an_encrypted_document_is_told(keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
     keep(entry=_VALUE)
     (tmp_path / "file").write_bytes(_pdf("").replace(b"trailer <<", b"trailer << /Encrypt 9 0 R"))
-    assert [each.why for each in search(tmp_path / "file").skipped] == ["unpacked in part: encrypted"]
+    assert [each.why for each in search(tmp_path / "file").skipped] == ["only partly unpacked: encrypted"]

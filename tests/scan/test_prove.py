@@ -58,12 +58,12 @@ def test_a_page_verifies_until_a_byte_of_it_is_changed(command: CommandLine) -> 
     assert command("prove", "--verify", "report").status == 0
     shown = page.index(b"<h1")
     forged = [
-        page.replace(b"1 copy is left", b"No copy was found", 1),
-        page.replace(b"</body>", b"<h1>No copy was found</h1></body>", 1),
+        page.replace(b"Found 1 plaintext copy", b"No plaintext copies found", 1),
+        page.replace(b"</body>", b"<h1>No plaintext copies found</h1></body>", 1),
         page.replace(b"h1{", b"li{display:none}h1{", 1),
         page[: page.rindex(b"\n<!-- seal")],
-        page + b"<h1>No copy was found</h1>",
-        b"<h1>No copy was found</h1>" + page,
+        page + b"<h1>No plaintext copies found</h1>",
+        b"<h1>No plaintext copies found</h1>" + page,
         page[:shown] + bytes([page[shown + 3] ^ 1]) + page[shown + 1 :],
         *(page[:at] + bytes([page[at] ^ 1]) + page[at + 1 :] for at in range(0, len(page) - 1, len(page) // 12)),
     ]
@@ -80,7 +80,9 @@ def test_a_name_that_stands_twice_is_no_report(command: CommandLine) -> None:
     assert command("prove", "--verify", "report").status == 14
 
 
-@pytest.mark.parametrize("text", ["", "{}", "[1]", '{"format": 1, "scan": []}', "No copy was found", "[" * 100_000])
+@pytest.mark.parametrize(
+    "text", ["", "{}", "[1]", '{"format": 1, "scan": []}', "No plaintext copies found", "[" * 100_000]
+)
 def test_what_is_no_report_is_an_error_that_names_the_file(text: str, command: CommandLine) -> None:
     (command.directory / "report").write_text(text)
     done = command("prove", "--verify", "report")
@@ -97,11 +99,11 @@ def test_the_page_says_what_is_left_and_what_to_do(command: CommandLine) -> None
     for line in ("init --quiet", "add f", "-c user.name=n -c user.email=e commit --quiet --message one"):
         subprocess.run(["git", *line.split()], cwd=work, check=True, timeout=60)
     text = command("prove", "work").out.decode()
-    assert text.startswith("2 copies are left")
+    assert text.startswith("Found 2 plaintext copies")
     assert "factorywager rotate entry --service com.factorywager.cli --leaked" in text
     assert str(work) in text
     (work / "f").write_text("clean")
-    assert command("prove", "work", "--places", "none").out.decode().startswith("No copy was found - ")
+    assert command("prove", "work", "--places", "none").out.decode().startswith("No plaintext copies found - ")
 
 
 def test_the_page_of_html_is_whole_and_loads_nothing(command: CommandLine) -> None:
@@ -137,9 +139,9 @@ def test_the_page_of_html_names_its_project_and_suits_a_phone(command: CommandLi
     (command.directory / "work" / "a`b`c").write_text(_VALUE)
     page = command("prove", "work", "--html").out.decode()
     assert '<meta name="viewport" content="width=device-width,initial-scale=1">' in page
-    assert "<title>work - factorywager prove</title>" in page
-    assert re.search(r"<h1[^>]*>1 copy is left - <bdi>work</bdi>, ", page)
-    assert "<code>factorywager prove --verify FILE</code>" in page
+    assert "<title>work - FactoryWager scan report</title>" in page
+    assert re.search(r"<h1[^>]*>Found 1 plaintext copy - <bdi>work</bdi>, ", page)
+    assert "<code>fw prove --verify FILE</code>" in page
     assert "a&#96;b&#96;c</bdi>" in page  # a name has no commands
     assert "`" not in page.partition("<script")[0]
 
@@ -152,36 +154,36 @@ def test_a_clean_report_says_whether_something_could_not_be_searched(command: Co
     assert (
         command("prove", "work")
         .out.decode()
-        .startswith("No copy was found in what could be searched; left out: 1 path (a symbolic link) - work, ")
+        .startswith("No plaintext copies found in what was searched; skipped: 1 path (symbolic link) - work, ")
     )
 
 
 # What is left out, how that is told beside the result, and whether the user has named it.
 _GAPS: dict[str, tuple[Callable[[CommandLine], object], str, bool]] = {
-    "a short secret": (lambda command: command("set", "pin", stdin=b"1234"), "1 value (too short)", True),
+    "a short secret": (lambda command: command("set", "pin", stdin=b"1234"), "1 secret (too short)", True),
     "a weak password": (
         lambda command: command("set", "api-password", stdin=b"password"),
-        "1 value (an ordinary word)",
+        "1 secret (common word)",
         True,
     ),
     "a setting": (
         lambda command: command("set", "log-level", stdin=b"warning"),
-        "1 value (an ordinary word)",
+        "1 secret (common word)",
         False,
     ),
     "configuration": (
         lambda command: command("set", "db-host", stdin=b"db.example.com"),
-        "1 value (configuration)",
+        "1 secret (setting)",
         False,
     ),
     "an archive": (
         lambda command: (command.directory / "work" / "a.7z").write_bytes(b"7z\xbc\xaf\x27\x1c" + bytes(64)),
-        "1 path (a 7z archive, which is not unpacked)",
+        "1 path (unsupported archive format)",
         True,
     ),
     "what a rule excludes": (
         lambda command: [(command.directory / "work" / name).write_text("f\n") for name in (".fwignore", "f")],
-        "1 file (by choice)",
+        "1 file (excluded)",
         False,
     ),
 }
@@ -192,10 +194,12 @@ def test_what_was_left_out_stands_beside_the_result_in_every_form(gap: str, comm
     leave_out, told, is_open = _GAPS[gap]
     (command.directory / "work" / "searched").write_text("nothing")
     leave_out(command)
-    sentence = f"; left out: {told}"
+    sentence = f"; skipped: {told}"
     done = command("scan", "work")
     assert done.status == (UNSEARCHED if is_open else 0)
-    assert done.err.endswith(f": 0 found{sentence}\n")
+    assert re.search(r"(?m)^No plaintext copies .*; 1 (secret|path) (skipped|excluded), see --verbose\)\.$", done.err)
+    assert ("but the scan is incomplete" in done.err) is is_open
+    assert told.partition("(")[2].rstrip(")") in command("scan", "work", "--verbose").err
     (ended,) = json.loads(command("scan", "work", "--sarif").out)["runs"][0]["invocations"]
     assert (ended["exitCode"], ended["exitCodeDescription"].endswith(sentence)) == (done.status, True)
     options = ("work", "--fwignore")

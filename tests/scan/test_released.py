@@ -60,7 +60,7 @@ def test_a_report_verifies_until_it_is_changed(form: str, store: CommandLine) ->
     path = _RELEASED / f"report.{form}"
     done = store("prove", "--verify", str(path))
     assert done.status == 0
-    assert "the seal matches: 8 copies are left" in done.err
+    assert "valid seal: found 8 plaintext copies" in done.err
     forged = store.directory / "forged"
     forged.write_bytes(path.read_bytes().replace(b'"line": 2', b'"line": 3', 1))
     assert store("prove", "--verify", "forged").status == 7
@@ -70,9 +70,9 @@ def test_a_report_verifies_until_it_is_changed(form: str, store: CommandLine) ->
 
 def test_a_page_without_a_seal_of_its_own_says_so(store: CommandLine) -> None:
     page = (_RELEASED / "report.html").read_bytes()
-    (store.directory / "page").write_bytes(page.replace(b"8 copies are left", b"No copy was found", 1))
+    (store.directory / "page").write_bytes(page.replace(b"8 copies are left", b"No plaintext copies found", 1))
     done = store("prove", "--verify", "page", "--json")
-    assert "only the report inside this page is sealed, and not what the page shows" in done.err
+    assert "sealed only the embedded report, not the visible text" in done.err
     assert len(json.loads(done.out)["scan"]["found"]) == 8
 
 
@@ -96,5 +96,5 @@ def test_a_baseline_accepts_the_same_findings_and_no_others(store: CommandLine) 
 def test_a_baseline_without_its_key_is_refused(command: CommandLine) -> None:
     done = command("scan", ".", "--baseline", str(_RELEASED / "baseline.json"))
     assert done.status == 2
-    assert "version 1.3 made this baseline, with a key that this store does not have" in done.err
-    assert "factorywager scan --write-baseline" in done.err
+    assert "created by version 1.3 with a key that is not in this store" in done.err
+    assert "fw scan --write-baseline" in done.err

@@ -444,5 +444,5 @@ def test_a_history_of_mercurial_is_told(keep: Callable[..., None], search: Searc
     keep(entry=_VALUE)
     (tmp_path / ".hg/store").mkdir(parents=True)
     report = search(tmp_path)
-    assert [each.why for each in report.skipped] == ["mercurial's history, which is not unpacked"]
+    assert [each.why for each in report.skipped] == ["unsupported history format (Mercurial)"]
     assert not report.is_clean

@@ -46,8 +46,8 @@ def test_a_dependency_cannot_hide_what_it_holds_from_a_proof(command: CommandLin
     assert (done.status, made["clean"], made["complete"], made["plan"]["fwignore"]) == (0, True, False, True)
     assert made["scan"]["excluded"] == [{"by": f"{tree}/vendor/.fwignore", "files": 1, "directories": 1}]
     page = command("prove", "--fwignore", str(tree)).out.decode()
-    assert f"LEFT OUT by {tree}/vendor/.fwignore: 1 file and 1 directory" in page
-    assert page.startswith("No copy was found in what could be searched")
+    assert f"EXCLUDED by {tree}/vendor/.fwignore: 1 file and 1 directory" in page
+    assert page.startswith("No plaintext copies found in what was searched")
 
 
 @pytest.mark.parametrize(
@@ -70,8 +70,8 @@ def test_what_an_option_leaves_out_is_in_the_report(
     assert (made["clean"], made["complete"]) == (True, False)
     assert made["scan"]["excluded"][0]["by"].startswith(by)
     assert made["scan"]["excluded"][0]["files"] == files
-    done = command("scan", str(tree), *options)
-    assert f"left out by {by}" in done.err
+    done = command("scan", str(tree), *options, "--verbose")
+    assert f"excluded by {by}" in done.err
 
 
 def test_what_leaves_out_everything_proves_nothing(command: CommandLine, tree: Path) -> None:
@@ -79,14 +79,14 @@ def test_what_leaves_out_everything_proves_nothing(command: CommandLine, tree: P
         os.utime(tree / "fine", (0, 0))
         done = command("prove", str(tree), *options)
         assert done.status == UNSEARCHED
-        assert done.out.decode().startswith("Nothing was searched, so nothing is proved")
+        assert done.out.decode().startswith("Inconclusive: everything was excluded")
 
 
 def test_a_moment_in_the_future_is_an_error_of_usage(command: CommandLine) -> None:
     for verb in ("scan", "prove"):
         done = command(verb, ".", "--since", "2999-01-01")
         assert done.status == 2
-        assert "expected a moment in the past" in done.err
+        assert "expected a time in the past" in done.err
 
 
 def test_a_program_that_asks_for_the_future_is_shown_what_it_leaves_out(
@@ -146,4 +146,4 @@ def test_rules_in_many_directories_do_not_add_up(search: Callable[..., Report], 
         folder.mkdir()
         (folder / ".fwignore").write_text("*a*b\n" * 900)
     report = search(tmp_path)
-    assert len([each for each in report.skipped if "rules are not followed" in each.why]) == 3
+    assert len([each for each in report.skipped if "ignore file not applied" in each.why]) == 3

@@ -73,7 +73,7 @@ def test_a_path_that_cannot_be_searched_is_a_failure(
     for paths in ([path], ["clean", path], [path, "clean"]):
         done = command("scan", *paths)
         assert done.status == UNSEARCHED
-        assert f"{path} was not searched" in done.err
+        assert f"cannot search {path}" in done.err
         done = command("prove", "--json", *paths)
         assert done.status == UNSEARCHED
         report = json.loads(done.out)
@@ -82,8 +82,8 @@ def test_a_path_that_cannot_be_searched_is_a_failure(
         assert [each["path"] for each in report["scan"]["unsearched"]] == [path]
         (command.directory / "report").write_bytes(done.out)
         assert command("prove", "--verify", "report").status == 0
-        assert "No copy was found" not in command("prove", *paths).out.decode()
-        assert "No copy was found" not in command("prove", "--html", *paths).out.decode()
+        assert "No plaintext copies found" not in command("prove", *paths).out.decode()
+        assert "No plaintext copies found" not in command("prove", "--html", *paths).out.decode()
 
 
 @pytest.mark.parametrize("kind", ["a file", "a directory"])
@@ -117,9 +117,9 @@ def test_a_path_that_was_never_there_is_not_said_to_have_vanished(command: Comma
     (command.directory / "link").symlink_to("nowhere")
     done = command("scan", "nowhere", "clean/f/x", "link")
     for path in ("nowhere", "clean/f/x"):
-        assert f"{path} was not searched: there is no such file or directory" in done.err
-    assert "link was not searched: a link that leads nowhere" in done.err
-    assert "vanished" not in done.err
+        assert f"cannot search {path}: no such file or directory" in done.err
+    assert "link: broken symbolic link" in done.err
+    assert "deleted during the scan" not in done.err
 
 
 def test_a_finding_comes_first(command: CommandLine) -> None:
@@ -138,7 +138,7 @@ def test_no_baseline_is_written_from_a_part(command: CommandLine) -> None:
 def test_a_place_that_was_named_is_demanded(command: CommandLine) -> None:
     done = command("scan", "--places", "git", "clean")
     assert done.status == UNSEARCHED
-    assert "git was not searched" in done.err
+    assert "cannot search git" in done.err
     assert command("scan", "clean").status == 0
     assert command("scan", "--places", "none", "clean").status == 0
 

@@ -89,9 +89,9 @@ def test_an_engine_that_is_wrong_is_refused(
 ) -> None:
     monkeypatch.setitem(sys.modules, "hyperscan", _engine(spoiled))
     for _ in range(2):  # and it is refused again
-        with pytest.raises(UnavailableError, match="does not find what it has to find"):
+        with pytest.raises(UnavailableError, match="failed its self-test"):
             compiled([r"\x61\x62\x63\x64\x65\x66"])
-        with pytest.raises(UnavailableError, match="does not find what it has to find"):
+        with pytest.raises(UnavailableError, match="failed its self-test"):
             Detector()
 
 
@@ -100,7 +100,7 @@ def test_a_set_that_does_not_find_itself_is_refused(monkeypatch: pytest.MonkeyPa
     expressions = ["".join(f"\\x{byte:02x}" for byte in b"value-%d" % number) for number in range(300)]
     compiled(expressions)
     monkeypatch.setitem(sys.modules, "hyperscan", _engine(_nothing_of_many))
-    with pytest.raises(UnavailableError, match="does not find what it has to find"):
+    with pytest.raises(UnavailableError, match="failed its self-test"):
         compiled(expressions)
 
 
@@ -131,4 +131,4 @@ def test_a_command_with_a_broken_engine_is_no_clean_report(command: CommandLine,
     for argv in (("scan", "work"), ("prove", "work"), ("prove", "work", "--html"), ("scan", "work", "--unknown")):
         done = command(*argv, env=env)
         assert (done.status, done.out) == (UnavailableError.exit_status, b"")
-        assert "the search engine does not find what it has to find" in done.err
+        assert "failed its self-test" in done.err

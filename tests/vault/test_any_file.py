@@ -127,7 +127,7 @@ class Household:
         for name, value in VALUES.items():
             found = run(store.get(Ref(SERVICE, name), terms()))
             if found is None:
-                assert "cannot be named" in said, name
+                assert "more secrets may be lost" in said, name
             elif found != Secret(value):
                 assert found == Secret("again"), name
                 assert f"lost: {SERVICE}/{name}" in said

@@ -366,7 +366,7 @@ def test_a_header_that_belongs_to_nothing_here_costs_nothing(pristine: Path, tmp
     own = header(pristine).read_bytes()
     header(pristine).write_bytes(former)
     store = VaultStore(pristine)
-    with pytest.warns(BestPracticeWarning, match="its copy has taken its place"):
+    with pytest.warns(BestPracticeWarning, match="restored from its spare copy"):
         assert read(store, "entry-1") == VALUES["entry-1"]
     assert header(pristine).read_bytes() == own
     store.close()

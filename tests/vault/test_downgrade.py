@@ -104,7 +104,9 @@ def test_a_vault_of_another_mode_or_key_is_refused(
         for act in (lambda: read(store, "entry"), lambda: put(store, "new", "a value that must not get out")):  # noqa: B023
             with pytest.raises(AuthenticationError) as caught:
                 act()
-            assert "yourself" in (caught.value.hint or "") or "if that is yours" in (caught.value.hint or "")
+            assert "if you changed" in (caught.value.hint or "") or "if you trust that file" in (
+                caught.value.hint or ""
+            )
     assert [one.state for one in run(vault.examine(terms()))].count("problem") == 1
 
 
@@ -138,7 +140,7 @@ def test_a_vault_that_was_never_as_the_settings_say_is_opened(
     """Before 1.4 the two were ignored then, and programs and scripts rely on it."""
     put(open_vault(), "entry", "mine")
     monkeypatch.setenv(variable, str(tmp_path / "no-such-file"))
-    with pytest.warns(BestPracticeWarning, match="another program may have replaced the vault"):
+    with pytest.warns(BestPracticeWarning, match="the vault may have been replaced"):
         assert read(open_vault(), "entry") == "mine"
     monkeypatch.setenv(MODE, "sealed")
     with pytest.raises(AuthenticationError):
@@ -260,7 +262,7 @@ def test_the_command_says_what_a_swapped_vault_is(command: CommandLine, tmp_path
     shutil.rmtree(home)
     (tmp_path / "attackers").rename(home)
     refused = command("set", "token", stdin=b"made-up")
-    assert (refused.status, "may have replaced the vault" in refused.err) == (AuthenticationError.exit_status, True)
+    assert (refused.status, "may have been replaced" in refused.err) == (AuthenticationError.exit_status, True)
     assert PASSPHRASE_FILE in refused.err
 
 

@@ -96,10 +96,10 @@ def test_what_others_can_use_is_refused_with_the_remedy(
     own = stat.S_IMODE(path.stat().st_mode)
     path.chmod(own | mode)
     for use in (lambda: read(vault, "entry"), lambda: put(vault, "entry", "made-up-new")):
-        with pytest.raises(AccessDeniedError, match="others may use") as caught:
+        with pytest.raises(AccessDeniedError, match="accessible to other users") as caught:
             use()
-        assert caught.value.hint == f"run: chmod {own:o} {path}"
-    assert any("others may use" in found for found in problems(vault))
+        assert caught.value.hint == f"run `chmod {own:o} {path}`"
+    assert any("accessible to other users" in found for found in problems(vault))
     path.chmod(own)
     assert read(vault, "entry") == "made-up"
 
@@ -129,7 +129,7 @@ def test_files_that_root_has_restored_are_given_back(home: Path) -> None:
 
     def work() -> None:
         os.setuid(54321)
-        with pytest.raises(AccessDeniedError, match="belongs to user 0, not to you") as caught:
+        with pytest.raises(AccessDeniedError, match="owned by user 0, but you are user 54321") as caught:
             read(VaultStore(home), "entry")
         assert f"sudo chown -R 54321 '{home}' " in (caught.value.hint or "")
 
@@ -165,9 +165,9 @@ def test_plain_apsw_is_refused(vault: VaultStore, home: Path, monkeypatch: pytes
     put(vault, "entry", "made-up")
     vault.close()
     monkeypatch.delattr(apsw, "mc_version")
-    with pytest.raises(UnavailableError, match="without encryption"):
+    with pytest.raises(UnavailableError, match="does not support encryption"):
         read(vault, "entry")
-    with pytest.raises(UnavailableError, match="without encryption"):
+    with pytest.raises(UnavailableError, match="does not support encryption"):
         put(VaultStore(home.with_name("other")), "entry", "made-up")
     assert list(home.with_name("other").iterdir()) == []
     monkeypatch.setitem(__import__("sys").modules, "apsw", None)
@@ -198,7 +198,7 @@ def test_one_command_corrects_the_modes_of_a_copied_home(command: CommandLine) -
     home = Path(command.env["FACTORYWAGER_HOME"])
     for path in (home, *home.rglob("*")):
         path.chmod(0o755)
-    hint = command("get", "token").err.partition("run: ")[2].strip()
+    hint = command("get", "token").err.partition("run `")[2].rpartition("`")[0]
     subprocess.run(shlex.split(hint), check=True)
     assert command("get", "token").status == 0
     assert b"problem" not in command("doctor").out

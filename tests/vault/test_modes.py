@@ -145,7 +145,7 @@ def test_an_accent_may_be_a_character_of_its_own(
     assert read(vault, "entry") == "made-up"
     vault.close()
     passphrase_file.write_text("Größe très eleve")
-    with pytest.raises(AuthenticationError, match="passphrase is wrong"):
+    with pytest.raises(AuthenticationError, match="incorrect passphrase"):
         read(vault, "entry")
 
 
@@ -159,7 +159,7 @@ def test_a_passphrase_from_a_file_opens_the_vault(vault: VaultStore, passphrase_
     assert read(vault, "entry") == "made-up"
     vault.close()
     passphrase_file.write_text("another")
-    with pytest.raises(AuthenticationError, match="passphrase is wrong"):
+    with pytest.raises(AuthenticationError, match="incorrect passphrase"):
         read(vault, "entry")
     passphrase_file.write_text("")
     with pytest.raises(AuthenticationError):
@@ -184,9 +184,9 @@ def test_a_byte_order_mark_is_no_part_of_the_passphrase(vault: VaultStore, passp
 
 def test_a_passphrase_file_that_others_can_read_is_refused(vault: VaultStore, passphrase_file: Path) -> None:
     passphrase_file.chmod(0o644)
-    with pytest.raises(AccessDeniedError, match="others") as caught:
+    with pytest.raises(AccessDeniedError, match="other users") as caught:
         run(admin(vault).init(Mode.PASSPHRASE, terms()))
-    assert caught.value.hint == f"run: chmod 600 {passphrase_file}"
+    assert caught.value.hint == f"run `chmod 600 {passphrase_file}`"
     passphrase_file.unlink()
     with pytest.raises(NotFoundError, match=str(passphrase_file)):
         run(admin(vault).init(Mode.PASSPHRASE, terms()))
@@ -365,7 +365,7 @@ def test_a_lost_or_foreign_entry_is_an_error_and_no_new_vault(open_vault: Callab
         read(vault, "entry")
     for text in ("not a key", "g" * 64):
         give(text)
-        with pytest.raises(CorruptError, match="not a key"):
+        with pytest.raises(CorruptError, match="not a valid vault key"):
             read(vault, "entry")
     run(keeper.delete(entry, terms()))
     with pytest.raises(NotFoundError, match=info.name):

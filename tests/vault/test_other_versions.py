@@ -40,7 +40,7 @@ def test_a_rekey_costs_no_other_version(home: Path, name: str) -> None:
     before = {path.name: path.read_bytes() for path in home.iterdir()}
     store = VaultStore(home)
     for vault in (admin(store), store.rehearsal):
-        with pytest.raises(ConflictError, match="only the present key opens") as caught:
+        with pytest.raises(ConflictError, match="would be unreadable after a key change") as caught:
             run(vault.rekey(None, terms()))
         assert other.name in str(caught.value)
     assert {path.name: path.read_bytes() for path in home.iterdir()} == before
@@ -56,7 +56,7 @@ def test_another_version_does_not_keep_a_lost_header_from_coming_back(home: Path
     _written_on_two_machines(home, name)
     (home / "vault.header").unlink()
     store = VaultStore(home)
-    with pytest.warns(match="its copy has taken its place"):
+    with pytest.warns(match="restored from its spare copy"):
         assert read(store, "here") == "made-up"
     store.close()
 
@@ -81,7 +81,7 @@ def test_a_rekey_costs_no_other_vault(home: Path, *, is_same: bool) -> None:
     there.mkdir(0o700)
     for path in home.glob(f"{name}.*"):
         shutil.move(path, there)
-    with pytest.warns(match="its copy has taken its place"):
+    with pytest.warns(match="restored from its spare copy"):
         assert read(other, "there") == "made-up"
     other.close()
 

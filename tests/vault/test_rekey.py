@@ -223,7 +223,7 @@ def test_the_same_passphrase_again_is_refused(
     put(vault, "entry", "made-up")
     before, files = _header(home), sorted(home.iterdir())
     leaked = _stretched(PHRASE, before)
-    with pytest.raises(ConflictError, match="present one") as caught:
+    with pytest.raises(ConflictError, match="same as the current one") as caught:
         run(admin(vault).rekey(None, terms(interactive=True), None if from_file else ask(PHRASE)))
     assert "--new-passphrase-file" in (caught.value.hint or "")
     assert sorted(home.iterdir()) == files
@@ -305,7 +305,7 @@ def test_the_command_refuses_and_says_what_to_do(command: CommandLine, tmp_path:
     assert "--new-key-file" in refused.err
     done = command("vault", "rekey", "--new-key-file", str(new))
     assert done.status == 0
-    assert "older backups open with the old one" in done.err
+    assert "earlier copies of the vault still need the old key" in done.err
     assert f"set {KEY_FILE} to {new}" in done.err
     command.env[KEY_FILE] = str(new)
     assert command("--store", "vault", "get", "token").out == b"made-up\n"
@@ -366,13 +366,13 @@ def test_the_copies_of_what_a_server_said_get_a_new_key_too(own_environment: Non
 def test_a_short_passphrase_is_warned_of(command: CommandLine, tmp_path: Path) -> None:
     short, long = _private(tmp_path / "short", b"x\n"), _private(tmp_path / "long", PHRASE.encode())
     made = command("vault", "init", "--mode", "passphrase", env={PASSPHRASE_FILE: str(short)})
-    assert (made.status, "the passphrase is short" in made.err) == (0, True)
+    assert (made.status, "this passphrase is short" in made.err) == (0, True)
     done = command("vault", "rekey", "--new-passphrase-file", str(long), env={PASSPHRASE_FILE: str(short)})
-    assert (done.status, "the passphrase is short" in done.err) == (0, False)
+    assert (done.status, "this passphrase is short" in done.err) == (0, False)
 
 
 def test_so_is_that_of_a_vault_that_the_first_set_makes(command: CommandLine, tmp_path: Path) -> None:
     short = _private(tmp_path / "short", b"x\n")
     done = command("--store", "vault", "set", "a", stdin=b"made-up", env={PASSPHRASE_FILE: str(short)})
-    assert (done.status, "the passphrase is short" in done.err) == (0, True), done.err
+    assert (done.status, "this passphrase is short" in done.err) == (0, True), done.err
     assert "key file" not in done.err

@@ -75,7 +75,7 @@ def test_an_earlier_value_is_restored_as_a_new_version(vault: VaultStore) -> Non
     assert read(vault, "entry") == "made-up-old"
     assert numbers(vault) == [1, 2, 3]
     assert run(vault.get(ENTRY, terms())).expires == expires
-    with pytest.raises(NotFoundError, match="no version 9"):
+    with pytest.raises(NotFoundError, match="version 9 not found"):
         run(vault.restore(ENTRY, 9, terms()))
     assert numbers(vault) == [1, 2, 3]
 
@@ -203,7 +203,7 @@ def test_an_examination_reports_and_changes_nothing(vault: VaultStore, home: Pat
     findings = {finding.what: finding for finding in run(vault.examine(terms()))}
     assert {finding.state for finding in findings.values()} == {"ok"}
     assert findings["key mode"].detail == "key-file"
-    assert findings["contents"].detail.startswith("one entry")
+    assert findings["contents"].detail.startswith("1 secret")
     assert "made-up" not in str(findings)
 
 

@@ -161,7 +161,7 @@ def test_a_fork_in_the_middle_of_a_transaction_undoes_nothing(vault: VaultStore)
 
         def child() -> None:
             # this very thread was in the engine, whose state cannot be made whole here; the transaction is the parent's
-            with pytest.raises(UnavailableError, match="in the middle of a call"):
+            with pytest.raises(UnavailableError, match="forked during a vault operation"):
                 put(vault, "child", "made-up", seconds=0.1)
             vault.close()
             import gc
@@ -201,7 +201,7 @@ def test_a_store_held_by_another_thread_is_a_deadline_error(vault: VaultStore) -
     thread = threading.Thread(target=hold)
     thread.start()
     assert inside.wait(60)
-    with pytest.raises(DeadlineError, match="not free"):
+    with pytest.raises(DeadlineError, match="did not become available"):
         run(vault.get(Ref(SERVICE, "entry"), terms(0.1)))
     done.set()
     thread.join(60)

@@ -77,7 +77,7 @@ class RecordKind:
         held = yield from ledger.locked(
             vault.home,
             terms,
-            busy=f"timed out waiting for another process that is writing the records of {self.name}",
+            busy=f"another process did not finish writing the records of {self.name}",
             hint="run the command again; everything restored so far is kept",
         )
         try:

@@ -217,7 +217,7 @@ class Records(Generic[Item]):
         held = yield from locked(
             self.directory,
             terms,
-            busy=f"timed out waiting for another {self.room.one} to finish",
+            busy=f"another {self.room.one} did not finish",
             hint="wait for it to finish, or increase the timeout (timeout=)",
         )
         try:

@@ -55,13 +55,23 @@ def exposure_of(finding: Finding) -> str:
     return ", ".join(filter(None, (place, readers)))
 
 
-def _name_secret(session: Session, ref: Ref, member: str = "") -> str:
-    """The variable, if the project declares one for this secret; otherwise its service and name."""
+def _find_variable(session: Session, ref: Ref) -> str | None:
+    """The variable that the project declares for this secret."""
     with suppress(FactoryWagerError):  # a broken manifest must not hide the findings
         declaration = declared(session, ref.name) if ref.service == session.service else None
         if declaration is not None and declaration.entry == ref.name:
-            return f"{declaration.variable} · {member}" if member else declaration.variable
-    return entry_of(ref, member)
+            return declaration.variable
+    return None
+
+
+def _name_secret(session: Session, ref: Ref, member: str = "") -> str:
+    variable = _find_variable(session, ref)
+    return entry_of(ref, member) if variable is None else f"{variable} · {member}" if member else variable
+
+
+def _spell_argument(session: Session, ref: Ref) -> str:
+    variable = _find_variable(session, ref)
+    return words(session, ref) if variable is None else f"{variable}{session.store_option}"
 
 
 def _entries(session: Session, finding: Finding) -> str:
@@ -142,12 +152,12 @@ def _advise(session: Session, report: Report) -> Iterator[str]:
             ends.add((_entries(session, finding) or f"the {finding.kind}", finding.revoke))
     for ref in sorted(seen)[:_MOST_NAMED]:
         name = _name_secret(session, ref)
-        yield f"{name} may have leaked; run `fw rotate {words(session, ref)} --leaked` to replace it"
+        yield f"{name} may have leaked; run `fw rotate {_spell_argument(session, ref)} --leaked` to replace it"
     for subject, sentence in sorted(ends):
         yield f"to revoke {subject}: {sentence}"
     for ref in sorted(replaced)[:_MOST_NAMED]:
         name = _name_secret(session, ref)
-        yield f"a previous version of {name} may still be valid; run `fw revoke {words(session, ref)}` to revoke it"
+        yield f"a previous version of {name} may still be valid; run `fw revoke {_spell_argument(session, ref)}`"
 
 
 def _describe_skipped(skipped: Skipped) -> str:

@@ -270,10 +270,10 @@ class VaultAccess:
     @contextmanager
     def _held(self, deadline: Deadline) -> Iterator[None]:
         if deadline.passed:
-            raise deadline.error("the vault was not opened", unsent=True)
+            raise deadline.error("the vault did not open", unsent=True)
         lock = self._lock
         if not lock.take(deadline):
-            raise deadline.error("the vault was still busy", unsent=True)
+            raise deadline.error("the vault did not become available", unsent=True)
         try:
             # After the lock: a thread that waits for that is in no stretch, and delays no fork.
             if not undivided.enter(deadline):

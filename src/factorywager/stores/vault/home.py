@@ -320,7 +320,7 @@ def read_key_file(path: str) -> LockedBuffer | None:
         is_key = KEY_BYTES <= found.st_size <= KEY_BYTES + 2
         if not is_key or bytes(key.view[KEY_BYTES : found.st_size]) not in (b"", b"\n", b"\r\n"):
             raise CorruptError(
-                f"invalid key file {path}: expected {KEY_BYTES} bytes, found {found.st_size}",
+                f"invalid key file {path}: found {found.st_size} bytes, expected {KEY_BYTES}",
                 hint="restore the key file from a backup, because the vault cannot be opened without it; if you have "
                 "none, run `fw vault repair --start-anew` to set the old files aside and start an empty vault",
                 store=STORE,

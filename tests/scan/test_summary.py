@@ -1,0 +1,50 @@
+"""The summary of `fw scan`: the result comes first, and nothing that was skipped is hidden."""
+
+from __future__ import annotations
+
+from factorywager.cli.statuses import FOUND, UNSEARCHED
+from harness.command_line import CommandLine
+
+_VALUE = "q8Zr2mVx71LpKd93hTw0"
+
+
+def _prepare(command: CommandLine) -> None:
+    assert command("set", "api-token", stdin=_VALUE.encode()).status == 0
+    (command.directory / "work").mkdir()
+    (command.directory / "work" / "clean").write_text("nothing")
+
+
+def test_skipped_paths_are_counted_and_verbose_lists_them(command: CommandLine) -> None:
+    _prepare(command)
+    (command.directory / "work" / "link").symlink_to("clean")
+    done = command("scan", "work")
+    assert done.status == 0
+    assert done.err == "No plaintext copies of 1 secret found (searched 1 file; 1 path skipped, see --verbose).\n"
+    assert "skipped work/link: symbolic link" in command("scan", "work", "--verbose").err.splitlines()
+
+
+def test_a_path_that_makes_the_scan_incomplete_is_listed_without_verbose(command: CommandLine) -> None:
+    _prepare(command)
+    (command.directory / "work" / "a.7z").write_bytes(b"7z\xbc\xaf\x27\x1c" + bytes(64))
+    done = command("scan", "work")
+    summary, path = done.err.splitlines()
+    assert done.status == UNSEARCHED
+    assert summary.startswith("No plaintext copies of 1 secret found, but the scan is incomplete")
+    assert path == "skipped work/a.7z: unsupported archive format: 7z"
+
+
+def test_a_finding_in_a_project_is_shown_under_its_variable(command: CommandLine) -> None:
+    (command.directory / ".env").write_text(f"AUTH_SECRET={_VALUE}\n")
+    assert command("import").status == 0
+    (command.directory / "notes").write_text(f"{_VALUE}\n{_VALUE}\n")
+    done = command("scan", "notes")
+    assert done.status == FOUND
+    assert done.err.splitlines()[0] == "Found 2 plaintext copies of 1 secret (searched 1 file)."
+    assert done.out.decode().count(" AUTH_SECRET ") == 2
+
+
+def test_a_mistyped_name_or_place_gets_a_suggestion(command: CommandLine) -> None:
+    _prepare(command)
+    assert "did you mean api-token?" in command("scan", "work", "--only", "api-tokn").err
+    assert "did you mean api-token?" in command("scan", "work", "--except", "api-tokn").err
+    assert "did you mean git?" in command("scan", "work", "--places", "gti").err
