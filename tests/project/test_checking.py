@@ -77,12 +77,12 @@ def test_what_is_missing_is_reported_and_nothing_is_made(project: CommandLine) -
         "URL": "missing_required",
     }
     assert project("list", "--all", "--json").out == b"[]\n"
-    assert "factorywager setup DB_PASSWORD PORT MADE" in done.err
+    assert "fw setup DB_PASSWORD PORT MADE" in done.err
     assert done.err.count("\n") == 2
     assert done.err.startswith("error: p: 5 variables, 4 problems found\n")
     assert done.out.decode().splitlines()[:2] == ["DB_PASSWORD is missing", "PORT is missing"]
     assert b"MAYBE" not in done.out
-    assert re.search(rb"MAYBE +missing optional", project("check", "--verbose").out)
+    assert re.search(rb"MAYBE +not set \(optional\)", project("check", "--verbose").out)
 
 
 def test_an_invalid_value_is_named_without_a_part_of_it(project: CommandLine) -> None:
@@ -91,7 +91,7 @@ def test_an_invalid_value_is_named_without_a_part_of_it(project: CommandLine) ->
     _store(project, "made", b"x")
     done = project("check")
     assert done.status == 14
-    assert "is not a port" in done.out.decode()
+    assert "PORT in store (vault: p/port) must be a port number" in done.out.decode()
     assert "hunter2" not in done.out.decode() + done.err
     _store(project, "port", b"8080")
     done = project("check")
@@ -110,6 +110,25 @@ def test_a_profile_checks_its_own(project: CommandLine) -> None:
     assert project("check", "--profile", "prdo").status == 2
     assert project("check", "--scope", "web", "--json").status == 0
     assert _statuses(project, "--scope", "web") == {"PORT": "resolved"}
+
+
+def test_the_hint_for_a_missing_value_keeps_the_profile(command: CommandLine) -> None:
+    """Without the profile, following the hint would store the production value as the development one."""
+    (command.directory / "factorywager.toml").write_text('[project]\nname = "p"\n[profiles.live]\n[secrets.KEY]\n')
+    (command.directory / ".env").write_text("KEY=made-up-development-key\n")  # `live` does not inherit from `default`
+    (line,) = re.findall(r"`fw ([^`]*)`", command("check", "--profile", "live").err)
+    assert line == "setup --profile live KEY"
+    assert command(*line.split(), stdin=b"made-up-live-key").status == 0
+    assert (command("check", "--profile", "live").status, command("check").status) == (0, 3)
+
+
+def test_an_invalid_value_in_dotenv_is_named_and_not_migrated(command: CommandLine) -> None:
+    (command.directory / ".env").write_text("PORT=3000\n")
+    assert command("init").status == 0
+    (command.directory / ".env").write_text("PORT=http\n")
+    done = command("check")
+    assert done.out == b"PORT in .env must be a port number from 1 to 65535\n"
+    assert "migrate" not in done.err
 
 
 def test_offline_asks_no_store(project: CommandLine) -> None:
@@ -144,7 +163,7 @@ def test_code_that_reads_what_is_not_declared_is_wrong(project: CommandLine) -> 
     (project.directory / "app.js").write_text("process.env.PORT\nprocess.env.PROT\nprocess.env.URL")
     done = project("check", "--code")
     assert done.status == 2
-    assert "PROT is read but not declared: app.js:2" in done.out.decode()
+    assert "PROT is used but not declared: app.js:2" in done.out.decode()
     document = json.loads(project("check", "--code", "--json").out)
     assert document["undeclared"] == [{"name": "PROT", "places": ["app.js:2"]}]
     assert [each["name"] for each in document["unused"]] == ["MADE", "MAYBE"]  # DB_PASSWORD is in URL
@@ -217,9 +236,9 @@ def test_githubs_annotations(project: CommandLine) -> None:
     folder = project.directory.name
     lines = done.out.decode().splitlines()
     assert any(
-        line.startswith(f"::error file={folder}/factorywager.toml,line=10,col=10::PORT: missing") for line in lines
+        line.startswith(f"::error file={folder}/factorywager.toml,line=10,col=10::PORT is missing") for line in lines
     )
-    assert f"::error file={folder}/app.js,line=1::PROT is read but not declared" in lines
+    assert f"::error file={folder}/app.js,line=1::PROT is used but not declared" in lines
     (project.directory / "factorywager.toml").write_text(_FILE + "[odd]\n[secrets.lower]\ntype = 'nubmer'\n")
     done = project("check", env=github)
     assert done.status == 2
@@ -233,33 +252,33 @@ def test_githubs_annotations(project: CommandLine) -> None:
 def test_setup_asks_for_what_is_missing(start: Start, project: CommandLine) -> None:
     terminal = start("setup")
     terminal.expect("DB_PASSWORD (1 of 3): of the application's user\n")
-    terminal.expect("see https://docs.example/db\n")
-    terminal.expect("it goes to store (vault: p/db-password)\n")
-    terminal.expect("Value of DB_PASSWORD: ")
+    terminal.expect("Docs: https://docs.example/db\n")
+    terminal.expect("Will be stored as p/db-password (store: vault)\n")
+    terminal.expect("Value for DB_PASSWORD: ")
     assert not terminal.echoes
     terminal.type("short\n")
     terminal.expect("Type it again: ")
     terminal.type("short\n")
-    terminal.expect("it has 5 characters, fewer than 8; nothing was stored\n")
-    terminal.expect("Value of DB_PASSWORD: ")
+    terminal.expect("Not stored: DB_PASSWORD must be at least 8 characters long, not 5.\n")
+    terminal.expect("Value for DB_PASSWORD: ")
     terminal.type("typed-made-up\n")
     terminal.expect("Type it again: ")
     terminal.type("typed-made-up\n")
-    terminal.expect("stored p/db-password in the vault store\n")
-    terminal.expect("Value of PORT: ")
+    terminal.expect("Stored DB_PASSWORD.\n")
+    terminal.expect("Value for PORT: ")
     terminal.type("8080\n")
-    terminal.expect("generated and stored: store (vault: p/made)")
+    terminal.expect("Generated a value and saved it to store (vault: p/made)")
     assert terminal.end() == 0
     assert "typed" not in terminal.screen
     assert project("get", "db-password", "--service", "p").out == b"typed-made-up\n"
     assert project("check").status == 0
-    assert "nothing is missing" in project("setup").err
+    assert "no required values are missing" in project("setup").err
 
 
 def test_set_stores_a_declared_value_where_the_project_looks(project: CommandLine) -> None:
     for name in ("PORT", "port"):
         done = project("set", name, stdin=b"8000")
-        assert done.err.splitlines()[-1] == "stored p/port in the vault store"
+        assert done.err.splitlines()[-1] == "stored PORT in the vault store"
         assert "warning" not in done.err  # of the service, which the project's file chose
     assert "stored p/another" in project("set", "another", stdin=b"8000").err
 
@@ -268,7 +287,7 @@ def test_setup_says_how_a_value_that_is_there_is_replaced(project: CommandLine) 
     _store(project, "port", b"8000")
     done = project("setup", "PORT", "--profile", "dev", stdin=b"9000")
     assert done.status == 0
-    (line,) = re.findall(r"PORT has a value already; `factorywager (set [^`]*)` stores a new one", done.err)
+    (line,) = re.findall(r"PORT is already set. To replace it, run `fw (set [^`]*)`", done.err)
     assert project(*line.split(), stdin=b"9000").status == 0
     assert project("run", "--only", "PORT", "--", "printenv", "PORT").out == b"8000\n"
     assert project("run", "--only", "PORT", "--profile", "dev", "--", "printenv", "PORT").out == b"9000\n"
@@ -276,10 +295,10 @@ def test_setup_says_how_a_value_that_is_there_is_replaced(project: CommandLine) 
 
 def test_setup_leaves_out_what_is_not_answered(start: Start, project: CommandLine) -> None:
     terminal = start("setup", "PORT", "MAYBE")
-    terminal.expect("Value of PORT: ")
+    terminal.expect("Value for PORT: ")
     terminal.type("\n")
-    terminal.expect("left out")
-    terminal.expect("Value of MAYBE: ")
+    terminal.expect("Skipped.")
+    terminal.expect("Value for MAYBE: ")
     terminal.type("typed\n")
     assert terminal.end() == 3
     assert _statuses(project)["MAYBE"] == "resolved"
@@ -300,7 +319,7 @@ def test_setup_takes_a_value_from_a_pipe(project: CommandLine) -> None:
 def test_a_dry_run_of_setup_says_where_values_would_go(project: CommandLine) -> None:
     done = project("setup", "--dry-run")
     assert done.status == 0
-    assert "this would go to store (vault: p/port)" in done.err
+    assert "Would be stored as p/port (store: vault)" in done.err
     assert project("list", "--all", "--json").out == b"[]\n"
 
 
@@ -328,7 +347,7 @@ def test_what_is_in_no_store_is_not_asked_for(project: CommandLine) -> None:
     (project.directory / "factorywager.toml").write_text('[project]\nname = "p"\n[secrets.FROM_ENV]\nchain = ["env"]\n')
     done = project("setup", "FROM_ENV", stdin=b"x")
     assert done.status == 3
-    assert "set it in env ($FROM_ENV)" in done.err
+    assert "Set it in env ($FROM_ENV)" in done.err
     assert project("setup", env={"FROM_ENV": "made-up"}).status == 0
 
 
@@ -345,11 +364,11 @@ def test_explain_names_the_lines_that_decided(project: CommandLine) -> None:
     assert keys["type"] == ("factorywager.toml:13:18", ["factorywager.toml:11:1"])
     assert keys["chain"] == ("factorywager.local.toml:2:1", [])
     assert keys["required"] == (None, [])
-    assert [each["state"] for each in document["links"]] == ["is not set", "has a value that is not valid"]
+    assert [each["state"] for each in document["links"]] == ["is not set", "has an invalid value"]
     assert (document["status"], document["scopes"], document["commands"]) == ("invalid", ["web"], ["web", "all"])
     text = project("explain", "PORT").out.decode()
     assert "hunter2" not in text + done.out.decode()
-    assert "2. store (vault: p/port): has a value that is not valid" in text
+    assert "2. store (vault: p/port) has an invalid value" in text
 
 
 def test_explain_says_when_a_value_was_changed_and_read(project: CommandLine) -> None:
@@ -361,7 +380,7 @@ def test_explain_says_when_a_value_was_changed_and_read(project: CommandLine) ->
     assert project("audit", "on").status == 0
     assert project("run", "--reason", "x", "true").status == 0
     text = project("explain", "A").out.decode()
-    assert "Its entry was last changed on 20" in text
+    assert "Last changed on 20" in text
     assert " run true.\n" in text
 
 
@@ -370,7 +389,7 @@ def test_explain_shows_no_default_of_a_secret_and_asks_nothing_offline(project: 
     done = project("explain", "A", "--offline", "--store", "secret-service")
     assert done.status == 0, done.err
     assert "hunter2" not in done.out.decode()
-    assert "would be asked" in done.out.decode()
+    assert "would be checked" in done.out.decode()
     assert project("explain", "B").status == 2
 
 

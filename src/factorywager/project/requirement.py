@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 
 from ..errors import CorruptError, FactoryWagerError, NotFoundError, again
 from .location import here
-from .manifest.compiled import Manifest
+from .manifest.compiled import DEFAULT, Manifest
 from .outcome import ValueOutcome, ValueStatus
 
 _MISSING = (ValueStatus.MISSING_REQUIRED, ValueStatus.WOULD_GENERATE)
@@ -43,15 +43,14 @@ def check(manifest: Manifest, outcomes: Mapping[str, ValueOutcome], *, at_run: b
         return
     text = lines[0] if len(lines) == 1 else "\n  ".join([_head(failed, missing, invalid, groups), *lines])
     names = [each.name for each in [*missing, *invalid] if manifest.keeper(each.declaration) is not None]
-    said = " ".join(["fw setup", *names] if len(names) <= _NAMED else ["fw setup"])
+    said = " ".join([spell_command(manifest, "setup"), *(names if len(names) <= _NAMED else ())])
     hint = f"run `{said}` to enter {'a value' if len(names) == 1 else 'the values'}" if names else None
     own = manifest.profiles[-1]
     of_profile = f"{_FILE}.{own}"
-    for file, taking in (
-        (of_profile, [of_profile, "--service", f"{manifest.service}/{own}"]),
-        (_OF_ONE_MACHINE, [_OF_ONE_MACHINE]),
-        (_FILE, []),
-    ):
+    files = [(of_profile, [of_profile, "--service", f"{manifest.service}/{own}"])]
+    if DEFAULT in manifest.profiles:  # the values of these files are stored for that profile
+        files += [(_OF_ONE_MACHINE, [_OF_ONE_MACHINE]), (_FILE, [])]
+    for file, taking in files:
         # A value that is invalid in the file would be just as invalid in the store.
         in_file = [each.name for each in invalid if (each.source or "").endswith(f"{file})")]
         if written := _written(file, [name for name in names if name not in in_file]):
@@ -68,8 +67,16 @@ def check(manifest: Manifest, outcomes: Mapping[str, ValueOutcome], *, at_run: b
     if cause is not None:
         raise _like(cause, text) from cause
     if missing or groups:
-        raise NotFoundError(text, hint=hint or "run `fw explain NAME` to see where a variable is looked up")
+        explain = f"`{spell_command(manifest, 'explain')} NAME`"
+        raise NotFoundError(text, hint=hint or f"run {explain} to see where a variable is looked up")
     raise CorruptError(text, hint=hint)
+
+
+def spell_command(manifest: Manifest, command: str) -> str:
+    """A command for a hint, with the selected profiles: ``fw setup --profile staging``."""
+    if manifest.profiles[-1] == DEFAULT:
+        return f"fw {command}"
+    return f"fw {command} --profile {','.join(each for each in manifest.profiles if each != DEFAULT)}"
 
 
 def _written(file: str, names: Sequence[str]) -> list[str]:

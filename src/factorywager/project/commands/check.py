@@ -21,7 +21,7 @@ from ...cli.terminal.progress import of_a_scan
 from ...errors import ArgumentValueError, FactoryWagerError, NotFoundError
 from .. import current
 from ..manifest_file import nearest
-from ..requirement import describe_problem, describe_search
+from ..requirement import describe_problem, describe_search, spell_command
 from .annotations import Annotation, of_problems, wanted
 
 if TYPE_CHECKING:
@@ -102,10 +102,9 @@ def _check_members(session: Session, *, offline: bool) -> tuple[int, FactoryWage
             member.require(outcomes, at_run=False)
         except FactoryWagerError as error:
             folder = os.path.relpath(member.project.directory)
-            error.message, error.hint = (
-                f"{folder}: {error.message}",
-                f"run `fw setup` to enter the values, or run `fw check` in {folder} for details",
-            )
+            setup, check = (spell_command(member.manifest, each) for each in ("setup", "check"))
+            error.message = f"{folder}: {error.message}"
+            error.hint = f"run `{setup}` to enter the values, or run `{check}` in {folder} for details"
             return count, error
         finally:
             member.close()

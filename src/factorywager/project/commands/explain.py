@@ -30,7 +30,7 @@ _RECORDS = 10_000  # of the audit log, the latest ones
 _UNSAID = ("profile", "absent")  # keys that are not about the value itself
 
 _SENTENCES = {
-    "resolved": "is set",
+    "resolved": "comes from",
     "defaulted": "uses its default value",
     "would_generate": "is missing",
     "would_ask": "is prompted for on every run",
@@ -158,7 +158,7 @@ def _lines(document: Explained) -> list[str]:
     name = document["name"]
     lines = []
     if (status := document["status"]) is not None:
-        source = f" by {document['source']}" if status == "resolved" else ""
+        source = f" {document['source']}" if status == "resolved" else ""
         problem = f": {document['problem']}" if document["problem"] else ""
         is_sentence = status == "invalid" and document["source"] is not None
         lines.append(f"{document['problem']}." if is_sentence else f"{name} {_SENTENCES[status]}{source}{problem}.")

@@ -28,6 +28,7 @@ from .. import current
 from ..demands import problem_of
 from ..kinds.registry import described
 from ..outcome import ValueOutcome, ValueStatus, wipe
+from ..requirement import spell_command
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -250,7 +251,8 @@ class _Setup:
         try:
             self._resolver.require(outcomes, at_run=False)
         except FactoryWagerError as error:
-            error.hint = "run `fw setup` to try again, or `fw explain NAME` to see where a variable is looked up"
+            setup, explain = (spell_command(self._resolver.manifest, each) for each in ("setup", "explain"))
+            error.hint = f"run `{setup}` to try again, or `{explain} NAME` to see where a variable is looked up"
             return error
         return None
 
