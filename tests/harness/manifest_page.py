@@ -16,7 +16,7 @@ EXAMPLE: Final = re.findall(r"^```toml\n(.*?)^```", PATH.read_text(), re.M | re.
 # What a summary does not show already: "whether …" is a boolean, and most values are texts.
 _SHAPES: Final[Mapping[str, str]] = {
     "texts": "array",
-    "span": "`90d`",
+    "span": "duration, such as `90d`",
     "date": "date",
     "type": "[type](#types)",
     "chain": "array",
@@ -43,9 +43,12 @@ def _table(name: str) -> str:
     ]
     parts = [f"### `{head}`", "", f"{key.summary[:1].upper()}{key.summary[1:]}.", ""]
     if rows:
-        parts += ["| | |", "|---|---|", *rows, ""]
+        parts += ["| key | description |", "|---|---|", *rows, ""]
     if same:
-        parts += [f"As in [`[secrets.NAME]`](#secretsname): {', '.join(f'`{each}`' for each in same)}.", ""]
+        parts += [
+            f"Also accepts these keys of [`[secrets.NAME]`](#secretsname): {', '.join(f'`{each}`' for each in same)}.",
+            "",
+        ]
     return "\n".join(parts)
 
 

@@ -43,8 +43,8 @@ _STATUSES: Final = {
     "fw scan": {0, _FOUND},
     "fw scan ~ /etc": {0, _FOUND},
     "fw prove ~/project --html > report.html": {_FOUND},
-    "factorywager setup": {8},  # nobody is there to be asked
-    "factorywager check --code": {3},  # values are missing
+    "fw setup": {8},  # nobody is there to be asked
+    "fw check --code": {3},  # values are missing
 }
 
 # Line, and why it is not typed here.
