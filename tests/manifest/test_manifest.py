@@ -113,7 +113,7 @@ def test_a_local_file_personalises_and_weakens_nothing() -> None:
         manifest, problems = _compiled(base, ("factorywager.local.toml", "local", text))
         assert manifest is None
         assert [str(problem.place) for problem in problems] == [f"factorywager.local.toml:{place}"]
-        assert "a local file" in problems[0].message
+        assert "a local manifest" in problems[0].message
 
 
 def test_a_local_file_removes_what_is_optional() -> None:
@@ -130,29 +130,29 @@ def test_a_users_own_file_holds_sources_and_defaults_only() -> None:
     manifest = _manifest(user, '[project]\nname = "p"\n[secrets.A]\n')
     assert manifest.declarations["A"].chain == [SourceLink("mine")]
     _, problems = _compiled(("u", "user", "[secrets.A]\n"), ("f", "project", '[project]\nname = "p"\n'))
-    assert [str(problem) for problem in problems] == ["u:1:2: [secrets] has no place in the user's own file (it may hold [defaults] and [sources])"]  # fmt: skip
+    assert [str(problem) for problem in problems] == ["u:1:2: [secrets] is not allowed in your user-level manifest (only [defaults] and [sources] are allowed)"]  # fmt: skip
 
 
 @pytest.mark.parametrize(
     ("text", "wanted"),
     [
-        ("[project]\nname = 3\n", ["f.toml:2:1: name is a text"]),
+        ("[project]\nname = 3\n", ["f.toml:2:1: name must be a string"]),
         ('[project]\nnmae = "p"\n', ["f.toml:2:1: unknown key 'nmae' in [project] (did you mean name?)"]),
         ('[secret.A]\n', ["f.toml:1:2: unknown key 'secret' (did you mean secrets?)"]),
-        ('[secrets]\nA = "a-value-by-mistake"\n', ["f.toml:2:1: this is a table (values do not belong in this file)"]),
-        ("[secrets.A-B]\n", ["f.toml:1:10: this is not an environment variable: letters, digits and underscores"]),
-        ('[secrets.A]\ntype = "itn"\n', ["f.toml:2:1: there is no type 'itn' (did you mean int?)"]),
-        ('[secrets.A]\ntype = { int = { mni = 1 } }\n', ["f.toml:2:18: int has no option 'mni' (did you mean min?)"]),
-        ('[secrets.A]\ndeliver = "shel"\n', ["f.toml:2:1: deliver is one of shell, run, broker, get, never (did you mean shell?)"]),
-        ('[secrets.A]\nrotate_after = "90 days"\n', ["f.toml:2:1: rotate_after is a span of time such as 12h, 90d or 6w"]),
-        ('[secrets.A]\npattern = "("\n', ["f.toml:2:1: pattern is not a regular expression of Python"]),
-        ('[secrets.A]\nas = { mode = "rw" }\n', ['f.toml:2:8: mode is the mode of a file, as text: "0400"']),
-        ('[secrets.A]\nrequired = "yes"\n', ["f.toml:2:1: required is true, false, or a list of profiles"]),
-        ('[secrets.A]\nsecret = 1\nmin_length = true\n', ["f.toml:2:1: secret is true or false", "f.toml:3:1: min_length is a whole number"]),
-        ("a = \n", ["f.toml:1:5: this is not TOML: invalid value"]),
-        ('a = "a-value\n', ["f.toml:1:13: this is not TOML: a quote is not closed"]),
-        ("a-value\n", ["f.toml:1:8: this is not TOML: expected '=' after a key in a key/value pair"]),
-        ("[secrets.A]\n[secrets.A]\n", ["f.toml:2:11: this is not TOML: cannot declare this table twice"]),
+        ('[secrets]\nA = "a-value-by-mistake"\n', ["f.toml:2:1: expected a table (never put secret values in the manifest)"]),
+        ("[secrets.A-B]\n", ["f.toml:1:10: invalid variable name: use letters, digits and underscores"]),
+        ('[secrets.A]\ntype = "itn"\n', ["f.toml:2:1: unknown type 'itn' (did you mean int?)"]),
+        ('[secrets.A]\ntype = { int = { mni = 1 } }\n', ["f.toml:2:18: type int has no option 'mni' (did you mean min?)"]),
+        ('[secrets.A]\ndeliver = "shel"\n', ["f.toml:2:1: deliver must be one of: shell, run, broker, get, never (did you mean shell?)"]),
+        ('[secrets.A]\nrotate_after = "90 days"\n', ["f.toml:2:1: rotate_after must be a duration such as 12h, 90d or 6w"]),
+        ('[secrets.A]\npattern = "("\n', ["f.toml:2:1: pattern must be a valid Python regular expression"]),
+        ('[secrets.A]\nas = { mode = "rw" }\n', ['f.toml:2:8: mode must be a file mode in quotes, such as "0400"']),
+        ('[secrets.A]\nrequired = "yes"\n', ["f.toml:2:1: required must be true, false or an array of profile names"]),
+        ('[secrets.A]\nsecret = 1\nmin_length = true\n', ["f.toml:2:1: secret must be true or false", "f.toml:3:1: min_length must be an integer"]),
+        ("a = \n", ["f.toml:1:5: invalid TOML: invalid value"]),
+        ('a = "a-value\n', ["f.toml:1:13: invalid TOML: unclosed quote"]),
+        ("a-value\n", ["f.toml:1:8: invalid TOML: expected '=' after a key in a key/value pair"]),
+        ("[secrets.A]\n[secrets.A]\n", ["f.toml:2:11: invalid TOML: cannot declare this table twice"]),
     ],
 )  # fmt: skip
 def test_a_mistake_in_one_file_has_its_place(text: str, wanted: list[str]) -> None:
@@ -162,27 +162,27 @@ def test_a_mistake_in_one_file_has_its_place(text: str, wanted: list[str]) -> No
 @pytest.mark.parametrize(
     ("text", "wanted"),
     [
-        ('[secrets.A]\nchain = ["stroe"]\n', "4:1: there is no source 'stroe' (did you mean store?)"),
-        ('[secrets.A]\ncompose = "${B}"\n', "4:1: compose of A needs B, which is not declared"),
-        ('[secrets.A]\ncompose = "$B"\n', "4:1: compose of A, character 1: a dollar sign begins ${NAME} or ${NAME|FILTER}; write $$ for the sign itself"),
-        ('[secrets.A]\ncompose = "${A}"\n', "4:1: compose of A needs itself, by way of A"),
-        ('[secrets.A]\ncompose = "x"\ndefault = "y"\n', "5:1: compose and default of A exclude each other"),
-        ('[secrets.A]\nfield = "prod/key"\n', "4:1: field of A is not a JSON pointer (it begins with /: /prod/key)"),
-        ('[secrets.A]\nmin_length = 3\nmax_length = 2\n', "5:1: max_length of A is below its min_length"),
-        ('[secrets.A]\ngenerate = { kind = "rsa", length = 1024 }\n', "4:1: the RSA key A has at least 2,048 bits"),
-        ('[secrets.A]\nline = 0\n', "4:1: line of A is counted from 1"),
-        ('[sources]\nx = { kind = "file", auth = { identity = "AGE-KEY" } }\n', "4:31: identity is SOURCE:ENTRY, or a reference (values do not belong in this file)"),
-        ('[sources]\nx = { kind = "file", auth = { identity = "x:key" } }\n', "4:31: identity cannot be in x: it is in a store or the environment"),
-        ('[secrets.A]\ngenerate = { length = 3 }\n', "4:1: generate of A has no kind"),
-        ('[secrets.A]\ngenerate = { kind = "hex", in = ["dve"] }\n', "4:1: there is no profile 'dve'"),
-        ('[secrets.A]\nrequired = ["prod"]\n', "4:1: there is no profile 'prod'"),
+        ('[secrets.A]\nchain = ["stroe"]\n', "4:1: unknown source 'stroe' (did you mean store?)"),
+        ('[secrets.A]\ncompose = "${B}"\n', "4:1: A: compose refers to B, which is not declared"),
+        ('[secrets.A]\ncompose = "$B"\n', "4:1: A: invalid compose template at character 1: expected ${NAME} or ${NAME|FILTER} after $; write $$ for a literal dollar sign"),
+        ('[secrets.A]\ncompose = "${A}"\n', "4:1: A: compose has a circular reference through A"),
+        ('[secrets.A]\ncompose = "x"\ndefault = "y"\n', "5:1: A cannot have both compose and default"),
+        ('[secrets.A]\nfield = "prod/key"\n', "4:1: A: field must be a JSON pointer (for example, /prod/key)"),
+        ('[secrets.A]\nmin_length = 3\nmax_length = 2\n', "5:1: A: max_length must not be less than min_length"),
+        ('[secrets.A]\ngenerate = { kind = "rsa", length = 1024 }\n', "4:1: A: an RSA key must have at least 2,048 bits"),
+        ('[secrets.A]\nline = 0\n', "4:1: A: line must be 1 or greater"),
+        ('[sources]\nx = { kind = "file", auth = { identity = "AGE-KEY" } }\n', "4:31: identity must be SOURCE:NAME or an fw:// reference (never put secret values in the manifest)"),
+        ('[sources]\nx = { kind = "file", auth = { identity = "x:key" } }\n', "4:31: identity cannot come from source x; use a store or the environment"),
+        ('[secrets.A]\ngenerate = { length = 3 }\n', "4:1: A: generate is missing the key 'kind'"),
+        ('[secrets.A]\ngenerate = { kind = "hex", in = ["dve"] }\n', "4:1: unknown profile 'dve'"),
+        ('[secrets.A]\nrequired = ["prod"]\n', "4:1: unknown profile 'prod'"),
         ('[groups]\ng = { exactly_one = ["A"] }\n', "4:7: A is not declared"),
         ('[scopes]\nw = ["A"]\n', "4:1: A is not declared"),
-        ('[commands]\nw = { run = ["x"], scope = "web" }\n', "4:20: there is no scope 'web'"),
-        ('[commands]\nw = { run = [] }\n', "4:1: the command w has nothing to run"),
-        ('[sources]\nx = { path = "y" }\n', "4:1: the source x has no kind"),
-        ('[profiles]\na = { inherits = ["b"] }\nb = { inherits = ["a"] }\n', "4:19: the profiles a and b inherit from each other"),
-        ('[profiles]\na = { inherits = ["b"] }\n', "4:19: there is no profile 'b'"),
+        ('[commands]\nw = { run = ["x"], scope = "web" }\n', "4:20: unknown scope 'web'"),
+        ('[commands]\nw = { run = [] }\n', "4:1: [commands.w] needs a command in the key 'run'"),
+        ('[sources]\nx = { path = "y" }\n', "4:1: [sources.x] is missing the key 'kind'"),
+        ('[profiles]\na = { inherits = ["b"] }\nb = { inherits = ["a"] }\n', "4:19: profiles a and b inherit from each other"),
+        ('[profiles]\na = { inherits = ["b"] }\n', "4:19: unknown profile 'b'"),
     ],
 )  # fmt: skip
 def test_a_mistake_of_the_whole_has_its_place(text: str, wanted: str) -> None:
@@ -195,7 +195,7 @@ def test_all_mistakes_are_reported_at_once() -> None:
 
 def test_a_newer_file_is_refused_and_not_misread() -> None:
     assert _problems('[project]\nname = "p"\nrequires = ">=1.5"\n') == [
-        "f.toml:3:1: the project needs factorywager >=1.5, and this is 1.4.0 (install a newer one)"
+        "f.toml:3:1: this project requires FactoryWager >=1.5, but 1.4.0 is installed (upgrade FactoryWager)"
     ]
 
 
@@ -294,5 +294,5 @@ def test_a_hundred_thousand_mutated_files() -> None:
 def test_a_file_in_utf_16_is_told_how_it_becomes_text() -> None:
     found = parse("[project]\n".encode("utf-16"), "f.toml")
     assert isinstance(found, Problem)
-    assert "UTF-16 text" in str(found)
+    assert "found UTF-16" in str(found)
     assert "iconv -f UTF-16 -t UTF-8" in str(found)

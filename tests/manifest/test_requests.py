@@ -53,13 +53,13 @@ def test_agents_are_said_to_get_and_reach_certain_things(tmp_path: Path) -> None
     [
         (
             '[secrets.A]\nrequests = [\n  "a.test",\n  "https://b.test/",\n]\n',
-            "8:3: this is a URL: write it without https://",
+            "8:3: this item must not be a URL: remove https://",
         ),
-        ('[secrets.A]\nrequests = "a.test"\n', "6:1: requests is a list of texts"),
+        ('[secrets.A]\nrequests = "a.test"\n', "6:1: requests must be an array of strings"),
         ('[secrets.A]\nrequest = ["a.test"]\n', "6:1: unknown key 'request' in [secrets.A] (did you mean requests?)"),
         ('[secrets.A]\n[agents]\ngive = ["B"]\n', "7:1: B is not declared"),
-        ('[agents]\nothers = "refused"\n', "6:1: others is one of pass, refuse (did you mean refuse?)"),
-        ('[agents]\nhosts = ["a.test/b"]\n', "6:10: this is more than a host"),
+        ('[agents]\nothers = "refused"\n', "6:1: others must be one of: pass, refuse (did you mean refuse?)"),
+        ('[agents]\nhosts = ["a.test/b"]\n', "6:10: this item must be a host without a method or path"),
         ('[agents]\nfile = ["~/.agent"]\n', "6:1: unknown key 'file' in [agents]"),
     ],
 )
@@ -85,7 +85,7 @@ def test_what_is_delivered_in_requests_alone_reaches_no_program(tmp_path: Path) 
     manifest = _project(tmp_path, text).manifest
     reached = {level: visible(manifest, level) for level in ("shell", "run", "broker", "get")}
     assert reached == {"shell": [], "run": ["B"], "broker": ["A", "B"], "get": ["B", "C"]}
-    with pytest.raises(ArgumentValueError, match="a local file does not deliver A"):
+    with pytest.raises(ArgumentValueError, match="a local manifest cannot loosen 'deliver' for A"):
         _project(tmp_path, text, local='[secrets.A]\ndeliver = "run"\n')
 
 
@@ -140,7 +140,7 @@ def test_a_rule_is_added_to_a_declaration_of_one_line() -> None:
 
 def test_a_table_without_room_is_left_to_the_user() -> None:
     file = ManifestFile("/p/factorywager.toml", (), b"secrets = { A = { tags = [] } }\n")
-    with pytest.raises(ConflictError, match="as it is written") as caught:
+    with pytest.raises(ConflictError, match="cannot edit the file automatically") as caught:
         file.requesting("A", _NEW)
     assert _NEW in (caught.value.hint or "")
 

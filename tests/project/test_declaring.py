@@ -174,7 +174,7 @@ def test_files_of_profiles_are_declared_and_stored_for_them(command: CommandLine
     assert written["secrets"] == {"API_TOKEN": {}, "SENTRY_TOKEN": {"required": ["production"]}, "PORT": port}
     missing = command("run", "--profile", "production", "--", "true")
     assert "`fw migrate .env.production --service " in missing.err
-    lines = re.findall(r"`factorywager (migrate [^`]*)`", done.err)
+    lines = re.findall(r"`fw (migrate [^`]*)`", done.err)
     assert [command(*line.split()).status for line in lines] == [0, 0]
     for profile in written["profiles"]:
         done = command("run", "--profile", profile, "--", "printenv", "API_TOKEN")
@@ -192,20 +192,22 @@ def test_nothing_of_a_value_is_in_the_file_or_in_what_is_printed(command: Comman
 def test_init_names_the_plain_values_that_others_do_not_have(command: CommandLine) -> None:
     """It copies none, as none can be told from a secret for sure."""
     (command.directory / ".env").write_text("API_TOKEN=made_up_token_123456\nPORT=80\nLEVEL=info\n")
-    said = "with 3 variables; others have to type PORT, LEVEL, unless you write a `default` under [secrets.PORT]\n"
+    said = (
+        "with 3 variables. Teammates will be asked for PORT, LEVEL unless you add a `default` under [secrets.PORT].\n"
+    )
     assert said in command("init", "--dry-run").err
     assert said in command("migrate", "--replace", "--declare").err
     file = command.directory / "factorywager.toml"
     file.write_text(re.sub(r"(\[secrets\.(?:PORT|LEVEL)\]\n)", r'\1default = "80"\n', file.read_text()))
     (command.directory / ".env").unlink()  # as after a clone
-    assert command("setup").err == "nothing is missing\n"
+    assert command("setup").err == "Nothing to set up: no required values are missing.\n"
 
 
 def test_init_and_run_name_the_file_that_has_the_values(command: CommandLine) -> None:
     (command.directory / ".env").write_text("API_TOKEN=made-up-1\nPORT=80\n")
-    assert "`fw migrate .env` stores the secrets of .env\n" in command("init").err
+    assert "To store the secrets in .env, run `fw migrate .env`.\n" in command("init").err
     done = command("run", "--", "true")
-    assert "`fw migrate --only API_TOKEN` stores what .env has" in done.err
+    assert "`fw migrate --only API_TOKEN` to store the values from .env" in done.err
     assert command("migrate", "--only", "API_TOKEN").status == 0
     assert command("run", "--", "true").status == 0
 
@@ -218,7 +220,7 @@ def test_what_another_program_puts_into_a_file_is_not_demanded(command: CommandL
     assert _written(command.directory)["secrets"] == {name: {"required": False} for name in ("API_TOKEN", "STRIPE_KEY")}
     assert command("run", "--", "true").status == 0
     (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n[secrets.API_TOKEN]\n')
-    assert "hint: `fw setup API_TOKEN` asks for what is missing" in command("run", "--", "true").err
+    assert "hint: run `fw setup API_TOKEN` to enter a value" in command("run", "--", "true").err
     assert command("set", "api-token", stdin=b"made-up-1").status == 0
     assert command("run", "--", "true").err == ""
 
@@ -232,7 +234,7 @@ def test_another_work_tree_is_led_to_the_ignored_file(command: CommandLine) -> N
     for each in (["init", "-q"], ["add", "."], ["commit", "-qm", "a"], ["worktree", "add", "-q", "other"]):
         subprocess.run([*git, *each], cwd=command.directory, check=True, timeout=60)
     done = command.shell("cd other && factorywager run -- true")
-    assert "hint: `cp ../.env .env` gives this work tree the values of the main one" in done.err
+    assert "hint: run `cp ../.env .env` to copy the values from the main worktree" in done.err
     done = command.shell("cd other && cp ../.env .env && factorywager run -- printenv API_TOKEN PORT")
     assert done.out == b"made-up-token-1234567\n80\n"
 
@@ -243,8 +245,11 @@ def test_what_symfony_writes_into_a_new_file_is_no_secret(command: CommandLine) 
         'DATABASE_URL="postgresql://app:!ChangeMe!@127.0.0.1:5432/app"\nMAILER_DSN=null://null\n'
     )
     (command.directory / ".env.local").write_text("DATABASE_URL=postgresql://app:made-up-1@127.0.0.1/app\n")
-    assert "`fw import .env.local` moves the secrets of .env.local" in command("migrate", "--replace", "--declare").err
-    assert "`fw migrate .env.local --only DATABASE_URL` stores" in command("run", "--", "true").err
+    assert (
+        "To move the secrets in .env.local, run `fw import .env.local`."
+        in command("migrate", "--replace", "--declare").err
+    )
+    assert "`fw migrate .env.local --only DATABASE_URL` to store" in command("run", "--", "true").err
     assert command("migrate", "--replace", "--declare", ".env.local").status == 0
     done = command("run", "--", "printenv", "DATABASE_URL", "MAILER_DSN")
     assert (done.out, done.err) == (b"postgresql://app:made-up-1@127.0.0.1/app\nnull://null\n", "")
@@ -255,10 +260,10 @@ def test_migrate_names_the_file_that_has_the_secrets_instead(command: CommandLin
     (command.directory / ".env").write_text("PORT=80\n")
     (command.directory / ".env.local").write_text("API_TOKEN=made-up-token-1234567\n")
     assert command("migrate", "--replace", "--declare").err.endswith(
-        "`fw import .env.local` moves the secrets of .env.local\n"
+        "To move the secrets in .env.local, run `fw import .env.local`.\n"
     )
     missing = command("run", "--", "true").err
-    assert "`fw migrate .env.local --only API_TOKEN` stores what .env.local has" in missing
+    assert "`fw migrate .env.local --only API_TOKEN` to store the values from .env.local" in missing
     assert command("migrate", "--replace", "--declare", ".env.local").status == 0
     assert command("run", "--", "printenv", "API_TOKEN", "PORT").out == b"made-up-token-1234567\n80\n"
 
@@ -275,7 +280,7 @@ def test_a_worker_gets_the_values_of_run(command: CommandLine, file: str, text: 
     (command.directory / file).write_text(text)
     (command.directory / ".dev.vars").write_text("API_TOKEN=made-up-token-1234567\n")
     done = command("migrate", "--replace", "--declare", ".dev.vars")
-    assert "move what is left in .dev.vars to .env, and remove it: " in done.err
+    assert "Move the remaining settings from .dev.vars to .env, then delete .dev.vars: " in done.err
     written = _written(command.directory)["secrets"]
     assert written.pop("CLOUDFLARE_INCLUDE_PROCESS_ENV").items() >= {"secret": False, "default": "true"}.items()
     assert written == {"API_TOKEN": {}}
@@ -288,7 +293,7 @@ def test_a_worker_gets_the_values_of_run(command: CommandLine, file: str, text: 
 def test_a_damaged_configuration_of_workers_is_left_out(command: CommandLine, file: str, text: str) -> None:
     (command.directory / file).write_text(text)
     done = command("init")
-    assert (done.status, f"{file} is left out" in done.err) == (0, text != "[]")
+    assert (done.status, f"skipped {file}" in done.err) == (0, text != "[]")
 
 
 def test_init_writes_nothing_over_a_projects_file(command: CommandLine, project: Path) -> None:
@@ -306,7 +311,7 @@ def test_init_writes_nothing_over_a_projects_file(command: CommandLine, project:
 def test_a_dry_run_of_init_writes_nothing(command: CommandLine, project: Path) -> None:
     done = command("init", "--dry-run")
     assert done.status == 0
-    assert "this would write factorywager.toml" in done.err
+    assert "Would write factorywager.toml" in done.err
     assert not (project / "factorywager.toml").exists()
 
 
@@ -319,7 +324,7 @@ def test_a_file_that_cannot_be_read_is_named_and_the_others_are_read(command: Co
     (project / "fnox.toml").write_text("[secrets\n")
     done = command("init")
     assert done.status == 0
-    assert "warning: fnox.toml is left out" in done.err
+    assert "warning: skipped fnox.toml" in done.err
     assert "SPEC_KEY" in _written(project)["secrets"]
     (project / "factorywager.toml").unlink()
     assert command("init", "--from", "fnox.toml").status == 14
@@ -411,7 +416,7 @@ def test_add_writes_nothing_when_it_must_not(command: CommandLine, line: list[st
 def test_add_without_a_project(command: CommandLine) -> None:
     done = command("add", "B")
     assert done.status == 3
-    assert "factorywager init" in done.err
+    assert "fw init" in done.err
 
 
 @pytest.mark.parametrize(
@@ -498,15 +503,15 @@ def test_the_shape_of_a_value_proposes_a_type_that_takes_it(name: str, text: str
 def test_migrate_declares_what_it_moves(command: CommandLine, treatment: str) -> None:
     (command.directory / ".env").write_text("API_TOKEN=made_up_token_123456\nDATABASE_PASSWORD=made-up\nLEVEL=info\n")
     done = command("migrate", "--declare", treatment, "--dry-run")
-    assert "this would write factorywager.toml with 3 variables" in done.err
+    assert "Would write factorywager.toml with 3 variables" in done.err
     done = command("migrate", "--declare", treatment)
-    assert (done.status, "wrote factorywager.toml with 3 variables" in done.err) == (0, True), done.err
+    assert (done.status, "Wrote factorywager.toml with 3 variables" in done.err) == (0, True), done.err
     assert _written(command.directory)["project"]["service"] == f"local.{command.directory.name}"
     assert command("run", "--only", "DATABASE_PASSWORD", "printenv", "DATABASE_PASSWORD").out == b"made-up\n"
     with (command.directory / ".env").open("a") as file:
         file.write("NEW_URL=https://me:made-up@example.com\n")
     done = command("migrate", "--declare", treatment)
-    assert (done.status, "declared NEW_URL in factorywager.toml" in done.err) == (0, True), done.err
+    assert (done.status, "Declared NEW_URL in factorywager.toml" in done.err) == (0, True), done.err
     assert _written(command.directory)["secrets"]["NEW_URL"] == {"type": "url"}
     assert command("run", "--only", "NEW_URL", "printenv", "NEW_URL").out == b"https://me:made-up@example.com\n"
 

@@ -33,11 +33,11 @@ def test_setup_asks_for_what_a_groups_rule_demands(command: CommandLine) -> None
     _begun(command, _GROUP)
     done = command("check")
     assert done.status == 3
-    assert "group login: exactly one of TOKEN, KEY must be there; there is none" in done.out.decode()
+    assert "group login: exactly one of TOKEN, KEY must be set (currently set: none)" in done.out.decode()
     terminal = at_terminal(command, "setup")
-    terminal.expect("Value of TOKEN: ")
+    terminal.expect("Value for TOKEN: ")
     terminal.type("\n")
-    terminal.expect("Value of KEY: ")
+    terminal.expect("Value for KEY: ")
     terminal.type("made-up\n")
     assert terminal.end() == 0, terminal.screen
     assert "OTP" not in terminal.screen
@@ -82,7 +82,7 @@ def test_a_password_that_git_keeps_serves_an_allowed_project(command: CommandLin
     assert command("helper", "git", "store", stdin=said).status == 0
     done = command("check")
     assert done.status != 0
-    assert "git:https://git.example.com is not the project's" in done.out.decode()
+    assert "git:https://git.example.com is outside this project" in done.out.decode()
     assert command("allow").status == 0
     assert command("run", "--", "sh", "-c", "echo $GITHUB_TOKEN $OF_ALICE").out == b"made-up-1 made-up-1\n"
 
@@ -94,22 +94,37 @@ def test_a_password_that_git_keeps_serves_an_allowed_project(command: CommandLin
             {"rotate_after": "90d"},
             "2026-01-01",
             None,
-            "has been due since 2026-04-01: it was set on 2026-01-01 (rotate_after)",
+            "has been due for rotation since 2026-04-01 (rotate_after; last changed on 2026-01-01)",
         ),
-        ({"rotate_after": "52w"}, "2026-01-01", None, "is due on 2026-12-31: it was set on 2026-01-01 (rotate_after)"),
+        (
+            {"rotate_after": "52w"},
+            "2026-01-01",
+            None,
+            "is due for rotation on 2026-12-31 (rotate_after; last changed on 2026-01-01)",
+        ),
         (
             {"before_expiry": "2w"},
             None,
             "2026-07-10",
-            "has been due since 2026-06-26: it ends on 2026-07-10 (before_expiry)",
+            "has been due for rotation since 2026-06-26 (before_expiry; expiry date 2026-07-10)",
         ),
-        ({"expires": "2026-08-01"}, "2026-01-01", None, "is due on 2026-08-01: it ends on 2026-08-01 (expires)"),
-        ({"expires": "2026-08-01"}, None, "2026-07-05", "is due on 2026-07-05: it ends on 2026-07-05 (expires)"),
+        (
+            {"expires": "2026-08-01"},
+            "2026-01-01",
+            None,
+            "is due for rotation on 2026-08-01 (expires; expiry date 2026-08-01)",
+        ),
+        (
+            {"expires": "2026-08-01"},
+            None,
+            "2026-07-05",
+            "is due for rotation on 2026-07-05 (expires; expiry date 2026-07-05)",
+        ),
         (
             {"rotate_after": "90d", "expires": "2027-08-01"},
             "2026-06-01",
             None,
-            "is due on 2026-08-30: it was set on 2026-06-01 (rotate_after)",
+            "is due for rotation on 2026-08-30 (rotate_after; last changed on 2026-06-01)",
         ),
         ({"rotate_after": "90d"}, None, None, None),
     ],
@@ -136,8 +151,8 @@ def test_check_and_explain_say_when_a_value_is_due(command: CommandLine) -> None
     done = command("check")
     assert done.status == 0
     assert "A is due" not in done.out.decode()
-    assert "A is due on 20" in command("check", "--verbose").out.decode()
-    assert "B has been due since 2020-01-31: it ends on 2020-01-31 (expires)" in done.out.decode()
+    assert "A is due for rotation on 20" in command("check", "--verbose").out.decode()
+    assert "B has been due for rotation since 2020-01-31 (expires; expiry date 2020-01-31)" in done.out.decode()
     explained = command("explain", "B").out.decode()
-    assert "It has been due since 2020-01-31" in explained
-    assert 'rotate_after = "90d"    factorywager.toml:4:1' in explained
+    assert "It has been due for rotation since 2020-01-31" in explained
+    assert 'rotate_after = "90d"  (factorywager.toml:4:1)' in explained

@@ -37,7 +37,7 @@ def test_files_that_a_file_includes_are_read(
 ) -> None:
     (command.directory / file).write_text(text)
     missing = command("init", "--dry-run", "--json")
-    assert "is left out" in missing.err
+    assert "warning: skipped " in missing.err
     (command.directory / other).parent.mkdir(exist_ok=True)
     (command.directory / other).write_text(shared)
     names = [each["name"] for each in json.loads(command("init", "--json").out)["variables"]]

@@ -61,9 +61,9 @@ def test_files_from_the_repositorys_root_down_hold_together(repository: Path) ->
 
 def test_a_file_above_the_repository_is_never_read(repository: Path) -> None:
     _write(repository.parent / "factorywager.toml", _HEAD + "[secrets.PLANTED]\n")
-    with pytest.raises(NotFoundError, match="up to the root of its repository") as caught:
+    with pytest.raises(NotFoundError, match="parent directories within the repository") as caught:
         _load(repository)
-    assert "factorywager init" in str(caught.value.hint)
+    assert "fw init" in str(caught.value.hint)
     _write(repository / "factorywager.toml", _HEAD + "[secrets.A]\n")
     assert _names(repository) == ["A"]
 
@@ -130,9 +130,9 @@ def test_a_project_extends_what_stands_beside_it_in_its_repository(repository: P
     _write(repository / "services/shop/factorywager.toml", text)
     assert resolve("SHARED", directory=repository / "services/shop") == "of the team"
     _write(repository / "services/shop/factorywager.toml", text.replace("../../shared", "../../../else"))
-    with pytest.raises(ArgumentValueError, match="is outside of") as caught:
+    with pytest.raises(ArgumentValueError, match="which is outside") as caught:
         _load(repository / "services/shop")
-    assert str(caught.value).count("is outside of") == 1
+    assert str(caught.value).count("which is outside") == 1
 
 
 def test_a_path_is_in_the_directory_of_the_file_that_names_it(repository: Path, home: Path) -> None:
@@ -179,7 +179,7 @@ def test_a_project_that_gets_another_service_has_no_longer_the_one_before(reposi
 
 def test_a_profile_that_is_not_there_is_the_callers_mistake(repository: Path) -> None:
     _write(repository / "factorywager.toml", _HEAD + "[profiles.prod]\n")
-    with pytest.raises(ArgumentValueError, match="the project has no profile 'prd'") as caught:
+    with pytest.raises(ArgumentValueError, match="unknown profile 'prd'") as caught:
         _load(repository, "prd")
     assert caught.value.hint == "did you mean prod?"
 
@@ -187,10 +187,10 @@ def test_a_profile_that_is_not_there_is_the_callers_mistake(repository: Path) ->
 @pytest.mark.parametrize(
     ("extends", "message"),
     [
-        ("../..", r"factorywager.toml:3:12: \.\./\.\. is outside of"),
-        ("nowhere", "3:12: there is no nowhere"),
-        ("empty", "3:12: empty has no factorywager.toml"),
-        ("circle", "circle/factorywager.toml:2:12: factorywager.toml extends this file"),
+        ("../..", r"factorywager.toml:3:12: cannot extend \.\./\.\., which is outside"),
+        ("nowhere", "3:12: cannot extend nowhere: file not found"),
+        ("empty", "3:12: cannot extend empty: the directory has no factorywager.toml"),
+        ("circle", "circle/factorywager.toml:2:12: circular extends: factorywager.toml already extends this file"),
     ],
 )
 def test_what_cannot_be_extended(repository: Path, extends: str, message: str) -> None:
@@ -204,13 +204,13 @@ def test_what_cannot_be_extended(repository: Path, extends: str, message: str) -
 def test_a_file_that_others_own_or_may_write_is_refused(repository: Path) -> None:
     file = _write(repository / "factorywager.toml", _HEAD)
     file.chmod(0o666)
-    with pytest.raises(AccessDeniedError, match="every user may write") as caught:
+    with pytest.raises(AccessDeniedError, match="writable by all users") as caught:
         _load(repository)
     assert "chmod o-w" in str(caught.value.hint)
     file.chmod(0o644)
     if os.geteuid() == 0:
         os.chown(file, 65_534, -1)
-        with pytest.raises(AccessDeniedError, match="belongs to user 65534") as caught:
+        with pytest.raises(AccessDeniedError, match=r"is owned by .*user 65534") as caught:
             _load(repository)
         assert "--user 65534" in str(caught.value.hint)
     file.unlink()
@@ -230,7 +230,7 @@ def test_a_users_own_file_gives_sources_to_every_project(repository: Path, home:
 def test_every_mistake_of_every_file_is_in_one_error(repository: Path) -> None:
     _write(repository / "factorywager.toml", _HEAD + "x = 1\n[secrets.A]\ntype = 3\n")
     _write(repository / "api/factorywager.toml", "[secrets.A]\ny = 2\n")
-    with pytest.raises(ArgumentValueError, match="have 3 mistakes") as caught:
+    with pytest.raises(ArgumentValueError, match="3 errors") as caught:
         _load(repository / "api")
     assert "2:1: unknown key 'y'" in str(caught.value)
 

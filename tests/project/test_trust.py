@@ -27,16 +27,16 @@ def _project(file: Path) -> Project:
 
 
 def test_what_was_allowed_holds_until_it_changes(file: Path) -> None:
-    with pytest.raises(AccessDeniedError, match="not allowed yet, so web does not start"):
+    with pytest.raises(AccessDeniedError, match="has not been allowed yet, so web does not start"):
         Trust().require(_project(file), "web does not start")
     assert Trust().allow(_project(file))
     assert not Trust().allow(_project(file))
     Trust().require(_project(file), "")
     before = file.read_text()
     file.write_text(before.replace("true", "curl"))
-    with pytest.raises(AccessDeniedError, match="no longer what you allowed") as caught:
+    with pytest.raises(AccessDeniedError, match="has changed since you allowed it") as caught:
         Trust().require(_project(file), "")
-    assert caught.value.hint == "read its files, then run: factorywager allow"
+    assert caught.value.hint == "review the manifest, then run `fw allow`"
     file.write_text(before)
     assert Trust().is_allowed(_project(file))  # as it was again
 
@@ -61,7 +61,7 @@ def test_a_record_that_others_may_write_is_refused(file: Path) -> None:
     (record,) = Path(os.environ["HOME"], ".local/state/factorywager/allowed").iterdir()
     assert record.stat().st_mode & 0o077 == 0
     record.chmod(0o666)
-    with pytest.raises(AccessDeniedError, match="every user may write"):
+    with pytest.raises(AccessDeniedError, match="writable by all users"):
         Trust().is_allowed(_project(file))
     record.chmod(0o600)
     for damage in (b"", b"[]", b'{"root": 1, "digests": 2}', b"\xff"):

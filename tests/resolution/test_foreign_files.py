@@ -33,7 +33,7 @@ def test_a_clone_sets_no_variable_from_which_programs_take_code(clone: CommandLi
     _write(clone, f'{HEAD}[secrets.BASH_ENV]\nsecret = false\ndefault = "{script}"\n')
     done = clone("run", "bash", "-c", "true")
     assert (done.status, canary.exists()) == (AccessDeniedError.exit_status, False)
-    assert "factorywager allow" in done.err
+    assert "fw allow" in done.err
     assert clone("allow").status == 0
     assert clone("run", "bash", "-c", "true").status == 0
     assert canary.exists(), "the test's way to run code works"
@@ -121,7 +121,7 @@ def test_values_that_are_made_of_each_other_do_not_grow_without_end() -> None:
 def test_a_length_that_nobody_means_is_a_mistake(length: str, clone: CommandLine) -> None:
     _write(clone, f'{HEAD}[secrets.A]\ngenerate = {{ kind = "hex", length = {length} }}\n')
     done = clone("run", "true")
-    assert (done.status, "length of A is from 1 to 4,096" in done.err) == (2, True), done.err
+    assert (done.status, "A: generate.length must be between 1 and 4,096" in done.err) == (2, True), done.err
 
 
 @pytest.mark.parametrize("rest", ["[[[", "#" * (2 << 20)])

@@ -109,7 +109,7 @@ def test_the_profile_of_the_environment(project: Path, call: Call, monkeypatch: 
     monkeypatch.setenv("FACTORYWAGER_PROFILE", "dev")
     assert call("resolve", "DATABASE_URL") == "of dev"
     assert call("resolve", "DATABASE_URL", profile=["default"]) == _URL
-    with pytest.raises(ArgumentValueError, match="no profile 'dve'"):
+    with pytest.raises(ArgumentValueError, match="unknown profile 'dve'"):
         call("resolve", "DATABASE_URL", profile="dve")
 
 
@@ -128,7 +128,7 @@ def test_a_reason_is_demanded_and_reaches_the_observers(
     path.write_text(path.read_text().replace("[profiles.dev]", '[profiles.dev]\nreason = "required"'))
     heard: list[Event] = []
     silent = blocking.Secrets("vault", observers=[heard.append])
-    with pytest.raises(ArgumentValueError, match="requires a reason"):
+    with pytest.raises(ArgumentValueError, match="a reason is required"):
         call("resolve", "DATABASE_URL", profile="dev", secrets=silent)
     assert heard == []
     saying = blocking.Secrets("vault", observers=[heard.append], caller=Caller(reason="ticket 7"))
@@ -149,13 +149,13 @@ def test_what_cannot_be_had(project: Path, call: Call, tmp_path: Path) -> None:
     with pytest.raises(ArgumentValueError) as unknown:
         call("resolve", "PROT")
     assert "did you mean PORT?" in str(unknown.value.hint)
-    with pytest.raises(AccessDeniedError, match="never delivered"):
+    with pytest.raises(AccessDeniedError, match="only used to build other values"):
         call("resolve", "INNER")
     with pytest.raises(NotFoundError, match="DEBUG"):
         call("resolve", "DEBUG")
-    with pytest.raises(ArgumentTypeError, match="no argument 'profil'"):
+    with pytest.raises(ArgumentTypeError, match="unexpected keyword argument 'profil'"):
         call("resolve", "PORT", profil="dev")
-    with pytest.raises(ArgumentTypeError, match="several strings"):
+    with pytest.raises(ArgumentTypeError, match="iterable of strings"):
         call("resolve_all", "PORT")
     with pytest.raises(NotFoundError):
         call("resolve", "PORT", directory=tmp_path)
@@ -191,7 +191,7 @@ def test_load_sets_all_or_nothing(project: Path, call: Call) -> None:
     with blocking.Secrets("vault") as vault:
         vault.delete("com.example.shop", "database-url")
     with pytest.raises(
-        NotFoundError, match=r"DATABASE_URL is missing: store \(vault: com\.example\.shop/database-url\)"
+        NotFoundError, match=r"DATABASE_URL is missing: not found in store \(vault: com\.example\.shop/database-url\)"
     ):
         call("load")
     assert "PORT" not in os.environ
@@ -292,7 +292,10 @@ def test_fields_may_be_of_the_standard_library_s_types(project: Path, kind: Any)
 
 def test_a_field_allows_what_its_annotation_says(project: Path) -> None:
     (project / "factorywager.toml").write_text(_OF_ANY_TYPE.replace('default = "red"', 'default = "green"'))
-    for annotation, says in ((Color, "cannot be converted to Color"), (Literal["red"], "none of those that its field")):
+    for annotation, says in (
+        (Color, "cannot be converted to Color"),
+        (Literal["red"], "not one of the field's Literal choices"),
+    ):
         kind = make_dataclass("Config", [("color", annotation)], bases=(Settings,))
         with pytest.raises(CorruptError, match=says):
             kind.load()
@@ -330,11 +333,11 @@ class Neither(Settings):
     ("kind", "error", "says"),
     [
         (Undeclared, ArgumentValueError, "PROT is not declared"),
-        (Demanding, NotFoundError, "DEBUG: not required by the project, but by Demanding"),
-        (Unfitting, CorruptError, "the value of DATABASE_URL is not a whole number"),
+        (Demanding, NotFoundError, "no value for DEBUG: required by Demanding, but optional in the manifest"),
+        (Unfitting, CorruptError, "the value of DATABASE_URL does not match the field's type: it must be an integer"),
         (Refusing, CorruptError, "database_url (int_parsing)"),
-        (Odd, ArgumentTypeError, "PORT is of the type int, and the field is of the type dict"),
-        (Neither, ArgumentTypeError, "neither a dataclass nor a pydantic model"),
+        (Odd, ArgumentTypeError, "PORT is declared as int, but the field's type is dict"),
+        (Neither, ArgumentTypeError, "Expected a dataclass or a pydantic model"),
     ],
 )
 def test_settings_that_cannot_be(project: Path, kind: type[Settings], error: type[Exception], says: str) -> None:
@@ -365,7 +368,7 @@ def test_a_source_of_pydantic_settings(project: Path, monkeypatch: pytest.Monkey
     assert (config.port, config.hosts, config.elsewhere) == (9, ["a.example", "b.example"], "of the environment")
     assert config.url == "of dev"
     monkeypatch.setenv("PORT", "hunter2")
-    with pytest.raises(CorruptError, match="PORT is not valid"):
+    with pytest.raises(CorruptError, match="PORT in the environment must be an integer"):
         Config()
 
 

@@ -82,5 +82,5 @@ def test_a_program_without_a_project_is_told_where_one_was_looked_for(program: P
     said = program(f"{code}try: resolve('TOKEN')\nexcept errors.NotFoundError as error: print(error, error.hint)")
     load, resolve = said.splitlines()
     assert load == "False"
-    assert "in /, nor above it up to the root of its repository; nor is there one for " in resolve
+    assert "in / or its parent directories within the repository (also searched from " in resolve
     assert f"{tmp_path}/shop/bin/job.py" in resolve

@@ -52,7 +52,7 @@ def test_the_first_source_that_has_it_wins() -> None:
 def test_one_that_does_not_have_it_is_not_the_end() -> None:
     shop = Shop("[secrets.A]\n", {}, {"A": "3"})
     (outcome,) = shop.outcomes().values()
-    assert (outcome.value, list(map(str, outcome.tried))) == (Secret("3"), ["store (memory: shop/a) has no such entry"])
+    assert (outcome.value, list(map(str, outcome.tried))) == (Secret("3"), ["store (memory: shop/a) has no value"])
 
 
 def test_one_that_failed_is_the_end() -> None:
@@ -67,7 +67,7 @@ def test_one_that_failed_is_the_end() -> None:
 def test_one_that_failed_is_passed_over_where_the_link_says_so() -> None:
     text = '[secrets.A]\nchain = [{ source = "store", on_failure = "next" }, "env"]\n'
     shop = Shop(text, {}, {"A": "3"}, store=Locked())
-    with pytest.warns(UnreadableWarning, match="A: store .* failed, and the next source is asked"):
+    with pytest.warns(UnreadableWarning, match="A: skipped store .*, which failed"):
         assert shop.values() == {"A": "3"}
 
 
@@ -143,28 +143,28 @@ def test_the_stored_form_becomes_the_delivered_one(said: str, stored: str, deliv
 @pytest.mark.parametrize(
     ("said", "stored", "why"),
     [
-        ('field = "/prod/nokey"', _DOCUMENT, "without the field /prod/nokey"),
-        ('field = "/prod/list/01"', _DOCUMENT, "without the field"),
+        ('field = "/prod/nokey"', _DOCUMENT, "has no field /prod/nokey"),
+        ('field = "/prod/list/01"', _DOCUMENT, "has no field"),
         ('field = "/none"', _DOCUMENT, "has null"),
-        ('field = "/x"', "hunter2", "is neither JSON"),
-        ("line = 2", "hunter2", "has no line 2"),
-        ('encoding = "base64"', "hunter2!", "is not base64"),
-        ('encoding = "hex"', "hunter2", "is not hex"),
-        ('encoding = "base64"', b64encode(b"\xff\xfe").decode(), "is not UTF-8 text"),
-        ('encoding = "hex"', "00", "holds a NUL"),
-        ('type = "int"', "hunter2", "is not a whole number"),
-        ('type = "int"', "12\n", "ends with white space"),
-        ("type = { int = { min = 20 } }", "12", "is less than 20"),
-        ("min_length = 9", "hunter2", "has 7 characters, fewer than 9"),
-        ("max_length = 3", "hunter2", "has 7 characters, more than 3"),
-        ('pattern = "^sk_"', "hunter2", "does not match its pattern"),
+        ('field = "/x"', "hunter2", "is not JSON or INI"),
+        ("line = 2", "hunter2", "must have at least 2 lines"),
+        ('encoding = "base64"', "hunter2!", "must be valid base64"),
+        ('encoding = "hex"', "hunter2", "must be valid hex"),
+        ('encoding = "base64"', b64encode(b"\xff\xfe").decode(), "must be valid UTF-8"),
+        ('encoding = "hex"', "00", "contains a NUL"),
+        ('type = "int"', "hunter2", "must be an integer"),
+        ('type = "int"', "12\n", "must not end with whitespace"),
+        ("type = { int = { min = 20 } }", "12", "must be at least 20"),
+        ("min_length = 9", "hunter2", "must be at least 9 characters long, not 7"),
+        ("max_length = 3", "hunter2", "must be at most 3 characters long, not 7"),
+        ('pattern = "^sk_"', "hunter2", "does not match the `pattern`"),
     ],
 )
 def test_what_is_not_right_is_said_by_rule_and_never_by_value(said: str, stored: str, why: str) -> None:
     status, problem = _outcome(said, stored)
     assert (status, why in str(problem), "hunter2" in str(problem)) == ("invalid", True, False)
     shop = Shop(f"[secrets.A]\n{said}\n", {"a": stored})
-    with pytest.raises(CorruptError, match="A is not valid") as caught:
+    with pytest.raises(CorruptError, match=r"^A in store ") as caught:
         shop.resolver.require(shop.outcomes())
     assert "hunter2" not in f"{caught.value} {caught.value.hint}"
 
@@ -322,12 +322,12 @@ def test_everything_that_is_wrong_is_in_one_error() -> None:
     with pytest.raises(NotFoundError) as caught:
         shop.resolver.require(shop.outcomes())
     assert str(caught.value).splitlines() == [
-        "the project's values: 1 missing, 1 not valid",
-        "  A is missing: store (memory: shop/a) has no such entry; env ($A) is not set",
-        "  B is not valid: store (memory: shop/b): it is not a whole number",
+        "problems with the project's variables: 1 missing, 1 invalid",
+        "  A is missing: not found in store (memory: shop/a) or env ($A)",
+        "  B in store (memory: shop/b) must be an integer",
     ]
     assert caught.value.exit_status == 3
-    assert caught.value.hint == "`fw setup A B` asks for what is missing"
+    assert caught.value.hint == "run `fw setup A B` to enter the values"
 
 
 def test_a_name_that_is_not_declared() -> None:

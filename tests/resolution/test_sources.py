@@ -76,7 +76,7 @@ def test_a_token_that_ends_soon_is_valid_and_warned_of() -> None:
         claims = json.dumps({"exp": time.time() + days * 86_400}).encode()
         return ".".join(urlsafe_b64encode(each).decode().rstrip("=") for each in (b'{"alg":"ES256"}', claims, b"x"))
 
-    with pytest.warns(ExpiredWarning, match="A is a JSON web token that ends on 20"):
+    with pytest.warns(ExpiredWarning, match="A is a JWT that expires on 20"):
         assert _one(Shop('[secrets.A]\ntype = "jwt"\n', {"a": token(13)})).status == "resolved"
     with warnings.catch_warnings():
         warnings.simplefilter("error", ExpiredWarning)
@@ -104,7 +104,7 @@ def test_a_file_of_any_format(tmp_path: Path, path: str, text: str) -> None:
 def test_a_file_that_is_not_there_has_nothing(tmp_path: Path) -> None:
     shop = Shop(_FILE, {}, {"A": "env"}, root=str(tmp_path))
     assert shop.values() == {"A": "env"}
-    assert str(_one(shop).tried[0]) == f"team ({tmp_path}/team.env) is not there"
+    assert str(_one(shop).tried[0]) == f"team ({tmp_path}/team.env) does not exist"
 
 
 def test_a_files_path_has_the_profile(tmp_path: Path) -> None:
@@ -169,7 +169,7 @@ def test_a_sealed_file_that_stays_shut_has_failed(tmp_path: Path, sealed: str) -
     there = {"PATH": os.environ["PATH"], "A": "env"}
     error = _failure(Shop(_SEALED, {}, there, root=str(tmp_path)))
     assert isinstance(error, LockedError)
-    assert "there is no identity in store (memory: shop/age-identity)" in str(error)
+    assert "no identity was found in store (memory: shop/age-identity)" in str(error)
     (other,) = require("age-keygen")
     key = subprocess.run([other], check=True, capture_output=True, text=True, timeout=60).stdout
     assert isinstance(_failure(Shop(_SEALED, {"age-identity": key}, there, root=str(tmp_path))), AuthenticationError)
@@ -211,7 +211,7 @@ def test_a_program_that_fails_is_not_quoted(tmp_path: Path) -> None:
     text = _program("import sys; sys.exit('hunter2')")
     error = _failure(Shop(text, {}, {"A": "env"}, root=str(tmp_path), allowed=True))
     assert isinstance(error, PlatformError)
-    assert "ended with status 1" in str(error)
+    assert "exited with status 1" in str(error)
     assert "hunter2" not in f"{error} {error.hint}"
 
 
@@ -278,11 +278,11 @@ def test_an_entry_can_be_a_reference_as_a_whole() -> None:
     ("text", "kind", "says"),
     [
         ("fw://shop/tokne", NotFoundError, "did you mean token?"),
-        ("fw://com.example.other/x", AccessDeniedError, "not the project's"),
-        ("fw://com.factorywager.vault/x", AccessDeniedError, "belongs to factorywager"),
+        ("fw://com.example.other/x", AccessDeniedError, "outside this project"),
+        ("fw://com.factorywager.vault/x", AccessDeniedError, "reserved for FactoryWager"),
         ("fw://shop/a?verson=1", CorruptError, "reserved"),
         ("http://fw://shop/token?x=1", CorruptError, "where the reference at character 8 ends"),
-        ("x fw://shop/token|upper", CorruptError, "has an unknown filter"),
+        ("x fw://shop/token|upper", CorruptError, "unknown filter"),
         ("x fw://", CorruptError, "character 3"),
     ],
 )
