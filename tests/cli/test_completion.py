@@ -176,7 +176,7 @@ def test_fish_completes_both_names_and_shows_what_commands_do(name: str, command
 
     assert "store-token\tstore the API token" in offers(f"{name} store-")
     assert [line.partition("\t")[0] for line in offers(f"{name} get ")] == ["mine-one"]
-    assert "--no-newline\tprint the value without a newline after it" in offers(f"{name} get --no-n")
+    assert "--no-newline\tdo not print a trailing newline" in offers(f"{name} get --no-n")
 
 
 _ODD = ("-auth", "with space", "it's", 'quo"te', "do$llar", "back`tick", "semi;colon", "st*r", "p|pe", "caf\u00e9")

@@ -41,8 +41,8 @@ def test_a_url_is_stored_from_a_pipe(command: CommandLine) -> None:
     assert command("store-db", "-", stdin=url).status == 0
     assert command("get-db", "--url").out == url
     done = command("store-db", "-", "5432", stdin=url)
-    assert (done.status, "give no other argument" in done.err) == (2, True)
+    assert (done.status, "cannot be combined with other arguments" in done.err) == (2, True)
 
 
 def test_what_is_missing_is_named_where_nobody_can_be_asked(command: CommandLine) -> None:
-    assert "input is needed (User)" in command("store-db", "localhost", "5432").err
+    assert "input is required (User)" in command("store-db", "localhost", "5432").err

@@ -149,7 +149,7 @@ def test_what_changes_anything_has_a_dry_run(name: str, command: CommandLine) ->
         assert command("vault", "unlock", "--for", "5m").status == 0
     if name != "vault init":
         _fill(command)
-    if name in GROUPS["The audit log"]:
+    if name in GROUPS["Audit log"]:
         assert command("audit", "on").status == 0
     if name in GROUPS["Projects"] and name != "init":
         (command.directory / "factorywager.toml").write_text('[project]\nname = "p"\n[secrets.TOKEN]\n')
@@ -162,7 +162,7 @@ def test_what_changes_anything_has_a_dry_run(name: str, command: CommandLine) ->
         assert command("store-db", "host", "5432", "user", "-", "database", stdin=b"made-up").status == 0
     if name in GROUPS["Teams"] and name not in ("team init", "team key"):
         team.begin(command)
-    if name in GROUPS["Sync with another store"]:
+    if name in GROUPS["Sync"]:
         team.pair(command)
         assert command("allow").status == 0
         assert command("set", "token", "--service", "p", stdin=b"made-up").status == 0
@@ -189,7 +189,7 @@ def test_what_changes_anything_has_a_dry_run(name: str, command: CommandLine) ->
     assert (_snapshot(command) != before) <= rehearses
     if rehearses:
         assert (dry.status, dry.err.count("error:")) == (0, 0), dry.err
-        assert "this would" in dry.err or dry.out.startswith(b"Would ") or name in ("demo", "doctor", "migrate")
+        assert "would " in dry.err.lower() or dry.out.startswith(b"Would ") or name in ("demo", "doctor", "migrate")
 
 
 def test_every_verb_that_writes_is_rehearsed() -> None:
@@ -343,16 +343,16 @@ def searched(filled: CommandLine) -> CommandLine:
 @pytest.mark.parametrize(
     ("line", "status", "words"),
     [
-        (("scan", ".", "--write-baseline", "accepted.json"), 0, "this would write accepted.json, which accepts"),
-        (("scan", "--install-hook"), 0, "this would make git search before each commit and push"),
+        (("scan", ".", "--write-baseline", "accepted.json"), 0, "would write baseline accepted.json with 1 accepted"),
+        (("scan", "--install-hook"), 0, "would install git hooks that scan every commit and push"),
         (
             ("prove", ".", "--html"),
             20,
-            "nothing was sealed: this would print a page, sealed with keys that this would",
+            "dry run: this would print an HTML report, sealed with new keys that would be saved",
         ),
-        (("prove", ".", "--json"), 20, "nothing was sealed: this would print a document"),
-        (("prove", "."), 20, "a report in text changes nothing"),
-        (("scan", "."), 20, "a search changes nothing"),
+        (("prove", ".", "--json"), 20, "dry run: this would print a JSON report"),
+        (("prove", "."), 20, "a text report changes nothing"),
+        (("scan", "."), 20, "a scan changes nothing"),
     ],
 )
 def test_a_dry_run_of_a_search_writes_nothing(
@@ -416,5 +416,5 @@ def test_archives_on_standard_input(filled: CommandLine) -> None:
     (filled.directory / "packed").write_bytes(packed)
     assert filled.shell("factorywager scan - < packed").status == 20
     piped = filled.shell("cat packed | factorywager scan -")
-    assert (piped.status, "name the file, or redirect it" in piped.err) == (21, True), piped.err
+    assert (piped.status, "pass its path, or redirect it" in piped.err) == (21, True), piped.err
     assert filled.shell("factorywager scan - <&-").status == 21

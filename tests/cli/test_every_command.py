@@ -240,7 +240,7 @@ def test_a_command_passes_the_chain_for_everything_it_asks_of_the_store(
         team.have_key(command)
     elif name in registry.GROUPS["Teams"]:
         team.begin(command)
-    if name in registry.GROUPS["Sync with another store"]:
+    if name in registry.GROUPS["Sync"]:
         team.pair(command)
         assert command("allow").status == 0
         assert command("set", "token", "--service", "p", stdin=b"made-up").status == 0

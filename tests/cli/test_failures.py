@@ -37,7 +37,7 @@ class Faulty(MemoryStore):
 
     def _take_room(self) -> None:
         if self.room == 0:
-            raise StorageFullError("no room")
+            raise StorageFullError("no space left")
         self.room -= 1
 
     def close(self) -> None:
@@ -77,8 +77,9 @@ def test_a_migration_that_fails_halfway_reports_it_and_resumes(
     variables = ["DATABASE_HOST", "DATABASE_USER", "TIER_API_TOKEN"]
     expected = dict(zip(variables, ["migrated"] * room + ["not-written"] * (3 - room), strict=True))
     assert _outcomes(out) == expected
-    assert "error: memory: com.factorywager.cli/" in err
-    assert "still holds" not in err
+    assert "error: com.factorywager.cli/" in err
+    assert "(store: memory)" in err
+    assert "still contains" not in err
     store.room = 1000
     assert module.main(["migrate", env_file, "--json"]) == 0
     expected = dict(zip(variables, ["unchanged"] * room + ["migrated"] * (3 - room), strict=True))
@@ -99,7 +100,7 @@ def test_a_store_that_alters_values_is_found_out(
     out, err = capfd.readouterr()
     assert "migrated" not in out
     assert "replaced" not in out
-    assert ("did not return what was written" if force else "a different value") in err
+    assert ("verification failed" if force else "a different value") in err
 
 
 def test_a_conflict_writes_nothing_at_all(serve: Any, env_file: str, capfd: pytest.CaptureFixture[str]) -> None:

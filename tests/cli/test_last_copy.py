@@ -22,7 +22,7 @@ from harness.command_line import CommandLine
 def test_the_memory_store_is_no_target(command: CommandLine, line: str) -> None:
     assert command("set", "token", stdin=b"made-up").status == 0
     done = command(*line.split())
-    assert (done.status, "is lost when this command ends" in done.err) == (2, True), done.err
+    assert (done.status, "is discarded when this command exits" in done.err) == (2, True), done.err
     assert command("get", "token").out == b"made-up\n"
 
 

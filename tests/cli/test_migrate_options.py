@@ -51,7 +51,7 @@ def test_map_beside_only_is_heeded(project: CommandLine) -> None:
 def test_the_last_map_of_a_variable_counts(project: CommandLine) -> None:
     done = project("migrate", "--map", "API_TOKEN=x", "--map", "API_TOKEN=y")
     assert done.status == 0
-    assert "warning: --map names API_TOKEN twice: its entry is y, and not x\n" in done.err
+    assert "warning: API_TOKEN is mapped twice with --map; using y, not x\n" in done.err
     assert entries(project) == ["y"]
 
 
@@ -59,7 +59,7 @@ def test_the_last_map_of_a_variable_counts(project: CommandLine) -> None:
 def test_what_is_taken_and_left_out_is_left_out(taken: str, project: CommandLine) -> None:
     done = project("migrate", taken, "--except", "API_TOKEN", "--only", "LOG_LEVEL")
     assert done.status == 0
-    assert "API_TOKEN was to be taken and to be left out: it is left out\n" in done.err
+    assert "API_TOKEN is both selected and excluded; skipping it\n" in done.err
     assert entries(project) == ["log-level"]
 
 
@@ -69,7 +69,7 @@ def test_the_default_is_what_looks_like_a_secret_and_the_rest_is_said(project: C
     assert entries(project) == ["api-token"]
     again = project("migrate", "--replace")
     assert again.status == 0
-    assert "API_TOKEN is a reference already" in again.err
+    assert "API_TOKEN is already a reference" in again.err
 
 
 @pytest.mark.parametrize("verb", ["--undo", "--forget"])
@@ -155,13 +155,13 @@ def test_the_line_that_takes_a_migration_back_does_so_from_here(command: Command
     there.mkdir()
     (there / ".env").write_text("API_TOKEN=made-up\n")
     done = command("migrate", "there/.env", "--replace")
-    (line,) = re.findall(r"`factorywager (migrate --undo[^`]*)`", done.err)
+    (line,) = re.findall(r"`fw (migrate --undo[^`]*)`", done.err)
     assert command(*line.split()).status == 0
     done = command("migrate", str(there / ".env"), "--replace", "--store", "vault")
-    (line,) = re.findall(r"`factorywager (migrate --undo[^`]*)`", done.err)
+    (line,) = re.findall(r"`fw (migrate --undo[^`]*)`", done.err)
     assert command(*line.split()).status == 0
     done = command("migrate", "--from-env", "--only", "MADE_UP", env={"MADE_UP": "made-up"})
-    (line,) = re.findall(r"`factorywager (migrate --undo[^`]*)`", done.err)
+    (line,) = re.findall(r"`fw (migrate --undo[^`]*)`", done.err)
     assert command(*line.split()).status == 0
 
 
@@ -170,8 +170,8 @@ def test_references_name_the_store_that_an_option_has_chosen(project: CommandLin
     elsewhere = {"FACTORYWAGER_STORE": "memory"}
     done = project("migrate", how, "--store", "vault", env=elsewhere)
     assert done.status == 0, done.err
-    assert ("the entries are in the store vault: name it" in done.err) == remark
-    assert "name it with --store" in project("migrate", "--declare", "--all", "--store", "vault", env=elsewhere).err
+    assert ("To use these secrets, pass `--store vault`" in done.err) == remark
+    assert "pass `--store vault`" in project("migrate", "--declare", "--all", "--store", "vault", env=elsewhere).err
     (project.directory / "factorywager.toml").unlink()
     done = project("run", "--env-file", ".env", "--", "printenv", "API_TOKEN", env=elsewhere)
     assert (done.status, done.out.decode()) == (0, "made-up-token-1\n"), done.err
@@ -183,9 +183,9 @@ def test_a_draft_that_this_store_s_records_do_not_know_is_named(project: Command
     left.write_text(SAMPLE)
     done = project("migrate")
     assert done.status == 0
-    assert f"{left} may hold values in the clear" in done.err
+    assert f"{left} may contain plaintext secrets" in done.err
     left.unlink()
-    assert "in the clear: a migration" not in project("migrate").err
+    assert "plaintext secrets from an interrupted migration" not in project("migrate").err
 
 
 def test_without_a_file_the_standard_variables_of_the_environment_go(command: CommandLine) -> None:
@@ -195,5 +195,5 @@ def test_without_a_file_the_standard_variables_of_the_environment_go(command: Co
     for line in ("migrate --replace", "migrate --secrets", "migrate other.env"):
         assert command(*line.split(), env=variables).status == 3
     done = command("migrate", env=variables)
-    assert (done.status, "there is no .env here" in done.err) == (0, True)
+    assert (done.status, "No .env file found" in done.err) == (0, True)
     assert entries(command) == ["jwt-signing-key", "tier-api-token"]

@@ -19,7 +19,7 @@ def test_a_name_that_no_entry_has_is_refused(verb: str, command: CommandLine) ->
     (command.directory / "leak").write_text("made_up_7Qb2aZ93kQ")
     done = command(verb, "--only", "api-tokne", "leak")
     assert (done.status, done.out) == (3, b"")
-    assert "no entry has the name api-tokne: nothing was searched" in done.err
+    assert "no secret matches api-tokne, so nothing was searched" in done.err
     assert command(verb, "--only", "api-*", "leak").status == 20
 
 
@@ -37,7 +37,7 @@ def test_a_name_that_no_entry_has_is_refused(verb: str, command: CommandLine) ->
 def test_options_that_contradict_each_other_are_refused(line: str, pair: str, command: CommandLine) -> None:
     done = command(*line.split())
     assert done.status == 2
-    assert done.err.startswith(f"error: {pair} exclude each other")
+    assert done.err.startswith(f"error: {pair.replace(' and ', ' cannot be used with ')}")
 
 
 @pytest.mark.parametrize(
@@ -62,7 +62,7 @@ def test_options_without_effect_are_accepted_where_version_1_3_took_them(
     done = command(*line.split())
     assert done.status == status
     assert [each for each in done.err.splitlines() if "no effect" in each] == [
-        f"warning: {each} has no effect beside {option}" for each in idle.split()
+        f"warning: {each} has no effect with {option}" for each in idle.split()
     ]
     assert done.out == b"" or done.out.startswith({"scan": b'{\n  "$schema"', "prove": b"<!DOCTYPE html>"}[verb])
 
@@ -70,12 +70,12 @@ def test_options_without_effect_are_accepted_where_version_1_3_took_them(
 @pytest.mark.parametrize(
     ("line", "warning"),
     [
-        ("list --all --service s", "--service has no effect beside --all"),
-        ("get-db --show --url", "--show has no effect beside --url"),
-        ("migrate --only API_TOKEN --all --secrets", "--all has no effect beside --only"),
-        ("migrate --undo --blank", "--blank has no effect beside --undo"),
-        ("migrate --except NOWHERE", "there is no variable NOWHERE, which was to be left out"),
-        ("scan clean --except nowhere", "no entry has the name nowhere, which was to be left out"),
+        ("list --all --service s", "--service has no effect with --all"),
+        ("get-db --show --url", "--show has no effect with --url"),
+        ("migrate --only API_TOKEN --all --secrets", "--all has no effect with --only"),
+        ("migrate --undo --blank", "--blank has no effect with --undo"),
+        ("migrate --except NOWHERE", "excluded variable not found: NOWHERE"),
+        ("scan clean --except nowhere", "--except nowhere does not match any secret"),
     ],
 )
 def test_what_has_no_effect_is_ignored_with_a_warning(line: str, warning: str, command: CommandLine) -> None:
@@ -93,7 +93,7 @@ def test_an_empty_argument_is_refused(verb: str, command: CommandLine) -> None:
     """`prove "$FOLDER"` without that variable would search something else than was meant."""
     done = command(verb, "")
     assert done.status == 2
-    assert "it is empty" in done.err
+    assert "the value is empty" in done.err
 
 
 @pytest.mark.parametrize("line", ["vault status", "vault init", "vault rekey", "vault lock"])
@@ -101,7 +101,7 @@ def test_a_command_about_the_vault_warns_of_another_store(line: str, command: Co
     command("set", "x", stdin=b"made-up")
     done = command(*line.split(), "--store", "memory")
     assert done.status == command(*line.split()).status
-    assert "warning: --store has no effect: this command is about the vault" in done.err
+    assert "warning: --store has no effect: this command always uses the vault" in done.err
 
 
 @pytest.mark.parametrize("line", ["set {} github", "migrate --map API_TOKEN={}"])
@@ -110,7 +110,7 @@ def test_a_secret_in_the_place_of_a_name_is_refused_and_not_repeated(line: str, 
     (command.directory / ".env").write_text("API_TOKEN=made-up\n")
     done = command(*line.format(token).split())
     assert (done.status, token in done.err) == (2, False)
-    assert "this is a secret, and names are shown" in done.err
+    assert "this looks like a secret value" in done.err
     assert command("list", "--all", "--names").out == b""
 
 
@@ -121,5 +121,5 @@ def test_a_value_behind_an_equals_sign_does_not_become_part_of_a_name(line: str,
     (command.directory / ".env").write_text("A=made-up\n")
     done = command(*line.split(), stdin=b"made-up")
     assert (done.status, "hunter2" in done.err) == (2, False)
-    assert "expected a name alone" in done.err
+    assert "expected a name, not NAME=VALUE" in done.err
     assert command("set", "cn=admin,dc=example", stdin=b"made-up").status == 0

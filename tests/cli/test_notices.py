@@ -35,6 +35,10 @@ FOR_COMMAND_LINES = (
 # rules that only commands share
 FOR_COMMAND_LINES += ("migration/reference_warnings.py", "migration/write_back.py")
 FOR_COMMAND_LINES += ("project/leftovers.py", "project/naming.py")
+FOR_COMMAND_LINES += ("entries/error_wording.py", "scan/document.py")
+# what only `run` and `env-file` reach
+FOR_COMMAND_LINES += ("broker/refusal.py", "running/preparation.py", "running/resources.py")
+FOR_COMMAND_LINES += ("transports/supervision/descriptor_holder.py", "transports/supervision/files.py")
 # parts of whole commands, and the names of other programs
 FOR_COMMAND_LINES += ("project/dotenv/delivery.py", "project/dotenv/loaders.py", "project/team_copies.py")
 FOR_COMMAND_LINES += ("scan/installed_files.py", "sync/merging.py")
@@ -59,7 +63,7 @@ def fallen_back(command: CommandLine) -> CommandLine:
 def test_the_notice_comes_once_to_a_user(fallen_back: CommandLine) -> None:
     first = fallen_back("set", "x", stdin=b"made-up")
     assert first.err.count("using the encrypted vault") == 1
-    assert "(--store vault)" in first.err
+    assert "Set FACTORYWAGER_STORE=vault" in first.err
     for line in (("get", "x"), ("list",), ("set", "x"), ("get", "absent")):
         assert "using the encrypted vault" not in fallen_back(*line, stdin=b"made-up").err
     elsewhere = str(fallen_back.directory / "elsewhere")
@@ -148,7 +152,7 @@ def _texts(tree: ast.Module) -> Iterator[str]:
 
 def _bare_options(text: str) -> list[str]:
     """The command line's own options, outside of a whole command in backticks, and not another program's."""
-    text = re.sub(r"`[^`]*`|(?:factorywager|pip|flatpak|set) .*", "", text)
+    text = re.sub(r"`[^`]*`|(?:factorywager|\bfw|pip|flatpak|set) .*", "", text)
     return [word for word in re.findall(r"(?<!\w)--[a-z-]+", text) if word in _own()]
 
 

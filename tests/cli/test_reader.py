@@ -6,12 +6,12 @@ import argparse
 
 import pytest
 
-from factorywager.cli import reader as command_line
 from factorywager.cli.main import main
+from factorywager.cli.mistyped import unknown_command
 from factorywager.cli.options import CommonOptions, argument, flag, option, optional, remaining, repeated
 from factorywager.cli.parser import parser
-from factorywager.cli.reader import HelpWanted, read, unknown_command
-from factorywager.cli.registry import FAMILIES, NAMES, load
+from factorywager.cli.reader import HelpWanted, read
+from factorywager.cli.registry import NAMES, load
 from factorywager.errors import ArgumentValueError
 
 
@@ -40,7 +40,7 @@ class Files(CommonOptions):
 
 
 def _read(*words: str) -> Options:
-    return read(Options, words, "factorywager any")
+    return read(Options, words, "fw any")
 
 
 def test_options_stand_before_between_and_after_arguments() -> None:
@@ -71,27 +71,30 @@ def test_an_option_may_be_repeated_and_arguments_may_look_like_options() -> None
 @pytest.mark.parametrize(
     ("words", "message"),
     [
-        ((), "NAME is missing"),
-        (("x", "y", "hidden"), "this command takes at most 2 arguments, not 3"),
-        (("x", "y", "hidden", "hidden"), "this command takes at most 2 arguments, not 4"),
-        (("x", "--hidden"), "there is no such option: word 2 after `any`"),
-        (("x", "--cuont=hidden"), "there is no such option; did you mean --count?"),
-        (("x", "-khidden"), "there is no such option: word 2 after `any`"),
-        (("--only", "a", "x", "--hidden=1"), "there is no such option: word 4 after `any`"),
-        (("x", "-q"), "there is no such option: -q"),
-        (("x", "--quick=hidden"), "--quick takes no value"),
-        (("x", "--count"), "--count needs a value: N"),
+        ((), "missing argument: NAME"),
+        (("x", "y", "hidden"), "expected at most 2 arguments, but got 3"),
+        (("x", "y", "hidden", "hidden"), "expected at most 2 arguments, but got 4"),
+        (("x", "--hidden"), "unknown option in argument 2 after `any` (not shown, in case it is a secret)"),
+        (("x", "--cuont=hidden"), "unknown option; did you mean --count?"),
+        (("x", "-khidden"), "unknown option in argument 2 after `any` (not shown, in case it is a secret)"),
+        (
+            ("--only", "a", "x", "--hidden=1"),
+            "unknown option in argument 4 after `any` (not shown, in case it is a secret)",
+        ),
+        (("x", "-q"), "unknown option: -q"),
+        (("x", "--quick=hidden"), "--quick does not take a value"),
+        (("x", "--count"), "--count requires a value: N"),
         (("x", "--count", "hidden"), "--count: expected a whole number"),
         (("x", "--mode", "hidden"), "--mode: expected one of one, two"),
-        (("x", "--keep", "--blank"), "--blank and --keep exclude each other"),
-        (("x", "--timeout", "hidden"), "--timeout: expected a number of seconds above zero, at most 86400"),
+        (("x", "--keep", "--blank"), "--blank cannot be used with --keep"),
+        (("x", "--timeout", "hidden"), "--timeout: expected a number of seconds greater than 0 and at most 86400"),
     ],
 )
 def test_a_mistake_is_named_and_what_was_typed_is_not_repeated(words: tuple[str, ...], message: str) -> None:
     with pytest.raises(ArgumentValueError) as caught:
         _read(*words)
     assert caught.value.message == message
-    assert (caught.value.hint or "").startswith("`fw any --help` shows what it takes")
+    assert (caught.value.hint or "").startswith("run `fw any --help` for usage")
     assert "hidden" not in f"{caught.value}{caught.value.hint}"
 
 
@@ -100,8 +103,9 @@ def test_a_mistake_is_named_and_what_was_typed_is_not_repeated(words: tuple[str,
 )
 def test_what_can_only_be_an_option_is_named_where_no_secret_is_taken(word: str, named: bool) -> None:
     with pytest.raises(ArgumentValueError) as caught:
-        read(Files, ["--store", "vault", "a", word], "factorywager any", 2)
-    assert caught.value.message == f"there is no such option: {word if named else 'word 2 after `any`'}"
+        read(Files, ["--store", "vault", "a", word], "fw any", 2)
+    hidden = "unknown option in argument 2 after `any` (not shown, in case it is a secret)"
+    assert caught.value.message == (f"unknown option: {word}" if named else hidden)
 
 
 @pytest.mark.parametrize(
@@ -110,26 +114,26 @@ def test_what_can_only_be_an_option_is_named_where_no_secret_is_taken(word: str,
 )
 def test_a_guess_is_made_only_where_an_option_is_near(mistyped: str, meant: str) -> None:
     with pytest.raises(ArgumentValueError) as caught:
-        read(Files, [mistyped], "factorywager any")
+        read(Files, [mistyped], "fw any")
     assert caught.value.message.partition("did you mean ")[2].rstrip("?") == meant
 
 
 def test_a_mistyped_command_of_a_family_leads_to_that_family() -> None:
-    assert "did you mean `team list`?" in str(unknown_command("team lst"))
+    assert "did you mean `fw team list`?" in str(unknown_command("team lst"))
     error = unknown_command("team foo")
     assert "did you mean" not in str(error)
-    assert error.hint == "`fw help team` lists the commands"
-    assert "did you mean `vault`?" in str(unknown_command("vualt"))
+    assert error.hint == "run `fw help team` to list the commands"
+    assert "did you mean `fw vault`?" in str(unknown_command("vualt"))
 
 
 def test_a_former_name_of_an_option_is_accepted_with_a_warning() -> None:
     assert _read("x", "--count", "3").outdated == ()
     for words in (("x", "--number", "3"), ("--number=3", "x")):
         got = _read(*words)
-        assert (got.name, got.count, got.outdated) == ("x", 3, ("--number has a new name: use --count",))
+        assert (got.name, got.count, got.outdated) == ("x", 3, ("--number is deprecated; use --count",))
     got = _read("--plain", "x")
-    assert (got.name, got.outdated) == ("x", ("--plain can be left out: names are always plain",))
-    with pytest.raises(ArgumentValueError, match="--plain takes no value"):
+    assert (got.name, got.outdated) == ("x", ("--plain is no longer needed: names are always plain",))
+    with pytest.raises(ArgumentValueError, match="--plain does not take a value"):
         _read("x", "--plain=hidden")
 
 
@@ -151,23 +155,7 @@ def test_help_and_completion_know_what_the_reader_reads(name: str) -> None:
         assert " ".join(field.help.split()) in text
 
 
-def test_a_command_that_other_tools_have_is_led_to_ours() -> None:
-    """Some of their names resemble a command of ours that does the opposite."""
-    for theirs, ours in {"remove": "delete", "unset": "delete", "exec": "run"}.items():
-        assert f"did you mean `{ours}`?" in str(unknown_command(theirs))
-    assert {each.partition(" --")[0] for each in command_line._ELSEWHERE.values()} <= set(NAMES)
-    assert command_line._ELSEWHERE.keys().isdisjoint(NAMES)
-
-
-def test_a_mistyped_name_leads_to_no_command_that_changes_something() -> None:
-    for mistyped in ("vault restor", "vault rekye", "delte", "sett", "migrat", "purg", "audit of", "undo"):
-        meant = str(unknown_command(mistyped)).partition("did you mean `")[2].partition("`")[0]
-        assert meant in ("", *command_line._HARMLESS, *FAMILIES)
-    assert set(command_line._HARMLESS) <= set(NAMES)
-    assert "did you mean `help delete`?" in str(unknown_command("delte", explained=True))
-
-
 def test_no_command_at_all_shows_them(capfd: pytest.CaptureFixture[str]) -> None:
     assert main([]) == 2
     shown = capfd.readouterr()
-    assert (shown.out, "factorywager run -- " in shown.err) == ("", True)
+    assert (shown.out, "fw run -- " in shown.err) == ("", True)

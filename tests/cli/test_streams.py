@@ -56,7 +56,7 @@ def test_bytes_that_are_no_text_come_out_as_they_are(command: CommandLine) -> No
     listed = command("list", "--show", "--json")
     assert listed.status == 0
     assert '"value": null' in listed.out.decode()
-    assert "not UTF-8" in listed.err
+    assert "not valid UTF-8" in listed.err
 
 
 def test_large_values_survive_a_pipe(command: CommandLine) -> None:
@@ -98,8 +98,8 @@ def test_a_bug_is_told_without_the_values_in_it(
     out, err = capfd.readouterr()
     assert out == ""
     assert err.splitlines() == [
-        "error: this is a bug in factorywager (ValueError)",
-        "hint: please report it, with what FACTORYWAGER_DEBUG=1 shows",
+        "error: internal error (ValueError); this is a bug in FactoryWager",
+        "hint: run the command again with FACTORYWAGER_DEBUG=1 and include the output in a bug report",
     ]
     monkeypatch.setenv("FACTORYWAGER_DEBUG", "1")
     assert module.main(["list", "--store", "memory"]) == 70

@@ -31,7 +31,7 @@ def start(command: CommandLine) -> Start:
 
 def test_a_secret_is_asked_for_and_not_shown(start: Start, command: CommandLine) -> None:
     terminal = start("store-token")
-    terminal.expect("Value of tier-api-token: ")
+    terminal.expect("Value for tier-api-token: ")
     assert not terminal.echoes
     terminal.type("typed made-up\n")
     assert terminal.end() == 0
@@ -41,7 +41,7 @@ def test_a_secret_is_asked_for_and_not_shown(start: Start, command: CommandLine)
 
 def test_a_dash_at_a_terminal_is_asked_for_too(start: Start, command: CommandLine) -> None:
     terminal = start("set", "x", "-")
-    terminal.expect("Value of x: ")
+    terminal.expect("Value for x: ")
     terminal.type("typed\n")
     assert terminal.end() == 0
     assert command("get", "x").out == b"typed\n"
@@ -49,27 +49,27 @@ def test_a_dash_at_a_terminal_is_asked_for_too(start: Start, command: CommandLin
 
 def test_ctrl_c_ends_a_question_and_restores_the_terminal(start: Start, command: CommandLine) -> None:
     terminal = start("set", "x", TERM="dumb")
-    terminal.expect("Value of x: ")
+    terminal.expect("Value for x: ")
     assert not terminal.edits
     terminal.type("half of it\x03")
     terminal.expect("\n")
     assert terminal.end() == 130
-    assert terminal.screen.replace("^C", "") == "Value of x: \n"
+    assert terminal.screen.replace("^C", "") == "Value for x: \n"
     assert command("get", "x").status == 3
 
 
 @pytest.mark.parametrize("answer", ["\n", "\x04"], ids=["enter", "end-of-file"])
 def test_no_answer_is_a_cancellation(answer: str, start: Start) -> None:
     terminal = start("set", "x")
-    terminal.expect("Value of x: ")
+    terminal.expect("Value for x: ")
     terminal.type(answer)
     assert terminal.end() == 6
-    assert "error: nothing was typed" in terminal.screen
+    assert "error: no value was entered" in terminal.screen
 
 
 def test_a_line_longer_than_a_terminal_hands_over_is_read_whole(start: Start, command: CommandLine) -> None:
     terminal = start("set", "x")
-    terminal.expect("Value of x: ")
+    terminal.expect("Value for x: ")
     terminal.type("a" * 9000)
     terminal.type("\n")
     assert terminal.end() == 0
@@ -84,7 +84,7 @@ HEADED = PEM.replace("KEY-----\nT", "KEY-----\nProc-Type: 4,ENCRYPTED\n\nT", 1)
 def test_what_a_terminal_marks_as_pasted_is_read_whole(value: str, start: Start, command: CommandLine) -> None:
     terminal = start("set", "x", TERM="xterm")
     terminal.expect("\x1b[?2004h")
-    terminal.expect("Value of x: ")
+    terminal.expect("Value for x: ")
     terminal.type("\x1b[200~" + value.replace("\n", "\r") + "\x1b[201~")  # as xterm writes a paste
     terminal.type("\r")
     terminal.expect("\x1b[?2004l")
@@ -95,7 +95,7 @@ def test_what_a_terminal_marks_as_pasted_is_read_whole(value: str, start: Start,
 @pytest.mark.parametrize("value", [PEM, HEADED], ids=["plain", "with a header and an empty line"])
 def test_a_pem_block_is_read_whole_where_nothing_marks_a_paste(value: str, start: Start, command: CommandLine) -> None:
     terminal = start("set", "x", TERM="dumb")
-    terminal.expect("Value of x: ")
+    terminal.expect("Value for x: ")
     terminal.type(value)
     assert terminal.end() == 0
     assert "\x1b" not in terminal.screen
@@ -105,19 +105,19 @@ def test_a_pem_block_is_read_whole_where_nothing_marks_a_paste(value: str, start
 @pytest.mark.parametrize("pasted", ["one\ntwo\n", "one\ntwo", "\none\n", PEM + PEM])
 def test_lines_that_nothing_marks_as_pasted_are_refused(pasted: str, start: Start, command: CommandLine) -> None:
     terminal = start("set", "x", TERM="dumb")
-    terminal.expect("Value of x: ")
+    terminal.expect("Value for x: ")
     terminal.type(pasted)
     assert terminal.end() == 2
-    assert "error: several lines arrived at once: nothing was read" in terminal.screen
+    assert "error: received several lines at once; the input was discarded" in terminal.screen
     assert command("get", "x").status == 3
 
 
 def test_a_pem_block_that_is_cut_off_is_refused(start: Start, command: CommandLine) -> None:
     terminal = start("set", "x", TERM="dumb")
-    terminal.expect("Value of x: ")
+    terminal.expect("Value for x: ")
     terminal.type("-----BEGIN PRIVATE KEY-----\nTWFk\n\x04")
     assert terminal.end() == 2
-    assert "the PEM block has no end" in terminal.screen
+    assert "the PEM block has no END line" in terminal.screen
     assert command("get", "x").status == 3
 
 
@@ -128,7 +128,7 @@ def test_the_rest_of_a_refused_paste_is_not_left_to_the_shell(command: CommandLi
         env={**command.env, "NO_COLOR": "1", "TERM": "dumb"},
         directory=command.directory,
     )
-    terminal.expect("Value of x: ")
+    terminal.expect("Value for x: ")
     terminal.type("one\ntouch made-up\n")
     terminal.expect("asks")
     terminal.type("nothing\n")
@@ -138,7 +138,7 @@ def test_the_rest_of_a_refused_paste_is_not_left_to_the_shell(command: CommandLi
 
 def test_a_hidden_answer_can_be_edited(start: Start, command: CommandLine) -> None:
     terminal = start("set", "x")
-    terminal.expect("Value of x: ")
+    terminal.expect("Value for x: ")
     terminal.type("gone\x15one two\x17drei\x7f\x7f\x7f\x7f\u00e9\x7f\x1b[Dx\x16\x17\n")
     assert terminal.end() == 0
     assert command("get", "-n", "x").out == b"one x\x17"
@@ -212,7 +212,7 @@ def test_replacing_another_value_is_confirmed(
     terminal = start(*line)
     terminal.expect(": ")
     terminal.type("after\n")
-    terminal.expect(f"com.factorywager.cli/{name} has another value in the vault store. Replace? [y/N]: ")
+    terminal.expect(f"com.factorywager.cli/{name} already has a different value in the vault store. Replace? [y/N]: ")
     terminal.type(f"{answer}\n")
     assert terminal.end() == (0 if answer else 6)
     assert command("get", "-n", name).out == (b"after" if answer else b"before")
@@ -231,10 +231,10 @@ def test_the_key_of_a_sealed_vault_is_not_lost_unasked(start: Start, command: Co
     command("set", "key", *own, "--yes", stdin=b"made up")
     for refused in (command("delete", "key", *own), command("set", "key", *own, stdin=b"another")):
         assert refused.status == 2
-        assert "this entry may be all that opens a sealed vault" in refused.err
-        assert "hint: --yes" in refused.err
+        assert "this secret may be the only key to an encrypted vault" in refused.err
+        assert "hint: add --yes" in refused.err
     terminal = start("delete", "key", *own)
-    terminal.expect("It may be all that opens a sealed vault. Delete com.factorywager.vault/key")
+    terminal.expect("This may be the only key to an encrypted vault. Delete com.factorywager.vault/key")
     terminal.type("\n")
     assert terminal.end() == 6
     assert command("get", "-n", "key", "--service", own[1]).out == b"made up"
@@ -245,7 +245,7 @@ def test_the_key_of_a_sealed_vault_is_not_lost_unasked(start: Start, command: Co
 def test_a_hint_names_no_option_that_the_command_lacks(line: list[str], command: CommandLine) -> None:
     done = command(*line, "--service", "com.factorywager.vault", stdin=b"made up")
     assert done.status == 2
-    assert "belongs to factorywager itself" in done.err
+    assert "reserved for FactoryWager's internal use" in done.err
     assert "--internal" not in done.err
 
 
@@ -255,7 +255,7 @@ def test_nothing_is_asked_when_nothing_may_be(silent: str, start: Start) -> None
         start("set", "x", "--no-input") if silent == "--no-input" else start("set", "x", FACTORYWAGER_INTERACTIVE="0")
     )
     assert terminal.end() == 8
-    assert "Value of x:" not in terminal.screen
+    assert "Value for x:" not in terminal.screen
 
 
 def test_the_question_goes_to_the_terminal_when_stdout_does_not(start: Start, command: CommandLine) -> None:
@@ -265,11 +265,11 @@ def test_the_question_goes_to_the_terminal_when_stdout_does_not(start: Start, co
         env={**command.env, "NO_COLOR": "1"},
         directory=command.directory,
     )
-    terminal.expect("Value of x: ")
+    terminal.expect("Value for x: ")
     terminal.type("typed\n")
     assert terminal.end() == 0
     assert (command.directory / "out").read_text().startswith("{")
-    assert "Value of" not in (command.directory / "err").read_text()
+    assert "Value for" not in (command.directory / "err").read_text()
 
 
 def test_what_store_db_lacks_is_asked_for(start: Start, command: CommandLine) -> None:
@@ -291,21 +291,21 @@ def test_a_new_passphrase_is_asked_for_twice_and_an_old_one_once(start: Start, c
         terminal.expect("Type it again: ")
         terminal.type(f"{second}\n")
     assert terminal.end() == 0
-    assert "The two differ." in terminal.screen
+    assert "The values do not match." in terminal.screen
     assert "horse" not in terminal.screen
 
     terminal = start("set", "x", "value", "--quiet")
-    terminal.expect("Passphrase of the vault: ")
+    terminal.expect("Vault passphrase: ")
     terminal.type("correct horse\n")
     assert terminal.end() == 0
 
     terminal = start("get", "x")
-    terminal.expect("Passphrase of the vault: ")
+    terminal.expect("Vault passphrase: ")
     terminal.type("wrong\n")
     assert terminal.end() == 7
 
     terminal = start("get", "x")
-    terminal.expect("Passphrase of the vault: ")
+    terminal.expect("Vault passphrase: ")
     terminal.type("correct horse\n")
     terminal.expect("value\n")
     assert terminal.end() == 0
@@ -335,12 +335,12 @@ def test_colours_are_for_terminals_and_for_those_who_want_them(start: Start, com
 def test_which_values_go_is_asked(answer: str, taken: list[str], start: Start, command: CommandLine) -> None:
     (command.directory / ".env").write_text("DATABASE_HOST=db\nLOG_LEVEL=debug\nSTRIPE_KEY=rk_made_up_17_aZ93kQ\n")
     terminal = start("migrate")
-    terminal.expect("LOG_LEVEL  (configuration)")
+    terminal.expect("LOG_LEVEL  (setting)")
     terminal.expect("* STRIPE_KEY")
-    terminal.expect("Which ones?")
+    terminal.expect("Migrate which?")
     terminal.type("NOBODY\n")
-    terminal.expect("there is no such variable among them")
-    terminal.expect("Which ones?")
+    terminal.expect("Unknown variable.")
+    terminal.expect("Migrate which?")
     terminal.type(f"{answer}\n")
     assert terminal.end() == 0
     assert "rk_made_up" not in terminal.screen
@@ -354,7 +354,7 @@ def test_nothing_is_asked_if_nothing_looks_like_a_secret(start: Start, command: 
     terminal = start("migrate")
     assert terminal.end() == 0
     assert "--only VARIABLE" in terminal.screen
-    assert "nothing to migrate" in terminal.screen
+    assert "Nothing to migrate" in terminal.screen
 
 
 @pytest.mark.parametrize("half", ["", "all", "LOG_"])
@@ -362,7 +362,7 @@ def test_end_of_file_takes_no_default_and_changes_nothing(half: str, start: Star
     text = "DATABASE_HOST=db\nLOG_LEVEL=debug\nSTRIPE_KEY=rk_made_up_17_aZ93kQ\n"
     (command.directory / ".env").write_text(text)
     terminal = start("migrate", "--replace")
-    terminal.expect("Which ones?")
+    terminal.expect("Migrate which?")
     terminal.type(f"{half}\x04")
     assert terminal.end() == 6
     assert (command.directory / ".env").read_text() == text
@@ -372,7 +372,7 @@ def test_end_of_file_takes_no_default_and_changes_nothing(half: str, start: Star
 def test_white_space_is_an_empty_answer(start: Start, command: CommandLine) -> None:
     (command.directory / ".env").write_text("DATABASE_HOST=db\nLOG_LEVEL=debug\n")
     terminal = start("migrate")
-    terminal.expect("Which ones?")
+    terminal.expect("Migrate which?")
     terminal.type("  \n")
     assert terminal.end() == 0
     (entry,) = json.loads(command("list", "--all", "--json").out)
@@ -383,8 +383,8 @@ def test_white_space_is_an_empty_answer(start: Start, command: CommandLine) -> N
 def test_the_tools_are_named_before_the_question(start: Start, command: CommandLine) -> None:
     (command.directory / ".git-credentials").write_text("https://bob:made-up-1@example.com\n")
     terminal = start("migrate", "--replace", ".git-credentials")
-    terminal.expect("erases the line")
-    terminal.expect("Which ones?")
+    terminal.expect("delete the line")
+    terminal.expect("Migrate which?")
     terminal.type("none\n")
     assert terminal.end() == 0
     assert (command.directory / ".git-credentials").read_text() == "https://bob:made-up-1@example.com\n"
@@ -392,7 +392,7 @@ def test_the_tools_are_named_before_the_question(start: Start, command: CommandL
 
 def test_a_question_escapes_what_could_move_the_cursor(start: Start) -> None:
     terminal = start("set", "x\x1b[2Jy\u202ez", TERM="dumb")
-    terminal.expect(r"Value of x\x1b[2Jy\u202ez: ")
+    terminal.expect(r"Value for x\x1b[2Jy\u202ez: ")
     terminal.type("\x03")
     assert terminal.end() == 130
     assert "\x1b" not in terminal.screen
@@ -407,11 +407,11 @@ def test_a_tool_that_can_ask_the_store_gets_no_references(start: Start, command:
     program.chmod(0o755)
     path = f"{program.parent}:{command.env['PATH']}"
     warned = command("migrate", "--replace", "--dry-run", str(kept)).err
-    assert "`fw integrate git` makes it ask the store instead" in " ".join(warned.split())
+    assert "run `fw integrate git` to use the store instead" in " ".join(warned.split())
     terminal = start("migrate", "--replace", str(kept), PATH=path)
-    terminal.expect("git can ask the store itself")
+    terminal.expect("git can use fw as a credential helper")
     terminal.type("y\n")
-    terminal.expect("git asks the store from now on")
+    terminal.expect("git now gets its credentials from the store")
     terminal.expect("`git credential fill` gets git:https://bob@example.com")
     assert terminal.end() == 0
     assert kept.read_text() == ""

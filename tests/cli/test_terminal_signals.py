@@ -15,7 +15,7 @@ from harness.command_line import CommandLine
 from harness.process import eventually
 from harness.terminal import Terminal
 
-QUESTION = "Value of x: "
+QUESTION = "Value for x: "
 PROMPT = "made-up-shell> "
 
 

@@ -27,5 +27,5 @@ _ON_ANY_STORE = [page for page in _PAGES if page.stem in ("database", "jwt", "mi
 def test_transcript_on_gnome_keyring(page: Path, keyring: GnomeKeyring, command: CommandLine) -> None:
     keyring.start()
     command.env["FACTORYWAGER_STORE"] = "secret-service"
-    lines = [line for line in page.read_text().splitlines() if not line.startswith("! made a vault")]
+    lines = [line for line in page.read_text().splitlines() if not line.startswith("! created a vault")]
     replay("\n".join(lines).replace("vault", "secret-service"), command)

@@ -22,7 +22,7 @@ def test_a_variable_s_name_is_led_to_its_entry(line: str, migrated: CommandLine)
     for typed in ("DATABASE_PASSWORD", "database_password", "database-pasword"):
         done = migrated(*line.format(typed).split(), "--service", "local.shop")
         assert done.status == 3
-        assert "hint: did you mean database-password? `fw list" in done.err
+        assert "hint: did you mean database-password? run `fw list" in done.err
     assert "did you mean" not in migrated("restore", "api-token", "9", "--service", "local.shop").err
     assert "did you mean" not in migrated(*line.format("else").split(), "--service", "local.shop").err
 
@@ -36,7 +36,7 @@ def test_the_seven_names_of_the_default_service_are_known(command: CommandLine) 
 @pytest.mark.long
 def test_a_folder_s_latest_migration_says_where_its_entries_are(migrated: CommandLine) -> None:
     for line in ("get api-token", "get-token", "get-db", "list", "delete api-token"):
-        assert "entries are in the service local.shop: name it with --service" in migrated(*line.split()).err
+        assert "secrets are in another service; add `--service local.shop`" in migrated(*line.split()).err
     (migrated.directory / "other").mkdir()
     migrated.directory /= "other"
     assert "local.shop" not in migrated("list").err
@@ -95,6 +95,6 @@ def test_a_reference_and_a_whole_name_lead_to_their_entry(migrated: CommandLine)
     assert "stored local.shop/api-token" in migrated("set", reference, stdin=b"made-up-token-2").err
     assert len(migrated("history", reference).out.splitlines()) == 3
     for other in (f"{reference}?version=1", reference.replace("//", "//memory@")):
-        assert "a whole entry of this store" in migrated("delete", other).err
+        assert "a plain reference to a secret in this store" in migrated("delete", other).err
     assert "deleted local.shop/api-token" in migrated("delete", reference.replace("//", "//vault@")).err
     assert migrated("delete", "fw://com.factorywager.vault/key").status == 2

@@ -45,9 +45,9 @@ def test_the_program_alone_fits_one_screen_with_the_prompt_below(command: Comman
         lines = command("help").out.decode().splitlines()
         assert len(lines) <= 22  # of 24: the line that was typed, and the next prompt
         assert max(map(len, lines)) <= 80
-        first = "factorywager setup " if "factorywager.toml" in files else "factorywager import "
+        first = "fw setup " if "factorywager.toml" in files else "fw import "
         assert [line.strip().startswith(first) for line in lines].count(True) == 1
-        assert any(line.strip().startswith("factorywager run -- ") for line in lines)
+        assert any(line.strip().startswith("fw run -- ") for line in lines)
 
 
 def test_every_command_is_one_step_away(command: CommandLine) -> None:
@@ -74,7 +74,7 @@ def test_help_explains_a_command_as_its_option_does(command: CommandLine) -> Non
     assert command("help", "vault", "init").out == command("vault", "init", "--help").out
     done = command("help", "mirgate")
     assert done.status == 2
-    assert "did you mean `help migrate`?" in done.err
+    assert "did you mean `fw help migrate`?" in done.err
 
 
 @pytest.mark.parametrize("columns", [40, 80, 200])
@@ -171,7 +171,7 @@ def test_list_filters_counts_and_names(command: CommandLine) -> None:
     assert [entry["name"] for entry in shown] == ["db-port"]
     nothing = command("list", "x*")
     assert (nothing.status, nothing.out) == (0, b"")
-    assert "there are no entries like x*" in nothing.err
+    assert "no secrets matching x*" in nothing.err
     assert command("list", "--count", "x*").out == b"0\n"
 
 

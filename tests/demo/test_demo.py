@@ -46,7 +46,7 @@ def place(own_environment: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 @pytest.fixture
 def short(monkeypatch: pytest.MonkeyPatch) -> None:
     """One scene, which starts one command."""
-    monkeypatch.setattr(demo, "_SCENES", (demo.Scene("List", "factorywager list --json"),))
+    monkeypatch.setattr(demo, "_SCENES", (demo.Scene("List", "fw list --json"),))
 
 
 @pytest.fixture
@@ -89,10 +89,10 @@ def test_it_shows_each_command_and_what_that_prints(command: CommandLine) -> Non
 
 
 def test_every_command_and_call_that_it_shows_exists() -> None:
-    lines = [scene.command for scene in demo._SCENES] + re.findall(r"^  (factorywager .+?)  ", demo._NEXT, re.M)
-    assert "factorywager run -- npm start" in lines
+    lines = [scene.command for scene in demo._SCENES] + re.findall(r"^  (fw .+?)  ", demo._NEXT, re.M)
+    assert "fw run -- npm start" in lines
     for program, *words in (line.split() for line in lines):
-        if program == "factorywager":
+        if program == "fw":
             line = split(words)
             assert line.command in NAMES
             read(load(line.command).Options, line.arguments, program)
@@ -130,8 +130,8 @@ def test_a_vault_of_its_own_serves_in_place_of_the_user_s_files(
 def test_on_a_store_that_does_not_answer_it_shows_nothing(command: CommandLine) -> None:
     done = command("demo", "--store", "secret-service", env={"DBUS_SESSION_BUS_ADDRESS": "unix:path=/nowhere"})
     assert (done.status != 0, done.out) == (True, b"")
-    assert "error: secret-service" in done.err
-    assert "left over" not in done.err
+    assert "(store: secret-service)" in done.err
+    assert "may not have been deleted" not in done.err
 
 
 @pytest.mark.long
@@ -166,7 +166,7 @@ def test_it_cleans_up_after_ctrl_c_and_after_errors(
 def test_it_empties_the_keyring_after_an_error_at_any_command(
     scene: int, filled: GnomeKeyring, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
 ) -> None:
-    wrong = demo.Scene("The end", "factorywager get missing")
+    wrong = demo.Scene("The end", "fw get missing")
     monkeypatch.setattr(demo, "_SCENES", (*demo._SCENES[:scene], wrong))
     assert module.main(["demo", "--store", "secret-service"]) == PlatformError.exit_status
     assert "error: `fw get missing` failed: secret-service: " in capfd.readouterr().err
@@ -210,7 +210,7 @@ def test_it_names_what_is_left_in_a_keyring_that_stops_answering(filled: GnomeKe
     filled.freeze()
     assert program.wait() != 0
     filled.thaw()
-    advice = re.findall(r"may be left over: `(.+?)` deletes it", "\n".join(program.errors))
+    advice = re.findall(r"may not have been deleted; run `(.+?)`", "\n".join(program.errors))
     assert len(advice) == len(ENTRIES) + 1
     for line in advice:
         assert command.shell(f"{line} --missing-ok").status == 0

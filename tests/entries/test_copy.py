@@ -79,7 +79,7 @@ def _read(path: Path) -> bytes:
 def test_the_value_is_on_the_clipboard_and_printed_nowhere(desktop: XDisplay | Sway, token: CommandLine) -> None:
     done = token("get", "token", "--copy")
     assert (done.status, done.out) == (0, b"")
-    assert "copied to the clipboard, which is emptied in 45 seconds" in done.err
+    assert "copied to the clipboard, which will be cleared in 45 seconds" in done.err
     assert "7Qb2" not in done.err
     assert desktop.paste() == VALUE.encode()
     assert not [file for file in Path(os.environ["HOME"]).rglob("*") if file.is_file() and b"7Qb2" in file.read_bytes()]
@@ -253,8 +253,8 @@ def test_a_socket_in_this_directory_is_no_compositor(tmp_path: Path, monkeypatch
     ("variables", "said"),
     [
         ({"DISPLAY": ":0", "PATH": "/nowhere"}, "hint: install xclip"),
-        ({}, "there is no clipboard here"),
-        ({"DISPLAY": ":9999"}, "xclip cannot reach the clipboard"),
+        ({}, "no clipboard is available"),
+        ({"DISPLAY": ":9999"}, "cannot access the clipboard: xclip"),
     ],
 )
 def test_without_a_clipboard(variables: dict[str, str], said: str, token: CommandLine) -> None:
@@ -290,7 +290,7 @@ SEQUENCE = f"\x1b]52;c;{b64encode(VALUE.encode()).decode()}\a"
 def test_over_ssh_it_goes_to_the_terminal(token: CommandLine) -> None:
     terminal = _at_terminal(token, *_get("--clear", "0"))
     terminal.expect(SEQUENCE)
-    terminal.expect("which may not accept it (OSC 52); it stays there")
+    terminal.expect("(OSC 52, which some terminals ignore); it will not be cleared")
     assert terminal.end() == 0
 
 
@@ -298,7 +298,7 @@ def test_a_terminals_clipboard_is_emptied_whatever_it_holds(token: CommandLine) 
     shell = ["/bin/sh", "-c", '"$@"; read line', "sh", *_get("--clear", "1")]
     terminal = _at_terminal(token, *shell)
     terminal.expect(SEQUENCE)
-    terminal.expect("in 1 seconds it is emptied, whatever it holds then")
+    terminal.expect("cleared in 1 seconds, even if you copy something else")
     terminal.expect("\x1b]52;c;IA==\a\x1b]52;c;\a")
     terminal.type("\n")
     assert terminal.end() == 0
@@ -339,6 +339,6 @@ def test_tmux_knows_of_no_clipboard(token: CommandLine) -> None:
     (tmux,) = require("tmux")
     line = f"{' '.join(_get())}; read line"
     terminal = _at_terminal(token, tmux, "-f", os.devnull, "-S", "socket", "new-session", line, TERM="screen")
-    terminal.expect("has no clipboard, as far as tmux")
+    terminal.expect("tmux reports that your terminal has no clipboard")
     terminal.type("\n")
     assert terminal.end() == 0

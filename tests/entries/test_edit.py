@@ -139,7 +139,7 @@ def test_an_unchanged_text_is_not_stored(token: CommandLine) -> None:
 def test_an_emptied_text(token: CommandLine) -> None:
     _editor(token, "")
     done = token("edit", "token")
-    assert (done.status, "the value is empty: nothing was stored" in done.err) == (2, True)
+    assert (done.status, "the value is empty; nothing was stored" in done.err) == (2, True)
     assert token("get", "token").status == 0
     assert token("edit", "token", "--yes").status == 0
     assert token("get", "token").status == 3
@@ -148,7 +148,7 @@ def test_an_emptied_text(token: CommandLine) -> None:
 def test_a_new_entry_and_its_dry_run(token: CommandLine) -> None:
     _editor(token, NEW)
     done = token("edit", "new", "--dry-run")
-    assert (done.status, "this would store" in done.err) == (0, True)
+    assert (done.status, "would store" in done.err) == (0, True)
     assert token("get", "new").status == 3
     assert token("edit", "new").status == 0
     assert token("get", "new").out == f"{NEW}\n".encode()
@@ -165,12 +165,16 @@ def test_the_expiry_date_stays(token: CommandLine) -> None:
 @pytest.mark.parametrize(
     ("editor", "status", "said"),
     [
-        ("false", 17, "false ended with an error: nothing was changed"),
-        ("no-such-editor", 17, "there is no such command"),
-        ("rm", 17, "has not left the file where it was"),
-        ("vim 'x", 2, "a quote that does not end"),
+        ("false", 17, "false exited with an error; nothing was changed"),
+        ("no-such-editor", 17, "command not found"),
+        ("rm", 17, "moved or deleted the temporary file"),
+        ("vim 'x", 2, "an unclosed quote"),
         ("sh -c 'printf \"a\\0b\" > $0'", 2, "null bytes"),
-        (f"sh -c '{sys.executable} -m factorywager set token other; echo x > $0'", 12, "changed it meanwhile"),
+        (
+            f"sh -c '{sys.executable} -m factorywager set token other; echo x > $0'",
+            12,
+            "changed the secret while you were editing",
+        ),
     ],
 )
 def test_what_stores_nothing(editor: str, status: int, said: str, token: CommandLine) -> None:
@@ -187,7 +191,7 @@ def test_without_memory_there_is_no_file(token: CommandLine, monkeypatch: pytest
     from factorywager.transports.supervision import files
 
     monkeypatch.setattr(files, "_mounts", dict)  # as on macOS, which has no /proc
-    with pytest.raises(PlatformError, match="must not be written to a disk"):
+    with pytest.raises(PlatformError, match="must not be written to disk"):
         Editor("token", os.environ)
 
 
@@ -200,7 +204,7 @@ def test_an_emptied_text_deletes_after_a_question(token: CommandLine) -> None:
     _editor(token, "\n")
     for answer, status in (("n", 6), ("y", 0)):
         terminal = _at_terminal(token)
-        terminal.expect("The text is empty. Delete com.factorywager.cli/token from the vault store? [y/N]")
+        terminal.expect("The file is empty. Delete com.factorywager.cli/token from the vault store? [y/N]")
         terminal.type(f"{answer}\n")
         assert terminal.end() == status
     assert token("get", "token").status == 3
@@ -212,7 +216,7 @@ def test_a_text_that_cannot_be_stored_is_not_lost(token: CommandLine) -> None:
         f'sh -c \'if grep -q {OLD} $0; then printf "new\\0text" > $0; else tr -d "\\0" < $0 > x; cp x $0; fi\''
     )
     terminal = _at_terminal(token)
-    terminal.expect("Edit the text again? [y/N]")
+    terminal.expect("Edit again? [y/N]")
     terminal.type("y\n")
     assert terminal.end() == 0
     assert token("get", "token").out == b"newtext\n"

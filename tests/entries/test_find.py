@@ -60,5 +60,5 @@ def test_what_the_project_says_of_an_entry(filled: CommandLine) -> None:
 def test_nothing_is_status_3_and_values_are_not_searched(filled: CommandLine) -> None:
     done = filled("find", "shop stripe")
     assert (done.status, done.out) == (3, b"")
-    assert "no entry has this text" in done.err
+    assert "no secret's name or service contains" in done.err
     assert json.loads(filled("find", "smtp", "--json").out)[0]["reference"] == "fw://com.example.blog/smtp"

@@ -96,7 +96,7 @@ def test_a_declaration_is_obeyed(declaration: str, said: str | None, command: Co
     ("declaration", "status", "said"),
     [
         ('type = "url"', 14, "the value generated for TOKEN"),
-        ('generate = { kind = "command", command = ["true"] }', 2, "factorywager setup TOKEN"),
+        ('generate = { kind = "command", command = ["true"] }', 2, "fw setup TOKEN"),
     ],
 )
 def test_a_declaration_that_cannot_be_obeyed(declaration: str, status: int, said: str, command: CommandLine) -> None:
@@ -111,13 +111,13 @@ def test_a_declaration_that_cannot_be_obeyed(declaration: str, status: int, said
     [
         (["24", "token", "--generate"], "expected a number from 8"),
         (["x", "7", "--generate"], "expected a number from 8"),
-        (["x", "9", "--words", "6"], "leave VALUE out"),
+        (["x", "9", "--words", "6"], "cannot be used with --words"),
         (["x", "--words", "3"], "from 4 to 64"),
         (["x", "--words", ""], "from 4 to 64"),
-        (["x", "--symbols", "é"], "every keyboard"),
+        (["x", "--symbols", "é"], "printable ASCII"),
         (["x", "--copy"], "add --generate"),
         (["x", "made-up", "--show"], "add --generate"),
-        (["x", "--generate", "--copy"], "no clipboard here"),
+        (["x", "--generate", "--copy"], "no clipboard is available"),
     ],
 )
 def test_what_is_refused_stores_nothing(line: list[str], said: str, command: CommandLine) -> None:

@@ -64,7 +64,7 @@ def test_removing_the_own_entry_warns_of_the_one_behind_it(verb: str, shop: Comm
     shop("set", "key", *SHARED, stdin=b"old")
     assert "com.factorywager.cli/key keeps its value" in shop("set", "key", stdin=b"new").err
     done = shop(verb, "key")
-    assert (done.status, "key still has a value in com.factorywager.cli/key" in done.err) == (0, True)
+    assert (done.status, "key still has a value at com.factorywager.cli/key" in done.err) == (0, True)
 
 
 def test_removing_a_profile_s_entry_warns_of_the_inherited_one(shop: CommandLine) -> None:
@@ -72,7 +72,7 @@ def test_removing_a_profile_s_entry_warns_of_the_inherited_one(shop: CommandLine
     ci = {"FACTORYWAGER_PROFILE": "ci"}
     shop("set", "TOKEN", stdin=b"default")
     shop("set", "TOKEN", stdin=b"ci", env=ci)
-    assert "TOKEN still has a value in local.shop/token" in shop("delete", "TOKEN", env=ci).err
+    assert "TOKEN still has a value at local.shop/token" in shop("delete", "TOKEN", env=ci).err
     assert "still has" not in shop("delete", "TOKEN").err
 
 

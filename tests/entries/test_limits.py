@@ -28,7 +28,7 @@ def _declare(command: CommandLine, pattern: str, value: str) -> None:
 def test_a_new_name_has_a_limit(words: tuple[str, ...], command: CommandLine) -> None:
     command("set", "short", stdin=b"example")
     done = command(*words, stdin=b"example")
-    assert (done.status, "at most 4,096 characters" in done.err, LONG in done.err) == (2, True, False)
+    assert (done.status, "the limit is 4,096" in done.err, LONG in done.err) == (2, True, False)
     assert command("list", "--all", "--names").out == b"com.factorywager.cli/short\n"
 
 
@@ -40,7 +40,7 @@ def test_the_library_has_the_same_limit() -> None:
         lambda: secrets.set_many({"short": "example", LONG: "example"}),
         lambda: secrets.get_or_create(LONG, lambda: "example"),
     ):
-        with pytest.raises(ArgumentValueError, match="at most 4,096 characters"):
+        with pytest.raises(ArgumentValueError, match="the limit is 4,096"):
             store()
     assert [info.name for info in secrets.list()] == [LONG[1:]]
 
@@ -67,14 +67,14 @@ def test_a_slow_pattern_is_reported(pattern: str, value: str, command: CommandLi
     for words in (("check",), ("run", "--", "true")):
         done = command(*words)
         said = " ".join((done.out.decode() + done.err).split())
-        assert (done.status != 0, "its pattern takes more than 1 s" in said, value in said) == (True, True, False)
+        assert (done.status != 0, "its pattern took more than 1 s" in said, value in said) == (True, True, False)
 
 
 @pytest.mark.long
 def test_a_slow_pattern_ends_in_a_thread_too(command: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
     _declare(command, SLOW, SLOW_VALUE)
     monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
-    with ThreadPoolExecutor(1) as pool, pytest.raises(FactoryWagerError, match="takes more than 1 s"):
+    with ThreadPoolExecutor(1) as pool, pytest.raises(FactoryWagerError, match="took more than 1 s"):
         pool.submit(resolve, "TOKEN", directory=command.directory).result()
 
 

@@ -28,16 +28,16 @@ def blog(command: CommandLine) -> CommandLine:
 def test_each_command_works_on_the_project_s_entry(name: str, blog: CommandLine) -> None:
     done = blog("get", name)
     assert (done.out, done.status) == (b"postgres://blog\n", 0)
-    assert "com.factorywager.cli/database-url has the same name" in done.err
-    assert "stored local.blog/database-url" in blog("set", name, stdin=b"postgres://new").err
+    assert "to use the shared secret com.factorywager.cli/database-url instead" in done.err
+    assert "stored DATABASE_URL in" in blog("set", name, stdin=b"postgres://new").err
     assert len(blog("history", name).out.splitlines()) == 3
     assert b"changed" in blog("diff", name).out
     assert blog("restore", name).status == 0
     assert blog("get", name).out == b"postgres://blog\n"
     assert blog("scan", ".", "--only", name).status == 0
     assert blog("rotate", name, "--driver", "by-hand", stdin=b"postgres://newer").status == 0
-    assert "has its former value again" in blog("rotate", name, "--undo").err
-    assert "deleted local.blog/database-url" in blog("delete", name).err
+    assert "restored the old value" in blog("rotate", name, "--undo").err
+    assert "deleted DATABASE_URL from" in blog("delete", name).err
     assert blog("get", "database-url", *SHARED).out == b"postgres://shop\n"
 
 
@@ -50,7 +50,7 @@ def test_a_shared_entry_is_never_changed_without_its_service(verb: str, blog: Co
     assert "did you mean --service com.factorywager.cli database-url?" in done.err
     assert blog("delete", "database-url", "--missing-ok").status == 12
     assert blog("get", "database-url", *SHARED).out == b"postgres://shop2\n"
-    assert "stored local.blog/database-url" in blog("set", "database-url", stdin=b"postgres://mine").err
+    assert "stored DATABASE_URL in" in blog("set", "database-url", stdin=b"postgres://mine").err
     assert blog("get", "database-url", *SHARED).out == b"postgres://shop2\n"
 
 
@@ -64,7 +64,7 @@ def test_what_only_the_shared_service_has_is_found(blog: CommandLine) -> None:
     blog("set", "npm-token", *SHARED, stdin=b"made-up")
     done = blog("get", "npm-token")
     assert done.out == b"made-up\n"
-    assert "this is com.factorywager.cli/npm-token, which all projects share: local.blog has no such entry" in done.err
+    assert "Not found in local.blog; using com.factorywager.cli/npm-token, which all projects share" in done.err
     assert len(blog("history", "npm-token").out.splitlines()) == 2
     assert blog("list", "--names").out == b"database-url\nnpm-token\n"
     listed = json.loads(blog("list", "--json").out)
@@ -115,7 +115,7 @@ def test_init_set_and_run_work_together(command: CommandLine) -> None:
     assert command("get", "DATABASE_URL").out == command("get", "database-url").out == b"postgres://made-up\n"
     assert "declared" not in command("set", "DATABASE_URL", stdin=b"postgres://new").err
     done = command("set", "stripe-key", stdin=b"made-up")
-    assert "`fw add STRIPE_KEY` lets `fw run` pass it to programs" in done.err
+    assert "run `fw add STRIPE_KEY` so that `fw run` passes it to your app" in done.err
     assert command("add", "STRIPE_KEY").status == 0
     assert command("run", "--", "printenv", "STRIPE_KEY").out == b"made-up\n"
 
@@ -125,11 +125,11 @@ def test_at_a_terminal_set_asks_whether_programs_get_it(answer: str, status: int
     assert command("init").status == 0
     line = [sys.executable, "-m", "factorywager", "set", "stripe-key"]
     terminal = Terminal(line, env={**command.env, "NO_COLOR": "1"}, directory=command.directory)
-    terminal.expect("Value of stripe-key: ")
+    terminal.expect("Value for stripe-key: ")
     with (command.directory / "factorywager.toml").open("a") as file:
         file.write("# changed meanwhile\n")
     terminal.type("made-up\n")
-    terminal.expect("Pass it to this project's programs as STRIPE_KEY? [Y/n]")
+    terminal.expect("Add STRIPE_KEY to the manifest, so that `fw run` passes it to your app? [Y/n]")
     assert "made-up" not in terminal.screen
     terminal.type(answer)
     assert terminal.end() == 0
@@ -139,14 +139,14 @@ def test_at_a_terminal_set_asks_whether_programs_get_it(answer: str, status: int
 def test_an_entry_s_other_name_leads_to_it_for_writing_too(command: CommandLine) -> None:
     (command.directory / ".env").write_text("DATABASE_PASSWORD=made-up\n")
     assert command("import").status == 0
-    assert "stored local." in command("set", "db-password", stdin=b"new").err
+    assert "stored DATABASE_PASSWORD" in command("set", "db-password", stdin=b"new").err
     assert command("run", "--", "printenv", "DATABASE_PASSWORD").out == command("get", "db-password").out == b"new\n"
 
 
 def test_an_empty_list_names_the_way_to_the_others(command: CommandLine) -> None:
     assert "--all" not in command("list").err
     command("set", "--service", "com.example.other", "token", stdin=b"made-up")
-    assert "`fw list --all` lists them" in command("list").err
+    assert "run `fw list --all`" in command("list").err
 
 
 def test_the_same_name_elsewhere_is_a_better_hint_than_a_similar_one(command: CommandLine) -> None:
@@ -160,21 +160,21 @@ def test_the_same_name_elsewhere_is_a_better_hint_than_a_similar_one(command: Co
 def test_a_value_is_stored_even_if_the_project_s_file_takes_no_declaration(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text('secrets = { A = {} }\n[project]\nname = "p"\n')
     done = command("set", "NEW_KEY", stdin=b"made-up")
-    assert (done.status, "stored p/new-key" in done.err) == (0, True)
-    assert "NEW_KEY is not declared: factorywager.toml: nothing can be added to it as it is written" in done.err
+    assert (done.status, "stored NEW_KEY" in done.err) == (0, True)
+    assert "could not add NEW_KEY to the manifest: factorywager.toml: cannot edit the file automatically" in done.err
 
 
 def test_what_programs_need_is_said_before_it_is_gone_or_not_valid(blog: CommandLine) -> None:
     file = blog.directory / "factorywager.toml"
     file.write_text(file.read_text().replace("[secrets.DATABASE_URL]", '[secrets.DATABASE_URL]\ntype = "url"'))
-    assert "warning: this value" not in blog("set", "database-url", stdin=b"postgres://new").err
-    refused = "this value of DATABASE_URL is not a URL: it has no scheme: programs do not start with it"
+    assert "`fw run` will fail" not in blog("set", "database-url", stdin=b"postgres://new").err
+    refused = "DATABASE_URL must be a URL that starts with a scheme, such as https://; `fw run` will fail"
     assert refused in blog("set", "database-url", stdin=b"pasted").err
     assert refused in blog("rotate", "DATABASE_URL", "--driver", "by-hand", stdin=b"pasted-again").err
     assert blog("run", "--", "true").status == 14
     assert blog("rotate", "DATABASE_URL", "--driver", "by-hand", stdin=b"postgres://newer").status == 0
     assert blog("run", "--", "true").status == 0
     done = blog("delete", "database-url")
-    assert "demands DATABASE_URL: if no program needs it, delete its declaration there" in done.err
+    assert "requires DATABASE_URL; remove its declaration if you no longer need it" in done.err
     file.write_text(file.read_text().partition("[secrets.")[0])
     assert blog("run", "--", "true").status == 0

@@ -85,17 +85,17 @@ def test_steam() -> None:
 @pytest.mark.parametrize(
     ("value", "said"),
     [
-        ("hunter2!", "neither an otpauth:// URL nor a secret"),
-        ("panda-choosy-doornail-overcrowd-magnifier", "neither an otpauth:// URL nor a secret"),
-        ("otpauth://totp/x?issuer=y", "neither an otpauth:// URL nor a secret"),
-        (URL.replace("totp", "hotp") + "&counter=1", "count the logins (HOTP)"),
-        (f"{URL}&digits=9", "does not have"),
-        (f"{URL}&algorithm=MD5", "does not have"),
-        (f"{URL}&period=0", "not a number of seconds"),
-        pytest.param(f"{URL}&period={'9' * 5000}", "not a number of seconds", id="long period"),
-        pytest.param(f"{URL}&digits={'9' * 5000}", "does not have", id="long digits"),
-        ("otpauth://[made-up", "cannot be read"),
-        ("otpauth:///x?secret=made-up", "cannot be read"),
+        ("hunter2!", "not an otpauth:// URL or a base32 setup key"),
+        ("panda-choosy-doornail-overcrowd-magnifier", "not an otpauth:// URL or a base32 setup key"),
+        ("otpauth://totp/x?issuer=y", "not an otpauth:// URL or a base32 setup key"),
+        (URL.replace("totp", "hotp") + "&counter=1", "counter-based codes (HOTP)"),
+        (f"{URL}&digits=9", "does not define"),
+        (f"{URL}&algorithm=MD5", "does not define"),
+        (f"{URL}&period=0", "expected a number of seconds"),
+        pytest.param(f"{URL}&period={'9' * 5000}", "expected a number of seconds", id="long period"),
+        pytest.param(f"{URL}&digits={'9' * 5000}", "does not define", id="long digits"),
+        ("otpauth://[made-up", "invalid otpauth:// URL"),
+        ("otpauth:///x?secret=made-up", "invalid otpauth:// URL"),
     ],
 )
 def test_what_has_no_codes(value: str, said: str) -> None:

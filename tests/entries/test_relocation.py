@@ -53,7 +53,7 @@ def test_rename_keeps_history_and_dates(filled: CommandLine) -> None:
     before = _info(filled)["old"]
     done = filled("rename", "old", "new")
     assert done.status == 0, done.err
-    assert "renamed com.factorywager.cli/old in the vault store to com.factorywager.cli/new" in done.err
+    assert "renamed com.factorywager.cli/old to com.factorywager.cli/new" in done.err
     after = _info(filled)
     assert set(after) == {"new"}
     assert (after["new"]["expires"], after["new"]["modified"]) == (before["expires"], before["modified"])
@@ -95,10 +95,10 @@ def test_what_a_store_cannot_keep_is_lost_only_with_leave(filled: CommandLine) -
     assert filled("team", "init", "alice").status == 0
     done = filled("rename", "old", "--to-store", "team")
     assert done.status == 12
-    assert "the team store cannot keep 2 former values: nothing was changed" in done.err
+    assert "the team store cannot keep 2 previous versions; nothing was changed" in done.err
     assert filled("list", "--store", "team", "--count").out == b"0\n"
     copied = filled("copy", "old", "--to-store", "team")
-    assert (copied.status, "without 2 former values" in copied.err) == (0, True)
+    assert (copied.status, "without 2 previous versions" in copied.err) == (0, True)
     assert filled("rename", "old", "--to-store", "team", "--yes").status == 0
     assert filled("get", "old", "--store", "team").out == b"three\n"
     assert _values(filled, "old") == []
@@ -109,7 +109,7 @@ def test_the_oldest_values_go_if_another_store_has_kept_more(command: CommandLin
     with closing(Operations(VaultStore())) as operations:
         kept, lost = run(moving.fitted(moving.Original(Secret("value-12"), former, None, None), operations))
         run(moving.bring(kept, moving.EntryLocation(operations, Ref(DEFAULT_SERVICE, "new"))))
-    assert lost == ["3 former values"]
+    assert lost == ["3 previous versions"]
     assert _values(command, "new") == [f"value-{number}" for number in range(3, 13)]
 
 
@@ -117,7 +117,7 @@ def test_the_oldest_values_go_if_another_store_has_kept_more(command: CommandLin
 def test_another_value_is_not_overwritten(verb: str, filled: CommandLine) -> None:
     assert filled("set", "new", stdin=b"another").status == 0
     done = filled(verb, "old", "new")
-    assert (done.status, "has another value: nothing was changed" in done.err) == (12, True)
+    assert (done.status, "already has a different value; nothing was changed" in done.err) == (12, True)
     assert filled("get", "new").out == b"another\n"
     assert filled(verb, "old", "new", "--yes").status == 0
     assert _values(filled, "new") == ["another", *VALUES]
@@ -126,13 +126,13 @@ def test_another_value_is_not_overwritten(verb: str, filled: CommandLine) -> Non
 @pytest.mark.parametrize(
     ("line", "status", "said"),
     [
-        (["rename", "old", "old"], 2, "the entry itself"),
-        (["rename", "old", "--to-store", "vault"], 2, "the entry itself"),
-        (["copy", "old"], 2, "say where the entry goes"),
-        (["copy", "old", "fw://a/b?version=1"], 2, "a whole entry"),
-        (["copy", "old", "fw://a/b", "--to-service", "c"], 2, "a whole entry"),
-        (["rename", "nothing", "new"], 3, "there is no such entry"),
-        (["copy", "old", "--to-service", "com.factorywager.vault"], 2, "belongs to factorywager"),
+        (["rename", "old", "old"], 2, "the same secret"),
+        (["rename", "old", "--to-store", "vault"], 2, "the same secret"),
+        (["copy", "old"], 2, "missing destination"),
+        (["copy", "old", "fw://a/b?version=1"], 2, "a TARGET reference cannot"),
+        (["copy", "old", "fw://a/b", "--to-service", "c"], 2, "a TARGET reference cannot"),
+        (["rename", "nothing", "new"], 3, "no secret named nothing"),
+        (["copy", "old", "--to-service", "com.factorywager.vault"], 2, "reserved for FactoryWager"),
     ],
 )
 def test_what_is_refused_changes_nothing(line: list[str], status: int, said: str, filled: CommandLine) -> None:
@@ -173,8 +173,8 @@ def test_what_refers_to_the_old_name_is_named(command: CommandLine) -> None:
     done = command("rename", "api-token", "other")
     assert done.status == 0, done.err
     (service,) = {each["service"] for each in json.loads(command("list", "--all", "--json").out)}
-    assert f"refers to {service}/api-token: write fw://{service}/other there" in done.err
-    assert 'looks for API_TOKEN at the old place: add name = "other" to it' in done.err
+    assert f"refers to {service}/api-token; change the reference to fw://{service}/other" in done.err
+    assert 'still reads API_TOKEN from the old location; add name = "other" to its' in done.err
     assert "1 of its migrations can no longer be undone" in done.err
     file = command.directory / "factorywager.toml"
     file.write_text(file.read_text().replace("[secrets.API_TOKEN]", '[secrets.API_TOKEN]\nname = "other"'))
@@ -195,7 +195,7 @@ def test_a_person_is_asked(answer: str, status: int, value: bytes, filled: Comma
     assert filled("set", "new", stdin=b"another").status == 0
     line = [sys.executable, "-m", "factorywager", "copy", "old", "new"]
     terminal = Terminal(line, env={**filled.env, "TERM": "dumb"}, directory=filled.directory)
-    terminal.expect("com.factorywager.cli/new in the vault store has another value. Go on? [y/N]")
+    terminal.expect("com.factorywager.cli/new in the vault store already has a different value. Continue? [y/N]")
     terminal.type(f"{answer}\n")
     assert terminal.end() == status
     assert filled("get", "new").out == value

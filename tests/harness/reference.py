@@ -105,7 +105,7 @@ def _two_columns(text: str) -> str:
     """Command lines with a comment; a table of anything else."""
     rows: list[tuple[str, str]] = _COLUMNS.findall(text)
     if re.search(r"\b(fw|factorywager) ", rows[0][0]):
-        return "".join(f"    {line}  # {comment}\n" for line, comment in rows)
+        return "".join(f"    {line}  # {comment.removeprefix('# ')}\n" for line, comment in rows)
     return "\n".join(["| | |", "|---|---|", *(f"| `{left}` | {right} |" for left, right in rows), ""])
 
 

@@ -244,7 +244,7 @@ def test_what_cannot_be_kept_is_replaced_with_a_warning(
         secrets.set("token", value)
     secrets.operations.close()
     harm(home, store)
-    with pytest.warns(HistoryWarning, match=f"the previous value of {SERVICE}/token was not kept") as caught:
+    with pytest.warns(HistoryWarning, match=f"could not save the previous version of {SERVICE}/token") as caught:
         secrets.set("token", "value three")
     assert not any(value in str(caught[0].message) for value in ("value one", "value two", "value three"))
     assert secrets.get("token") == "value three"
@@ -253,7 +253,7 @@ def test_what_cannot_be_kept_is_replaced_with_a_warning(
 def test_a_date_that_cannot_be_kept_is_an_error(secrets: Secrets, home: Path) -> None:
     home.parent.mkdir(0o700)
     home.touch()  # in the place of the directory
-    with pytest.raises(PlatformError, match="the value is stored, but its expiry date is not: "):
+    with pytest.raises(PlatformError, match="the value was stored, but its expiry date could not be saved: "):
         secrets.set("token", "one", expires=datetime.now(UTC) + timedelta(1))
     assert secrets.get("token") == "one"
     secrets.set("token", "one")  # has no date
@@ -269,7 +269,7 @@ def test_former_values_that_stay_are_not_said_to_be_purged(secrets: Secrets, mon
     ref = Ref(SERVICE, "token")
     with monkeypatch.context() as busy:
         busy.setattr(Archive, "forget", fail)
-        with pytest.warns(HistoryWarning), pytest.raises(PlatformError, match="are still there"):
+        with pytest.warns(HistoryWarning), pytest.raises(PlatformError, match="could not be removed"):
             run(purge(secrets.operations, ref))
     assert run(purge(secrets.operations, ref)).versions == 1
     assert _values(secrets) == []
@@ -286,7 +286,7 @@ def test_nothing_opens_the_files_without_the_store(secrets: Secrets, home: Path)
         held = path.read_bytes()
         assert all(word not in held for word in (b"needle", b"token", SERVICE.encode()))
     archive = Archive(str(home / "secret-service"), MemoryStore())
-    with pytest.raises(NotFoundError, match="former values cannot be opened"):
+    with pytest.raises(NotFoundError, match="cannot open previous versions"):
         run(archive.past(Ref(SERVICE, "token"), secrets.operations.terms()))
 
 

@@ -63,9 +63,9 @@ def test_the_most_urgent_comes_first() -> None:
         (AttentionReason.FREE, "free"),
     ]
     assert [each.detail for each in found[:3]] == [
-        "it expired on 2026-11-30",
+        "expired on 2026-11-30",
         "it is due",
-        "it expires on 2026-12-14",
+        "expires on 2026-12-14",
     ]
 
 
@@ -138,4 +138,4 @@ def test_the_command_reports_what_it_finds_and_what_it_cannot_know(
     assert second["found"][1]["detail"].endswith("notes.txt:2")
     assert second["unknown"] == []  # what was written since needs no reader
     assert main(["status", "nowhere"]) == 21
-    assert b"nowhere was not searched" in capfdbinary.readouterr().err
+    assert b"nowhere was not scanned" in capfdbinary.readouterr().err

@@ -109,7 +109,7 @@ def test_who_waits_for_another_process_in_vain_has_changed_nothing(secrets: Secr
     begin("rotations", _rotated("copy"), "url://user:made-up-one@host")
     (known,) = [each for each in ROOMS if each.name == "rotations"]
     rotating = run(Records.of(secrets.operations, known).hold())
-    with pytest.raises(DeadlineError, match="another rotation did not end"):
+    with pytest.raises(DeadlineError, match="another rotation did not finish"):
         run(purge(secrets.operations.until(Deadline(1)), TOKEN))
     rotating.close()
     assert secrets.get("token") == "made-up-one"
@@ -136,7 +136,7 @@ def test_a_value_that_another_program_stores_at_once_is_no_former_one(
 def test_a_run_that_is_not_finished_keeps_what_it_needs(secrets: Secrets, begin: Begin) -> None:
     secrets.set("token", "made-up-one")
     begin("rotations", _rotated("token"), "made-up-zero", Stage.ACTING)
-    with pytest.raises(ConflictError, match=r"a rotation .* is not finished"):
+    with pytest.raises(ConflictError, match=r"an unfinished rotation"):
         run(purge(secrets.operations, TOKEN))
     assert secrets.get("token") == "made-up-one"
 
@@ -152,7 +152,7 @@ def test_a_migration_that_replaced_the_value_cannot_bring_it_back(
     capfdbinary.readouterr()
     assert main([*line, "purge", "api-token", "--json"]) == 0
     done = capfdbinary.readouterr()
-    assert f"{tmp_path}/.env refers to {SERVICE}/api-token: ".encode() in done.err
+    assert f"{tmp_path}/.env refers to {SERVICE}/api-token; ".encode() in done.err
     said = json.loads(done.out)
     assert (said["versions"], said["runs"]) == (1, {"migrations": 1})
     assert main([*line, "migrate", "--undo"]) == 3

@@ -170,7 +170,7 @@ def test_a_tool_that_never_ends_its_input(ready: Ready) -> None:
         os.close(reading)
         os.close(writing)
     assert results[0] == results[1]
-    assert b"did not end within 1 s" in results[0][2]
+    assert b"was not closed within 1 s" in results[0][2]
 
 
 def test_a_typed_run_repeats_its_warning(fresh: Ready) -> None:

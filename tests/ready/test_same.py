@@ -79,6 +79,12 @@ def test_a_tool_gets_the_same(shop: Ready, tool: str, question: bytes) -> None:
     assert shop.plain("get", program=f"{tool}-credential-factorywager", stdin=question) == plain
 
 
+def test_a_mistyped_name_gets_the_same_suggestion(shop: Ready) -> None:
+    plain = shop.plain("get", "API_TOKN")
+    assert b"did you mean API_TOKEN?" in plain.err
+    assert shop.refused("get", "API_TOKN") == plain
+
+
 def test_reads_are_recorded_once(fresh: Ready) -> None:
     """By the plain program, whose process the record names."""
     fresh.plain("audit", "on")

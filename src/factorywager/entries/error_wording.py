@@ -48,6 +48,8 @@ def _reword_not_found(session: Session, error: NotFoundError, ref: Ref) -> None:
         )
         _replace_message(error, f"{label_secret(session, ref)} {rest.removeprefix(_OR_IT)}")
         return
+    if stored is not None and rest.startswith(_OR_IT):
+        rest = ""  # the secret itself is missing
     name = find_variable(session, ref) or ref.name
     manifest = find_manifest(session)
     is_own = manifest is not None and ref.service in manifest.services

@@ -1,0 +1,130 @@
+"""Mistyped commands, options, choices and secret names get a suggestion; a possible secret is never repeated."""
+
+from __future__ import annotations
+
+import json
+import sys
+
+import pytest
+
+from factorywager.cli import mistyped
+from factorywager.cli.mistyped import unknown_command
+from factorywager.cli.output import describe_error
+from factorywager.cli.registry import NAMES
+from factorywager.errors import LockedError, PlatformError
+from harness.command_line import CommandLine
+from harness.terminal import Terminal
+
+TOKEN = "sk_live_" + "4eC39HqLyjWDarjtT1zdp7dc"
+
+
+@pytest.mark.parametrize(
+    ("typed", "meant"),
+    [
+        ("improt", "import"),
+        ("rnu", "run"),
+        ("LIST", "list"),
+        ("hist", "history"),
+        ("vualt", "vault"),
+        ("backup", "vault backup"),
+        ("bakup", "vault backup"),
+        ("vault bakup", "vault backup"),
+        ("team lst", "team list"),
+        ("team rm", "team remove"),
+        ("vault ls", "list --store vault"),
+        ("rm", "delete"),
+        ("remove", "delete"),
+        ("ls", "list"),
+        ("exec", "run"),
+        ("login", "vault unlock"),
+        ("undo", "import --undo"),
+        ("unset", "delete"),
+    ],
+)
+def test_a_mistyped_command_gets_a_suggestion(typed: str, meant: str) -> None:
+    assert unknown_command(typed).message == f"unknown command; did you mean `fw {meant}`?"
+
+
+@pytest.mark.parametrize("typed", ["undelete", "unpurge", "reset", "team foo", TOKEN])
+def test_an_opposite_or_unrelated_word_gets_no_suggestion(typed: str) -> None:
+    error = unknown_command(typed)
+    assert error.message == "unknown command"
+    assert typed not in str(error.hint)
+
+
+def test_help_for_a_mistyped_command_suggests_its_help() -> None:
+    assert "did you mean `fw help delete`?" in str(unknown_command("delte", explained=True))
+
+
+def test_every_synonym_leads_to_a_command() -> None:
+    assert {each.partition(" --")[0] for each in mistyped._SYNONYMS.values()} <= set(NAMES)
+    assert mistyped._SYNONYMS.keys().isdisjoint(NAMES)
+
+
+@pytest.mark.parametrize(
+    ("line", "meant"), [("set x --dryrun", "--dry-run"), ("list --color alway", "always"), ("completion ZSH", "zsh")]
+)
+def test_a_mistyped_option_or_choice_gets_a_suggestion(line: str, meant: str, command: CommandLine) -> None:
+    done = command(*line.split())
+    assert (done.status, f"did you mean {meant}?" in done.err) == (2, True)
+
+
+@pytest.fixture
+def shop(command: CommandLine) -> CommandLine:
+    (command.directory / "factorywager.toml").write_text(
+        '[project]\nname = "shop"\nservice = "local.shop"\n[secrets.API_TOKEN]\n'
+    )
+    assert command("set", "API_TOKEN", stdin=b"example").err.endswith("stored API_TOKEN in the vault store\n")
+    return command
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("line", "hint"),
+    [
+        ("get NOPE", "run `fw list` to see its 1 secret"),
+        ("get API_TOKN", "did you mean API_TOKEN?"),
+        ("history api-tokn", "did you mean API_TOKEN?"),
+        ("restore moving.age", "to restore a backup file, run `fw vault restore moving.age`"),
+    ],
+)
+def test_a_missing_secret_is_explained(line: str, hint: str, shop: CommandLine) -> None:
+    done = shop(*line.split())
+    error = f"no secret named {line.split()[1]} in project shop (store: vault)"
+    assert (done.status, done.out, done.err) == (3, b"", f"error: {error}\nhint: {hint}\n")
+
+
+@pytest.mark.long
+def test_a_missing_version_is_not_reported_as_a_missing_secret(shop: CommandLine) -> None:
+    done = shop("get", "API_TOKEN", "--version", "9")
+    hint = "run `fw history API_TOKEN` to see its versions"
+    assert (done.status, done.err) == (3, f"error: API_TOKEN has no version 9 (store: vault)\nhint: {hint}\n")
+
+
+def test_a_token_typed_as_a_name_is_not_repeated(command: CommandLine) -> None:
+    done = command("get", TOKEN)
+    assert (done.status, "looks like a secret value" in done.err, TOKEN in done.err) == (3, True, False)
+
+
+def test_an_invalid_manifest_does_not_change_the_status_of_a_missing_reference(command: CommandLine) -> None:
+    (command.directory / "factorywager.toml").write_text("[project")
+    assert command("get", "fw://com.example.tool/nothing").status == 3
+
+
+@pytest.mark.long
+def test_only_a_terminal_lists_variable_names(shop: CommandLine) -> None:
+    line = [sys.executable, "-m", "factorywager", "list", "API_*"]
+    terminal = Terminal(line, env={**shop.env, "NO_COLOR": "1"}, directory=shop.directory)
+    terminal.expect("API_TOKEN")
+    assert terminal.end() == 0
+    assert shop("list").out.splitlines()[1].startswith(b"api-token ")
+    assert shop("list", "--names").out == b"api-token\n"
+    assert json.loads(shop("list", "--json").out)[0]["name"] == "api-token"
+
+
+def test_an_error_puts_the_store_and_the_code_last() -> None:
+    error = PlatformError("cannot connect", store="aws", service="s", name="n", native=5)
+    assert describe_error(error) == "s/n: cannot connect (store: aws, code: 5)"
+    assert str(error) == "aws: s/n: cannot connect (code: 5)"
+    assert describe_error(LockedError("the vault is locked", store="vault")) == "the vault is locked"
+    assert describe_error(PlatformError("2 failed:\n  a\n  b", store="aws")) == "2 failed (store: aws):\n  a\n  b"
