@@ -139,8 +139,13 @@ def test_bars_in_a_terminal() -> None:
 
 def test_the_analysis_says_what_was_measured() -> None:
     said = " ".join(analysis("secret-service", _RESULTS))
-    for part in ("0.4 - 1.2 µs", "80 - 180 µs", "secret-service store: 300 µs and 2.00 ms", "a Ping, takes 100 µs"):
+    for part in (
+        "0.4 - 1.2 µs",
+        "80 - 180 µs",
+        "secret-service store, reading one secret takes 300 µs and reading fifty takes 2.00 ms",
+        "Ping, which takes 100 µs",
+    ):
         assert part in said
     assert "One read takes 3.00 times as long" in said
     assert "1,500 times as long" in said
-    assert "0.40 µs for one secret and 20.0 µs for fifty" in said
+    assert "one secret takes 0.40 µs and fifty take 20.0 µs" in said

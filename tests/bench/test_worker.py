@@ -55,12 +55,12 @@ def test_a_worker_tells_what_it_has_and_measures_it(started: Callable[..., Worke
     with pytest.raises(CaseError, match=r"^ValueError$"):  # the text of an unknown error may quote a value
         cases["leak"].measure(1)
     assert cases["three"].measure(1) == [3.0]
-    with pytest.raises(CaseError, match="ended with status 3"):
+    with pytest.raises(CaseError, match="exited with status 3"):
         cases["die"].measure(1)
 
 
 def test_a_worker_that_does_not_start() -> None:
-    with pytest.raises(CaseError, match="ended with status 7"):
+    with pytest.raises(CaseError, match="exited with status 7"):
         Worker([sys.executable, "-c", "raise SystemExit(7)"], os.environ)
     with pytest.raises(CaseError, match="program cannot be run: no such file"):
         Worker(["/no/such/program"], os.environ)
@@ -79,7 +79,7 @@ def test_a_launcher_measures_time_and_memory(started: Callable[..., Launcher]) -
 def test_a_program_that_fails_is_no_measurement(started: Callable[..., Launcher]) -> None:
     launcher = started(Launcher, os.environ)
     case = launcher.time("k", "g", "w", [sys.executable, "-c", "raise SystemExit(5)"])
-    with pytest.raises(CaseError, match="ended with status 5"):
+    with pytest.raises(CaseError, match="exited with status 5"):
         case.measure(1)
 
 
@@ -98,7 +98,7 @@ def test_peers_that_are_not_installed_are_left_out_by_name(
 
 def test_a_peer_that_does_not_start_is_left_out_with_its_reason(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(peers, "find_bun", lambda: "/bin/false")
-    assert peers.bun("s", 1, ("get",), os.environ) == Absent("Bun.secrets", "failed: ended with status 1")
+    assert peers.bun("s", 1, ("get",), os.environ) == Absent("Bun.secrets", "failed: exited with status 1")
 
 
 def test_no_peer_runs_what_lies_in_the_current_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

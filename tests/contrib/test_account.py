@@ -58,7 +58,7 @@ def test_a_person_logs_in_and_out(tool: Path, run: Callable[..., CompletedProces
     assert run("python", "tool.py", "logout").stderr == "logged out\n"
     done = run("python", "tool.py", "whoami")
     assert (done.returncode, done.stdout) == (3, "")
-    assert done.stderr == "error: you are not logged in\nhint: `tool.py login` asks for a token\n"
+    assert done.stderr == "error: you are not logged in\nhint: run `tool.py login` to log in\n"
     assert "hidden" in run("python", "tool.py", "--help").stdout
 
 
@@ -134,7 +134,7 @@ def test_a_program_can_catch_what_its_function_raises(isolated_secrets: Isolated
 
 @pytest.mark.parametrize(
     ("given", "said"),
-    [("", "there is no keyring here, so the token is kept in an encrypted file\n"), (", no_keyring=''", "")],
+    [("", "no system keyring found, so the token is stored in an encrypted file\n"), (", no_keyring=''", "")],
 )
 def test_the_author_has_the_text_about_a_missing_keyring(
     tmp_path: Path, run: Callable[..., CompletedProcess[str]], given: str, said: str
@@ -149,7 +149,7 @@ def test_the_author_has_the_text_about_a_missing_keyring(
 def test_no_token_is_an_error_without_our_own_words(isolated_secrets: IsolatedSecrets) -> None:
     account = Account("com.example.tool", identify=str)
     done = CliRunner().invoke(click.command()(account.login), input="\n")
-    assert (done.exit_code, done.stderr) == (2, "error: the value is empty: nothing was stored\n")
+    assert (done.exit_code, done.stderr) == (2, "error: the value is empty; nothing was stored\n")
 
 
 def test_errors_are_exits(isolated_secrets: IsolatedSecrets) -> None:

@@ -134,7 +134,7 @@ def test_a_value_is_text_wherever_django_takes_one(vault: Path, django: Run, pro
     assert done.returncode == 0, done.stderr
     Secrets().delete("com.example.shop", "redis-url")
     done = django("-m", "django", "check")
-    assert "ImproperlyConfigured: REDIS_URL is not required, and has no value" in done.stderr
+    assert "ImproperlyConfigured: the optional variable REDIS_URL has no value" in done.stderr
 
 
 @pytest.mark.long
@@ -149,11 +149,11 @@ def test_what_is_missing_is_said_as_django_says_it(vault: Path, django: Run) -> 
     assert "ImproperlyConfigured: " in done.stderr
     assert "DJANGO_SECRET_KEY" in done.stderr.splitlines()[-1]
     done = django("-c", "from django.conf import settings; str(settings.EMAIL_HOST_PASSWORD)")
-    assert "com.example.mail/password is not in the store" in done.stderr
+    assert "com.example.mail/password not found" in done.stderr
 
 
 def test_a_url_that_is_none_is_not_shown(vault: Path, django: Run) -> None:
     Secrets().set("com.example.shop", "database-url", "made-up://user:hidden@host:port/x")
     done = django("-c", "from django.db import connection; connection.ensure_connection()")
-    assert "DATABASE_URL is not the URL of a database" in done.stderr
+    assert "DATABASE_URL is not a valid database URL" in done.stderr
     assert "hidden" not in done.stderr

@@ -59,4 +59,4 @@ def test_a_notebook_has_the_values_and_keeps_none(directory: Path) -> None:
 def test_what_is_missing_is_said_in_a_line(directory: Path) -> None:
     with pytest.raises(CellExecutionError) as failure:
         _run(directory, "%load_ext factorywager", "%secrets absent --service com.example.shop")
-    assert "there is no such entry" in str(failure.value)
+    assert "secret not found" in str(failure.value)

@@ -275,5 +275,5 @@ def test_a_failure_of_the_filter_costs_no_line(monkeypatch: pytest.MonkeyPatch) 
     monkeypatch.setattr(Redactor, "finds", fail)
     formatter = logging.Formatter("%(levelname)s %(message)s %(user)s")
     _, clean = both(streaming(formatter), lambda logger: logger.info(logs.TOKEN, extra={"user": logs.TOKEN}))
-    hidden = "(hidden: its values could not be searched for, because of MemoryError)"
+    hidden = "(message hidden: redaction failed with MemoryError)"
     assert clean == f"INFO {hidden} {hidden}\n"

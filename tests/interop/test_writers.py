@@ -73,9 +73,9 @@ def test_an_entry_that_only_another_program_has_is_named(daemon: GnomeKeyring, c
     GoKeyring(daemon.bus).set(SERVICE, "token", "made up")
     said = f"go-keyring has one: `fw adopt --service {SERVICE} token` copies it"
     assert said in command("get", "token").err
-    assert "other programs have entries" in command("list").err
+    assert "other applications have entries" in command("list").err
     assert "go-keyring" not in command("get", "another").err
-    assert "other programs" not in command("list", "--service", "com.example.none").err
+    assert "other applications" not in command("list", "--service", "com.example.none").err
 
 
 @pytest.mark.long
@@ -174,7 +174,7 @@ def test_a_value_that_is_not_text_is_an_error_that_does_not_show_it(
     go.set(SERVICE, "text", "fine")
     done = command("adopt")
     assert done.status == 14
-    assert f"{SERVICE}/binary: the value that go-keyring wrote is not text" in done.err
+    assert f"{SERVICE}/binary: the value stored by go-keyring is not valid text" in done.err
     assert "hint:" in done.err
     assert "made" not in done.err
     assert _values(command) == {}
@@ -199,7 +199,7 @@ def test_a_password_without_a_user_name_stays_and_is_named(daemon: GnomeKeyring,
     done = command("adopt", "--all", "--json", "--remove")
     assert _adopted(done) == {}
     assert [(each["service"], each["writer"]) for each in json.loads(done.out)["left"]] == [(SERVICE, "python-keyring")]
-    assert f"{SERVICE}: a password stays, because it has no user name" in done.err
+    assert f"Skipped a password in {SERVICE}: the entry has no user name" in done.err
     assert len(json.loads(command("list", "--all-writers", "--json").out)) == 1
 
 
@@ -238,7 +238,7 @@ def test_a_locked_keyring_is_not_an_empty_one(daemon: GnomeKeyring, command: Com
 def test_a_store_without_other_writers(command: CommandLine) -> None:
     done = command("adopt", "--store", "vault")
     assert done.status == 3
-    assert "no other program keeps anything here" in done.err
+    assert "no entries from other programs found" in done.err
     assert command("list", "--all-writers", "--store", "vault").status == 0
 
 

@@ -117,5 +117,5 @@ def test_a_longer_wait_than_there_is_time_for_is_an_error_at_once(service: tuple
         for _ in range(2):
             with pytest.raises(DeadlineError) as caught:
                 secrets.list("com.example.busy")
-            assert "left alone" in caught.value.hint
+            assert "rate limiting requests; try again in" in caught.value.hint
     assert len(server.requests) == 1

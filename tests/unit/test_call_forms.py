@@ -172,7 +172,7 @@ def test_a_name_that_is_no_text_is_refused(name: Any) -> None:
     config = blocking.HybridConfig(Secrets(MemoryStore()))
     with pytest.raises(ArgumentTypeError, match="to be strings"):
         config.resolve(name)
-    with pytest.raises(ArgumentTypeError, match="Expected 'services' to be several"):
+    with pytest.raises(ArgumentTypeError, match="Expected 'services' to be a list"):
         blocking.HybridConfig(services=name or 5)
 
 
@@ -190,7 +190,7 @@ def test_a_configuration_has_a_database_url(monkeypatch: pytest.MonkeyPatch) -> 
     secrets.set("db-user", f"fw://{SERVICE}/elsewhere")
     assert config.get_database_url() == url.replace("me:", "fw-user:")
     secrets.set("db-port", "five")
-    with pytest.raises(CorruptError, match=f"{SERVICE}/db-port: .*not a port") as caught:
+    with pytest.raises(CorruptError, match=f"{SERVICE}/db-port: .*not a valid port") as caught:
         config.get_database_url()
     assert "DB_PORT" in str(caught.value.hint)
     assert asyncio.run(_url(aio.HybridConfig(AsyncSecrets(secrets.operations.store), service="com.example.x"))) == ""
@@ -217,9 +217,7 @@ def test_all_that_is_missing_is_one_error() -> None:
     with pytest.raises(NotFoundError, match="5 values are missing") as caught:
         config.get_database_url()
     for name in ("host", "port", "user", "password", "database"):
-        assert f"db-{name}: found neither in the store nor in the environment variable DB_{name.upper()}" in str(
-            caught.value
-        )
+        assert f"db-{name}: not found in the store or the environment variable DB_{name.upper()}" in str(caught.value)
     with pytest.raises(NotFoundError, match="2 values are missing"):
         config.resolve_many(["one", "two"])
 

@@ -136,7 +136,7 @@ def test_every_place_before_the_value_is_asked_once_and_remembered(answers: list
 def test_an_empty_variable_counts_as_not_set(monkeypatch: pytest.MonkeyPatch) -> None:
     config = HybridConfig(Secrets(MemoryStore()), service=REF.service)
     monkeypatch.setenv("TOKEN", "")
-    with pytest.raises(NotFoundError, match="neither in the store nor in the environment variable TOKEN"):
+    with pytest.raises(NotFoundError, match="not found in the store or the environment variable TOKEN"):
         config.resolve(REF.name)
     monkeypatch.setenv("TOKEN", "from outside")
     assert config.resolve(REF.name) == "from outside"
@@ -155,4 +155,4 @@ def test_hybrid_asks_the_store_first(stored: bool, in_environment: bool, monkeyp
         return
     with pytest.raises(NotFoundError) as caught:
         config.resolve(REF.name)
-    assert caught.value.message == "found neither in the store nor in the environment variable TOKEN"
+    assert caught.value.message == "not found in the store or the environment variable TOKEN"

@@ -17,6 +17,6 @@ def test_exponents_are_random_and_have_160_bits() -> None:
 def test_a_line_says_that_an_argument_can_be_seen(command: CommandLine) -> None:
     done = command("set", "entry", "made-up-value")
     assert done.status == 0
-    assert "can be seen with `ps`" in done.err
+    assert "visible in `ps`" in done.err
     assert "made-up-value" not in done.err
     assert "`ps`" not in command("set", "other", stdin=b"made-up-value").err

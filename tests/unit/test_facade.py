@@ -140,9 +140,9 @@ def test_a_lease_raises_the_store_s_error(facade, open_secrets) -> None:
 
 def test_a_store_that_cannot_list_or_watch_says_so(facade, open_secrets) -> None:
     secrets = open_secrets(_Broken())
-    with pytest.raises(ArgumentValueError, match="broken store cannot list"):
+    with pytest.raises(ArgumentValueError, match="broken store does not support listing"):
         secrets.list("com.example")
-    with pytest.raises(ArgumentValueError, match="broken store cannot report changes"):
+    with pytest.raises(ArgumentValueError, match="broken store does not support watching"):
         next(iter(blocking.Secrets(_Broken()).watch("com.example")))
 
 
@@ -158,7 +158,7 @@ def test_resolve_prefers_the_environment_to_a_store_that_fails(
     monkeypatch.setenv("TIER_API_TOKEN", "from the environment")
     with pytest.warns(UnreadableWarning) as caught:
         assert config.get_api_token() == "from the environment"
-    assert "from the environment" not in str(caught[0].message).replace("is taken from $", "")
+    assert "from the environment" not in str(caught[0].message).replace("using $", "")
 
 
 def test_an_observer_sees_the_failure_s_code(facade, open_secrets) -> None:
@@ -172,7 +172,7 @@ def test_an_observer_sees_the_failure_s_code(facade, open_secrets) -> None:
 def test_the_store_may_be_chosen_by_the_environment(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("FACTORYWAGER_STORE", "memory")
     assert "memory" in repr(Secrets())
-    with pytest.raises(ArgumentValueError, match="no store named 'attic'"):
+    with pytest.raises(ArgumentValueError, match="unknown store 'attic'"):
         Secrets("attic")
 
 

@@ -363,7 +363,7 @@ def test_a_full_gate_gives_up_at_the_deadline(run) -> None:
     holder.start()
     holder.join()
     began = time.monotonic()
-    with pytest.raises(DeadlineError, match=r"the room was not free within 0\.05 s"):
+    with pytest.raises(DeadlineError, match=r"the room did not become available within 0\.05 s"):
         run(_inside(gate, Deadline(0.05), lambda: iter(())))
     assert time.monotonic() - began < GRACE
     gate.release()
@@ -374,7 +374,7 @@ def test_a_thread_does_not_wait_for_itself() -> None:
     """As the handler of a signal that comes while the thread holds the gate would."""
     gate = Lock("the room")
     blocking.run(_enter(gate))
-    with pytest.raises(ConflictError, match="this thread is using the room already"):
+    with pytest.raises(ConflictError, match="this thread is already using the room"):
         blocking.run(_enter(gate))
     gate.release()
     blocking.run(_enter(gate))
@@ -420,4 +420,4 @@ def test_what_a_canceled_task_has_left_behind_ends_first() -> None:
     asyncio.run(work())
     assert ended == []
     answered.set()
-    eventually(lambda: bool(ended), "the call has ended")
+    eventually(lambda: bool(ended), "the interrupted call returns")

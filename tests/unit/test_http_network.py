@@ -77,7 +77,7 @@ def test_authorities_in_a_directory_and_in_a_text(proxy: Proxy, authority: Autho
         assert _read(client, f"https://{HOST}/") == b"hello"
 
 
-@pytest.mark.parametrize(("status", "says"), [(407, "wants a login"), (403, "NO_PROXY")])
+@pytest.mark.parametrize(("status", "says"), [(407, "requires credentials"), (403, "NO_PROXY")])
 def test_a_proxy_that_refuses_is_named(proxy: Proxy, monkeypatch: pytest.MonkeyPatch, status: int, says: str) -> None:
     proxy.status = status
     monkeypatch.setenv("HTTPS_PROXY", f"http://me:secret-of-mine@127.0.0.1:{proxy.port}")

@@ -182,6 +182,7 @@ WRITING = (
 )
 # Besides, an OS store may have a history.  Opening it takes as long as opening the vault: only replacing does.
 HISTORY = {"history.archived"}
+LABELS = {"entries.labels"}  # shows a secret under its variable name
 STORES = (
     "stores.secret_service",
     "flow.wakeup",
@@ -197,18 +198,18 @@ KINDS = {
         ["get-token", "--service", SERVICE],
         FOLLOWING | {"entries.commands.get", "entries.commands.shortcuts", "model.standard_names"},
     ),
-    "set": (["set", "--service", SERVICE, "new"], WRITING | HISTORY),
+    "set": (["set", "--service", SERVICE, "new"], WRITING | HISTORY | LABELS),
     "store-token": (
         ["store-token", "--service", SERVICE],
-        WRITING | HISTORY | {"entries.commands.set", "entries.commands.shortcuts", "model.standard_names"},
+        WRITING | HISTORY | LABELS | {"entries.commands.set", "entries.commands.shortcuts", "model.standard_names"},
     ),
     "delete": (
         ["delete", "--service", SERVICE, "token"],
-        ENTRIES | HISTORY | {"migration", "migration.reference_warnings", "backup", "backup.deletions"},
+        ENTRIES | HISTORY | LABELS | {"migration", "migration.reference_warnings", "backup", "backup.deletions"},
     ),
     "list": (
         ["list", "--service", SERVICE],
-        ENTRIES | SPANS | {"cli.terminal", "cli.terminal.width", "project", "project.location"},
+        ENTRIES | SPANS | LABELS | {"cli.terminal", "cli.terminal.width", "project", "project.location"},
     ),
 }
 
@@ -355,7 +356,13 @@ def test_no_annotation_is_compiled_on_the_way_to_a_secret(env: dict[str, str], n
 def test_the_list_of_commands_imports_none_of_them(env: dict[str, str]) -> None:
     imported = _imported(_command("--help"), **env)
     location = {"project", "project.location"}  # whether this folder has a project
-    assert _own(imported) <= READING | location | {"cli.help", "cli.terminal", "cli.terminal.width"}
+    assert _own(imported) <= READING | location | {
+        "cli.help",
+        "cli.mistyped",
+        "model.suggestions",
+        "cli.terminal",
+        "cli.terminal.width",
+    }
     assert "difflib" not in imported  # compares names, for the error that there is no such command
     assert not {name for name in imported if ".commands." in name}
     assert _among(imported, DEAR | BUS | ENGINE | VAULT | CRYPTO | LIBRARY | {"datetime"}) == []
@@ -377,7 +384,7 @@ from factorywager import *
 try:
     ProjectSource(object)
 except ModuleNotFoundError as error:
-    assert "needs pydantic-settings" in str(error)
+    assert "requires pydantic-settings" in str(error)
 else:
     raise AssertionError
 """

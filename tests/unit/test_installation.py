@@ -113,7 +113,7 @@ def test_an_environment_without_pip_is_filled_by_uv(place: Path, monkeypatch: py
 
 def test_a_python_of_the_system_is_left_alone(place: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(installation, "_is_the_systems", lambda: True)
-    assert installation.with_extra("team") == "install pyrage with your system's packages"
+    assert installation.with_extra("team") == "install pyrage with your system's package manager"
     _came(place, url="https://example.com/a.whl", archive_info={})
     assert installation.with_extra("team") == "run: pipx install 'factorywager[team] @ https://example.com/a.whl'"
 
@@ -129,5 +129,5 @@ def test_no_text_names_the_package_alone() -> None:
 def test_a_program_that_others_start_is_installed_from_the_same_source(place: Path) -> None:
     assert installation.for_every_program() == "install factorywager with pipx or `uv tool install`"
     _came(place, url=place.parent.as_uri(), dir_info={})
-    path = shlex.quote(os.fspath(place.parent))
+    path = shlex.quote(f"{place.parent}[cli]")
     assert installation.for_every_program() == f"run: pipx install {path}, or: uv tool install {path}"

@@ -127,7 +127,7 @@ def test_a_store_made_by_hand_is_refused_and_fails_the_test(pytester: pytest.Pyt
     )
     result = pytester.runpytest_subprocess("-q", "-W", "ignore", "-p", "no:randomly", "-p", "no:xdist")
     result.assert_outcomes(passed=3, errors=2)
-    result.stdout.fnmatch_lines(["*tried to reach the session bus*"])
+    result.stdout.fnmatch_lines(["*tried to access the session bus*"])
 
 
 def test_the_guide_s_plain_way_works_as_well(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -33,5 +33,5 @@ def test_what_is_not_a_document_is_an_error(scanner: bool, monkeypatch: pytest.M
     assert read('{"a": [1, 2.5, null]}') == {"a": [1, 2.5, None]}
     assert read("[]\n") == []
     for text in ("", "{", "[1,", "nothing", "[] []"):
-        with pytest.raises(ValueError, match=r"document|Expecting|Extra"):
+        with pytest.raises(ValueError, match=r"JSON|Expecting|Extra"):
             read(text)

@@ -61,5 +61,5 @@ def test_node_makes_the_same_public_keys() -> None:
 
 @pytest.mark.parametrize("value", [b"made-up", _pem(ec.generate_private_key(ec.SECP256K1()))], ids=["text", "curve"])
 def test_what_signs_no_tokens(value: bytes) -> None:
-    with pytest.raises(CorruptError, match="not a private key that signs tokens"):
+    with pytest.raises(CorruptError, match="to be a private signing key"):
         new_signing_key(value)

@@ -148,7 +148,7 @@ def test_nobody_waits_for_ever(facade: str, open_secrets: Callable[..., kit.Call
     def second() -> None:
         entered.wait(60)
         try:
-            with pytest.raises(DeadlineError, match="the turn to make this value was not free"):
+            with pytest.raises(DeadlineError, match="the lock for creating this secret did not become available"):
                 open_secrets(store, service=SERVICE, timeout=0.05).get_or_create("key", make)
         finally:
             go_on.set()
@@ -157,7 +157,7 @@ def test_nobody_waits_for_ever(facade: str, open_secrets: Callable[..., kit.Call
 
 
 def test_a_coroutine_function_needs_asyncio() -> None:
-    with pytest.raises(ArgumentTypeError, match="needs AsyncSecrets"):
+    with pytest.raises(ArgumentTypeError, match="use AsyncSecrets"):
         Secrets(MemoryStore(), service=SERVICE).get_or_create("key", Maker().awaited)  # type: ignore[arg-type]
     gc.collect()  # a coroutine that was never awaited would be reported here
 

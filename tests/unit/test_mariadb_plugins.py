@@ -57,7 +57,7 @@ def test_a_new_password_gets_a_salt_of_its_own_at_the_same_cost(name: str) -> No
 
 def test_without_its_extra_a_password_of_ed25519_names_it(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "nacl", None)
-    with pytest.raises(UnavailableError, match="need the package PyNaCl") as raised:
+    with pytest.raises(UnavailableError, match="requires the PyNaCl package") as raised:
         PLUGINS["ed25519"].make("made-up", "")
     assert "mariadb" in str(raised.value.hint)
 
@@ -140,7 +140,7 @@ def test_mysql_gets_a_password_within_tls_only(tmp_path: Path) -> None:
     log_in(server)
     assert server.received == b"made-up\0"
     server = MySQL("made-up", b"\4")
-    with pytest.raises(PlatformError, match="only a server that you trust"):
+    with pytest.raises(PlatformError, match="its identity has not been verified"):
         log_in(server)
     assert server.received == b""
 
@@ -150,7 +150,7 @@ def test_another_machine_gets_a_password_only_if_the_url_demands_tls(
 ) -> None:
     monkeypatch.setattr("factorywager.rotation.wire.mariadb_session.is_here", lambda host: False)
     server = MySQL("made-up", b"\4", Authority(tmp_path).server())
-    with pytest.raises(PlatformError, match="only a server that you trust"):
+    with pytest.raises(PlatformError, match="its identity has not been verified"):
         log_in(server)
     assert server.received == b""
     server = MySQL("made-up", b"\4", Authority(tmp_path).server())

@@ -42,7 +42,7 @@ def test_hybrid_takes_the_variable_and_says_why(secrets: Secrets, monkeypatch: p
 @pytest.mark.skipif(os.name == "nt", reason="Windows's environment is text")
 def test_a_variable_that_is_not_text_is_named(secrets: Secrets, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(os.environb, b"ABSENT", b"\xff")
-    with pytest.raises(CorruptError, match=r"the environment variable ABSENT is not UTF-8 text"):
+    with pytest.raises(CorruptError, match=r"the environment variable ABSENT is not valid UTF-8"):
         blocking.HybridConfig(secrets, service=SERVICE).resolve("absent")
 
 
@@ -77,7 +77,7 @@ def test_a_store_of_text_refuses_bytes_before_anything_is_written(verb: str) -> 
                 secrets.operations.get_or_create(Ref(SERVICE, "bytes"), lambda: Secret(b"\xff"))
             ),
         }
-        with pytest.raises(ArgumentValueError, match="the text store keeps text only"):
+        with pytest.raises(ArgumentValueError, match="the text store only supports text"):
             calls[verb]()
         assert secrets.list() == []
 

@@ -194,7 +194,7 @@ def test_a_link_that_passes_nothing_on_is_not_taken_for_a_success(full: FullStor
     def forgets(operation, context, onward) -> Flow[Any]:
         yield from ()
 
-    with pytest.raises(RuntimeError, match=r"forgets ended without passing on the set of com\.example\.chain/token"):
+    with pytest.raises(RuntimeError, match=r"forgets returned without forwarding the set of com\.example\.chain/token"):
         blocking.run(Operations(full, links=[link(forgets)]).set(TOKEN, _made()))
     assert full.asked == []
 
@@ -217,7 +217,9 @@ def test_an_observer_that_raises_emits_one_warning_and_changes_nothing(
         with pytest.raises(PlatformError, match="on fire"):
             secrets.set(*TOKEN, "made up")
 
-    with pytest.warns(ObserverWarning, match=r"an observer failed at the set of com\.example\.chain/token") as caught:
+    with pytest.warns(
+        ObserverWarning, match=r"an observer failed during the set of com\.example\.chain/token"
+    ) as caught:
         store()
     assert len(caught) == 1
     assert [event.outcome for event in events] == ["ok" if failure is None else "ERR_SECRETS_PLATFORM_ERROR"]
@@ -232,7 +234,7 @@ def test_warnings_that_are_errors_do_not_change_the_outcome(full: FullStore, mon
         warnings.simplefilter("error")
         monkeypatch.setattr(warnings, "showwarning", lambda message, *_: shown.append(str(message)))
         Secrets(full, observers=[broken]).set(*TOKEN, "made up")
-    assert [text.partition(" (")[0] for text in shown] == [f"an observer failed at the set of {TOKEN}"]
+    assert [text.partition(" (")[0] for text in shown] == [f"an observer failed during the set of {TOKEN}"]
 
 
 # --- time and cancellation ------------------------------------------------------------------------------
@@ -312,10 +314,10 @@ def test_a_write_without_an_answer_may_have_been_made(facade: str, verb: str, do
 
     secrets = kit.make_caller(facade, "Secrets", Mute())
     entry = {"set_many": (TOKEN.service, {TOKEN.name: "made-up"}), "get_or_create": (*TOKEN, lambda: "made-up")}
-    with pytest.raises(DeadlineError, match=f"within 5 s, and it may be {done} all the same") as caught:
+    with pytest.raises(DeadlineError, match=f"within 5 s; the secret may still have been {done}") as caught:
         getattr(secrets, verb)(*entry.get(verb, (*TOKEN, "made-up")[: 2 if verb == "delete" else 3]))
     kit.close_caller(secrets)
-    assert "factorywager list --store memory --service" in str(caught.value.hint)
+    assert "fw list --store memory --service" in str(caught.value.hint)
 
 
 def test_a_write_that_another_process_has_kept_from_beginning_was_not_made(tmp_path: Path) -> None:
@@ -324,7 +326,7 @@ def test_a_write_that_another_process_has_kept_from_beginning_was_not_made(tmp_p
         blocking.run(Operations(each).set(TOKEN, _made()))
     with other.access.lent(Deadline(None)) as opened, opened.engine.writing(), pytest.raises(DeadlineError) as caught:
         blocking.run(Operations(store, timeout=0.01).set(TOKEN, _made()))
-    assert "may be" not in str(caught.value)
+    assert "may still" not in str(caught.value)
     store.close()
     other.close()
 
@@ -361,7 +363,7 @@ def test_a_reserved_service_is_not_written_to_by_accident(full: FullStore, servi
         operations.restore(ref, 1),
         operations.delete_foreign(theirs),
     ):
-        with pytest.raises(ArgumentValueError, match=f"{service}: this service belongs to factorywager") as caught:
+        with pytest.raises(ArgumentValueError, match=f"{service}: this service is reserved") as caught:
             blocking.run(flow)
         assert "--internal" not in str(caught.value.hint)  # an option of the command line
     assert full.asked == []

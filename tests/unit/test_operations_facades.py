@@ -264,7 +264,7 @@ def test_a_store_that_can_keep_no_versions_is_refused_by_name(facade: str) -> No
         lambda: secrets.get_version(*TOKEN, number=1),
         lambda: secrets.restore(*TOKEN, number=1),
     ):
-        with pytest.raises(ArgumentValueError, match="the forgetful store cannot keep versions"):
+        with pytest.raises(ArgumentValueError, match="the forgetful store does not keep previous versions"):
             call()
     kit.close_caller(secrets)
 
@@ -272,7 +272,7 @@ def test_a_store_that_can_keep_no_versions_is_refused_by_name(facade: str) -> No
 @pytest.mark.parametrize("number", [0, -1, True, 1.0, "1", None])
 def test_a_version_is_a_whole_number_above_zero(number: object) -> None:
     for call in (Secrets("memory").get_version, Secrets("memory").restore):
-        with pytest.raises(ArgumentTypeError, match="whole number"):
+        with pytest.raises(ArgumentTypeError, match="positive integer"):
             call(*TOKEN, number=number)
 
 
@@ -292,7 +292,7 @@ def test_what_is_restored_is_what_is_read_next(facade: str, tmp_path) -> None:
     secrets.restore("token", number=1)
     assert secrets.get("token") == "one"
     assert [version.number for version in secrets.versions("token") if version.current] == [3]
-    with pytest.raises(NotFoundError, match="no version 9"):
+    with pytest.raises(NotFoundError, match="version 9 not found"):
         secrets.restore("token", number=9)
     assert secrets.exists("token")
     kit.close_caller(secrets)

@@ -129,7 +129,7 @@ def test_a_working_directory_that_is_gone(tmp_path: Path, monkeypatch: pytest.Mo
     monkeypatch.chdir(gone)
     gone.rmdir()
     monkeypatch.setenv("FACTORYWAGER_HOME", "vault")
-    with pytest.raises(UnavailableError, match="cannot be found"):
+    with pytest.raises(UnavailableError, match="cannot determine the vault directory"):
         Secrets("vault", interactive=False).get(SERVICE, "token")
     monkeypatch.setenv("FACTORYWAGER_HOME", str(tmp_path / "vault"))
     assert Secrets("vault", interactive=False).get(SERVICE, "token") is None
@@ -182,7 +182,7 @@ def test_a_lock_waits_however_long_it_may() -> None:
 def test_a_coroutine_that_asyncio_does_not_drive_says_so() -> None:
     """As under trio, which drives it with `send` as well."""
     coroutine = AsyncSecrets(MemoryStore()).get(SERVICE, "token")
-    with pytest.raises(UnavailableError, match="asyncio is not running") as caught:
+    with pytest.raises(UnavailableError, match="no asyncio event loop is running") as caught:
         coroutine.send(None)
     assert "factorywager.blocking" in (caught.value.hint or "")
 
@@ -226,7 +226,7 @@ def test_a_hint_can_be_typed() -> None:
     assert typed(Ref("my app", "a b")) == "--service 'my app' 'a b'"
     with pytest.raises(NotFoundError) as caught:
         HybridConfig(Secrets(MemoryStore()), service=SERVICE).resolve("-auth", "NOT_SET_HERE")
-    assert f"factorywager set --service {SERVICE} -- -auth" in (caught.value.hint or "")
+    assert f"fw set --service {SERVICE} -- -auth" in (caught.value.hint or "")
 
 
 def test_the_credentials_of_a_database_may_be_references() -> None:
@@ -236,7 +236,7 @@ def test_the_credentials_of_a_database_may_be_references() -> None:
     run(operations.set(Ref("com.example.other", "password"), Secret("made up")))
     assert run(database.load(operations, SERVICE)).url().reveal() == "postgresql://me:made%20up@db.example:5432/app"
     run(operations.set(Ref("com.example.other", "password"), Secret(f"fw://{SERVICE}/db-password")))
-    with pytest.raises(ConflictError, match="circle"):
+    with pytest.raises(ConflictError, match="circular reference"):
         run(database.load(operations, SERVICE))
 
 
@@ -263,7 +263,7 @@ def test_a_file_system_without_locks_is_not_another_process() -> None:
     for number in (errno.ENOLCK, errno.EOPNOTSUPP):
         error = translate(busy, "/vault", number)
         assert isinstance(error, PlatformError)
-        assert "no file locks" in error.message
+        assert "does not support file locks" in error.message
         assert "process" not in (error.hint or "")
     assert "another process" in (translate(busy, "/vault", errno.EAGAIN).hint or "")
 
@@ -294,7 +294,7 @@ def test_two_dashes_end_the_options_wherever_they_stand(capfd: pytest.CaptureFix
             assert main([*store, *line]) == 0
             assert capfd.readouterr().out == "-value\n"
         assert main([*store, "get", "-auth"]) == 2
-        assert "-- before a name" in capfd.readouterr().err
+        assert "put -- before it" in capfd.readouterr().err
         assert main([*store, "doctor", "extra"]) == 2
         assert "takes no arguments, not 1" in capfd.readouterr().err
     finally:

@@ -124,9 +124,9 @@ def test_versions_and_fields_are_read(tmp_path: Path) -> None:
     assert _read(store, "fw://com.example.refs/doc?version=1") == "first"
     assert _read(store, "fw://com.example.refs/doc?field=/a/b") == "part"
     assert _read(store, "fw://com.example.refs/doc?field=/a&version=2") == '{"b":"part"}'
-    with pytest.raises(NotFoundError, match="not in version 9"):
+    with pytest.raises(NotFoundError, match="has no version 9"):
         _read(store, "fw://com.example.refs/doc?version=9")
-    with pytest.raises(CorruptError, match="without the field /b"):
+    with pytest.raises(CorruptError, match="has no field /b"):
         _read(store, "fw://com.example.refs/doc?field=/b")
     store.close()
 
@@ -177,7 +177,7 @@ def test_the_store_and_the_environment_are_followed(monkeypatch: pytest.MonkeyPa
     monkeypatch.setenv("ELSEWHERE", "fw://com.example.refs/far")
     assert config.resolve("elsewhere") == "made-up"
     monkeypatch.setenv("ELSEWHERE", "fw://com.example.refs/nothing")
-    with pytest.raises(NotFoundError, match="no such entry"):
+    with pytest.raises(NotFoundError, match="secret not found"):
         config.resolve("elsewhere")
 
 
@@ -189,7 +189,7 @@ def test_a_variable_reaches_no_other_service(monkeypatch: pytest.MonkeyPatch) ->
     config = HybridConfig(secrets, service="com.example.refs")
     for variable in ("fw://com.example.bank/pin", "fw://com.example%2Ebank/pin"):
         monkeypatch.setenv("TOKEN", variable)
-        with pytest.raises(AccessDeniedError, match="another service"):
+        with pytest.raises(AccessDeniedError, match="a service that is not allowed"):
             config.resolve("token")
         with pytest.raises(AccessDeniedError):
             config.resolve("token", default="none")
@@ -209,9 +209,9 @@ def test_circles_end(length: int) -> None:
     secrets = Secrets(MemoryStore(), service="com.example.refs")
     for number in range(length):
         secrets.set(f"n{number}", f"fw://com.example.refs/n{(number + 1) % length}")
-    with pytest.raises(ConflictError, match="circle"):
+    with pytest.raises(ConflictError, match="circular reference"):
         run(follow(secrets.operations, Secret("fw://com.example.refs/n0")))
 
 
 def test_the_hint_for_a_missing_entry_is_typed_as_it_stands() -> None:
-    assert listing("vault", Ref("a service", "x")).startswith("`fw list --store vault --service 'a service'`")
+    assert listing("vault", Ref("a service", "x")).startswith("run `fw list --store vault --service 'a service'`")

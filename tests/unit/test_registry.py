@@ -104,7 +104,7 @@ def test_one_that_cannot_be_loaded_is_an_error_with_its_name_and_package(
 
 def test_one_that_calls_itself_something_else_is_refused(install: Install) -> None:
     install("acme", own="emca")
-    assert "calls itself something else" in _refused("acme").message
+    assert "differs from its entry point's name" in _refused("acme").message
 
 
 def test_two_packages_with_one_name_are_refused(install: Install) -> None:
@@ -155,7 +155,7 @@ def test_doctor_reports_a_provider_that_cannot_be_loaded(install: Install) -> No
 
 def test_an_unknown_name_lists_the_installed_ones_too(install: Install) -> None:
     install("acme")
-    with pytest.raises(ArgumentValueError, match="no store named 'volt'") as caught:
+    with pytest.raises(ArgumentValueError, match="unknown store 'volt'") as caught:
         Secrets("volt")
     assert "memory, acme" in (caught.value.hint or "")
     for name, meant in {"Vault": "vault", "gnome-keyring": "secret-service", "acmee": "acme"}.items():
@@ -234,7 +234,7 @@ def test_a_store_reads_its_own_options() -> None:
     [
         ({"level": "high"}, ArgumentTypeError, "level is not a number"),
         ({"level": 10}, ArgumentValueError, "level is above 9"),
-        ({"colour": 1}, ArgumentValueError, "no option 'colour'"),
+        ({"colour": 1}, ArgumentValueError, "unknown option 'colour'"),
     ],
 )
 def test_an_unusable_option_is_refused_before_anything_is_written(

@@ -87,7 +87,7 @@ def test_pydantic_reads_text_and_secrets() -> None:
 
 def test_pickling_is_refused() -> None:
     for protocol in range(pickle.HIGHEST_PROTOCOL + 1):
-        with pytest.raises(TypeError, match="pickled"):
+        with pytest.raises(TypeError, match="cannot pickle"):
             pickle.dumps(Secret(VALUE), protocol)
 
 

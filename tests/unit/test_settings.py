@@ -101,7 +101,7 @@ def test_a_value_that_cannot_be_used_is_refused_by_name_and_not_repeated(origin:
     for setting, text, expected in (
         ("interactive", "hunter2", "1 or 0"),
         ("debug", "hunter2", "1 or 0"),
-        ("vault_key_file", "/hunter2\n", "a path without a line break"),
+        ("vault_key_file", "/hunter2\n", "a path without a newline"),
     ):
         caught = error(setting, setting, text)
         named = f"FACTORYWAGER_{setting.upper()}" if origin == "environment" else f"the {setting} option or argument"
@@ -116,7 +116,7 @@ def test_a_facade_says_which_variable_is_wrong(monkeypatch: pytest.MonkeyPatch) 
         Secrets("memory")
     monkeypatch.delenv("FACTORYWAGER_INTERACTIVE")
     monkeypatch.setenv("FACTORYWAGER_STORE", "volt")
-    with pytest.raises(ArgumentValueError, match=r"no store named 'volt' .*FACTORYWAGER_STORE") as caught:
+    with pytest.raises(ArgumentValueError, match=r"unknown store 'volt' .*FACTORYWAGER_STORE") as caught:
         Secrets().get("com.example.settings", "token")  # the environment counts when it is first used
     assert all(name in (caught.value.hint or "") for name in NAMES)
 

@@ -74,9 +74,9 @@ def test_a_fork_within_its_own_thread_s_stretch_is_reported_in_the_child(tmp_pat
 
         def child() -> None:
             assert undivided.broken
-            with pytest.raises(UnavailableError, match="before this process was forked"):
+            with pytest.raises(UnavailableError, match="before the fork"):
                 opened.engine.execute("select 1")
-            with pytest.raises(UnavailableError, match="in the middle of a call"):
+            with pytest.raises(UnavailableError, match="forked during a vault operation"):
                 run(store.get(Ref("s", "n"), _terms()))
 
         assert status_of(fork(child)) == 0
