@@ -62,7 +62,7 @@ def test_a_worker_tells_what_it_has_and_measures_it(started: Callable[..., Worke
 def test_a_worker_that_does_not_start() -> None:
     with pytest.raises(CaseError, match="exited with status 7"):
         Worker([sys.executable, "-c", "raise SystemExit(7)"], os.environ)
-    with pytest.raises(CaseError, match="program cannot be run: no such file"):
+    with pytest.raises(CaseError, match="cannot run program: no such file"):
         Worker(["/no/such/program"], os.environ)
 
 

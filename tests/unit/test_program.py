@@ -296,6 +296,6 @@ def test_two_dashes_end_the_options_wherever_they_stand(capfd: pytest.CaptureFix
         assert main([*store, "get", "-auth"]) == 2
         assert "put -- before it" in capfd.readouterr().err
         assert main([*store, "doctor", "extra"]) == 2
-        assert "takes no arguments, not 1" in capfd.readouterr().err
+        assert "expected no arguments, but got 1" in capfd.readouterr().err
     finally:
         of_this_process().clear()
