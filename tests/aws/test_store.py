@@ -262,7 +262,7 @@ def test_a_deletion_that_was_cut_off_is_reported_as_done(answering: Callable[...
     [
         (
             "Operation not permitted on a replica secret. Call must be made in primary secret's region.",
-            "only its primary region",
+            "only be changed in its primary region",
         ),
         ("You can't delete secret made-up that still has replica regions [us-east-1].", "replicated to other regions"),
     ],
@@ -281,7 +281,7 @@ def test_nobody_there(monkeypatch: pytest.MonkeyPatch) -> None:
         secrets.get(SERVICE, "x")
     assert caught.value.absent is False or caught.value.store == "aws"
     monkeypatch.setenv("AWS_ENDPOINT_URL", "http://aws.example")
-    with Secrets(AwsStore(), interactive=False) as secrets, pytest.raises(FactoryWagerError, match="no TLS"):
+    with Secrets(AwsStore(), interactive=False) as secrets, pytest.raises(FactoryWagerError, match="does not use TLS"):
         secrets.get(SERVICE, "x")
 
 

@@ -36,7 +36,7 @@ def test_a_key_is_found(text: str, token: str | None, region: str) -> None:
         ("made-up", "not an AWS access key"),
         ("{}", "not an AWS access key"),
         (f"aws_access_key_id =\naws_secret_access_key = {SECRET}", "not an AWS access key"),
-        (LINES + LINES.replace(KEY, "AKIAOTHEROTHEROTHERO"), "several access keys"),
+        (LINES + LINES.replace(KEY, "AKIAOTHEROTHEROTHERO"), "more than one AWS access key"),
     ],
 )
 def test_what_is_no_key(text: str, said: str) -> None:

@@ -134,7 +134,7 @@ def test_a_keepass_file() -> None:
 @pytest.mark.parametrize("name", ["../identity", "..", "-o", "a/b", "a\nb"])
 def test_a_name_never_leads_elsewhere(folder: Path, name: str) -> None:
     with Secrets("mates", timeout=60, interactive=False) as secrets:
-        with pytest.raises(PlatformError, match="another entry"):
+        with pytest.raises(PlatformError, match="another secret"):
             secrets.set(SERVICE, name, "x")
         assert secrets.get(SERVICE, name) is None
         assert secrets.delete(SERVICE, name) is False
@@ -146,17 +146,17 @@ def test_a_program_that_knows_no_services_and_cannot_write() -> None:
     with Secrets("flat", timeout=60, interactive=False) as secrets:
         assert secrets.get_many(SERVICE) == {"a": "of a", "b": "of b"}
         for write in (lambda: secrets.set(SERVICE, "a", "x"), lambda: secrets.delete(SERVICE, "a")):
-            with pytest.raises(ArgumentValueError, match="no command for this"):
+            with pytest.raises(ArgumentValueError, match="has no `(set|delete)` command"):
                 write()
 
 
 def test_what_a_program_complains_of_is_not_shown() -> None:
     _write('[loud]\nget = ["sh", "-c", "echo hunter2; echo hunter2 >&2; exit 3"]\nmissing = "nothing"\n')
     with Secrets("loud", timeout=60, interactive=False) as secrets:
-        with pytest.raises(PlatformError, match="sh ended with status 3") as caught:
+        with pytest.raises(PlatformError, match="sh exited with status 3") as caught:
             secrets.get(SERVICE, "token")
         assert "hunter2" not in f"{caught.value} {caught.value.hint} {caught.value.__dict__}"
-        with pytest.raises(ArgumentValueError, match="cannot list"):
+        with pytest.raises(ArgumentValueError, match="does not support listing"):
             secrets.list(SERVICE)
 
 
@@ -199,13 +199,13 @@ def test_a_program_that_does_not_end() -> None:
 @pytest.mark.parametrize(
     ("text", "says"),
     [
-        ("[x", "is not TOML"),
-        ('[x]\nset = ["y"]', "has no command that reads an entry"),
-        ('[x]\nget = "pass show"', "needs a list of texts as get"),
-        ('[x]\nget = ["y"]\nread = ["y"]', "not known: read"),
-        ('[x]\nget = ["y"]\nentry = "{service}"', "needs {name} in entry"),
-        ('["X Y"]\nget = ["y"]', "no usable name"),
-        ('[aws]\nget = ["y"]', "has the name of a built-in store: aws"),
+        ("[x", "is not valid TOML"),
+        ('[x]\nset = ["y"]', "is missing the `get` command"),
+        ('[x]\nget = "pass show"', "get must be an array of non-empty strings"),
+        ('[x]\nget = ["y"]\nread = ["y"]', "unknown key: read"),
+        ('[x]\nget = ["y"]\nentry = "{service}"', "entry must contain {name} exactly once"),
+        ('["X Y"]\nget = ["y"]', "invalid store name"),
+        ('[aws]\nget = ["y"]', "defines a store with a built-in name: aws"),
     ],
 )
 def test_a_file_that_is_wrong_is_named(text: str, says: str) -> None:
@@ -230,9 +230,9 @@ def test_a_file_that_others_may_write_runs_nothing() -> None:
     file = _write('[x]\nget = ["true"]')
     Secrets("x")
     file.chmod(0o666)
-    with pytest.raises(AccessDeniedError, match="every user may write"):
+    with pytest.raises(AccessDeniedError, match="writable by all users"):
         Secrets("x")
-    with pytest.raises(FactoryWagerError, match="every user may write"):
+    with pytest.raises(FactoryWagerError, match="writable by all users"):
         Secrets("y")
 
 

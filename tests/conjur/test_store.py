@@ -51,7 +51,7 @@ def test_a_variable_that_is_declared(secrets: Secrets) -> None:
 @pytest.mark.parametrize("name", ["hidden", "undeclared"])
 def test_what_cannot_be_seen_is_not_said_to_be_absent(secrets: Secrets, name: str) -> None:
     for verb in (secrets.get, secrets.exists, secrets.delete, secrets.versions, lambda name: secrets.set(name, "new")):
-        with pytest.raises(AccessDeniedError, match="does not tell which") as caught:
+        with pytest.raises(AccessDeniedError, match="not declared in any policy, or you do not have permission") as caught:
             verb(name)
         assert "!variable" in caught.value.hint
 
@@ -59,7 +59,7 @@ def test_what_cannot_be_seen_is_not_said_to_be_absent(secrets: Secrets, name: st
 def test_only_a_policy_deletes(secrets: Secrets) -> None:
     secrets.set("token", "one")
     for delete in (lambda: secrets.delete("token"), lambda: secrets.set("token", "")):
-        with pytest.raises(ArgumentValueError, match="only a policy deletes"):
+        with pytest.raises(ArgumentValueError, match="only be deleted by a policy"):
             delete()
     assert secrets.get("token") == "one"
 
@@ -69,9 +69,9 @@ def test_values_come_back_byte_by_byte(secrets: Secrets) -> None:
         secrets.set("token", Secret(value))
         with secrets.lease("token") as view:
             assert bytes(view) == value
-    with pytest.raises(PlatformError, match="refused the request") as caught:
+    with pytest.raises(PlatformError, match="rejected the request") as caught:
         secrets.set("token", " \n")
-    assert "spaces" in caught.value.hint
+    assert "whitespace" in caught.value.hint
 
 
 def test_the_last_twenty_values_are_versions(secrets: Secrets) -> None:

@@ -49,7 +49,7 @@ def test_the_vault_serves_where_there_is_none_and_says_so_once(bus: Bus, open_se
 
 def test_without_a_bus_the_vault_serves_too(own_environment: None, open_secrets: Callable[..., Caller]) -> None:
     secrets = open_secrets("auto", interactive=False)
-    with pytest.warns(FallbackWarning, match="no session bus"):
+    with pytest.warns(FallbackWarning, match="no D-Bus session bus"):
         secrets.set(SERVICE, "token", "one")
     assert secrets.get(SERVICE, "token") == "one"
 
@@ -62,7 +62,7 @@ def test_a_job_of_cron_is_told_where_its_users_bus_is(
     own = tmp_path / str(os.getuid())
     own.mkdir()
     (own / "bus").touch()
-    with pytest.warns(FallbackWarning, match=f"no session bus here, but one in {own}, which XDG_RUNTIME_DIR"):
+    with pytest.warns(FallbackWarning, match=f"XDG_RUNTIME_DIR is not set, although a bus exists in {own}"):
         open_secrets("auto", interactive=False).set(SERVICE, "token", "one")
     with pytest.raises(UnavailableError) as caught:
         open_secrets("secret-service", interactive=False).get(SERVICE, "token")

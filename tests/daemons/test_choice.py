@@ -210,7 +210,7 @@ def test_a_vault_that_vanishes_while_open_is_not_empty(tmp_path: Path, open_secr
         lambda: secrets.set(SERVICE, "token", "two"),
         lambda: secrets.versions(SERVICE, "token"),
     ):
-        with pytest.raises(UnavailableError, match="vanished") as caught:
+        with pytest.raises(UnavailableError, match="disappeared") as caught:
             call()
         assert caught.value.hint
         assert not home.exists()
@@ -389,5 +389,5 @@ def test_the_bus_may_have_any_file_name(
         capture_output=True,
     )
     monkeypatch.setenv("DBUS_SESSION_BUS_ADDRESS", address)
-    with pytest.raises(UnavailableError, match="no secret service is running"):
+    with pytest.raises(UnavailableError, match="no keyring service is running"):
         open_secrets("secret-service", interactive=False).get(SERVICE, "token")

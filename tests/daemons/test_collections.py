@@ -274,7 +274,7 @@ def test_an_entry_without_a_value_has_lost_it(keyring: GnomeKeyring, secrets: Ca
     with keyring.raw() as raw:
         raw.create(ENTRY, b"")
     for _ in range(2):  # also where the item is known by then
-        with pytest.raises(CorruptError, match="the value is lost: GNOME Keyring ended"):
+        with pytest.raises(CorruptError, match="the value was lost: GNOME Keyring exited"):
             secrets.get(SERVICE, "token")
     assert secrets.exists(SERVICE, "token") is True
     secrets.set(SERVICE, "token", "two")

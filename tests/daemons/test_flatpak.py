@@ -59,7 +59,7 @@ def test_a_program_with_the_permission_uses_the_keyring(
 def test_one_without_it_uses_the_vault_at_once(enter: Callable[..., None], open_secrets: Callable[..., Caller]) -> None:
     enter()
     secrets = open_secrets("auto", interactive=False, timeout=60)
-    with under(GRACE), pytest.warns(FallbackWarning, match="no secret service"):
+    with under(GRACE), pytest.warns(FallbackWarning, match="no keyring service"):
         secrets.set(SERVICE, "token", "two")
     with under(GRACE), pytest.raises(UnavailableError):
         open_secrets("secret-service", interactive=False, timeout=60).get(SERVICE, "token")

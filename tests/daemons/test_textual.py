@@ -22,7 +22,7 @@ def test_every_value_is_kept_or_refused(keyring: GnomeKeyring, secrets: Caller) 
     """What it cannot read again costs the entries of all programs."""
     keyring.start_without_password()
     values = {f"{number}": "".join(each) for number, each in enumerate((*_ODD, *product(_ODD, repeat=2), *[_KEY]))}
-    with pytest.raises(PlatformError, match="no password") as caught:
+    with pytest.raises(PlatformError, match="without a password") as caught:
         secrets.set_many(SERVICE, values)
     assert "vault" in (caught.value.hint or "")
     kept = {name: values[name] for name in caught.value.stored}

@@ -109,7 +109,7 @@ def test_who_asks_and_for_which_config(server: DopplerApi, monkeypatch: pytest.M
     monkeypatch.delenv("DOPPLER_TOKEN", raising=False)
     monkeypatch.setenv("DOPPLER_API_HOST", server.url)
     with Secrets("doppler", interactive=False, timeout=60) as secrets:
-        with pytest.raises(AuthenticationError, match="no token"):
+        with pytest.raises(AuthenticationError, match="no Doppler token"):
             secrets.get(SERVICE, "token")
         monkeypatch.setenv("DOPPLER_TOKEN", "dp.pt.made-up")
         with pytest.raises(UnavailableError, match="no Doppler project and config"):
@@ -117,7 +117,7 @@ def test_who_asks_and_for_which_config(server: DopplerApi, monkeypatch: pytest.M
     monkeypatch.setenv("DOPPLER_TOKEN", "dp.st.made-up")
     with (
         Secrets("doppler://made-up/prd", interactive=False, timeout=60) as secrets,
-        pytest.raises(UnavailableError, match="no such project or config"),
+        pytest.raises(UnavailableError, match="project or config not found"),
     ):
         secrets.get(SERVICE, "token")
     with Secrets("doppler://made-up/dev", interactive=False, timeout=60) as secrets:
@@ -127,7 +127,7 @@ def test_who_asks_and_for_which_config(server: DopplerApi, monkeypatch: pytest.M
 def test_an_error_that_doppler_describes_is_final(secrets: Secrets, server: DopplerApi) -> None:
     server.requests.clear()
     server.faults.append(refusal(503))
-    with pytest.raises(UnavailableError, match="not available now"):
+    with pytest.raises(UnavailableError, match="temporarily unavailable"):
         secrets.get("token")
     assert len(server.requests) == 1
 

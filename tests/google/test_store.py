@@ -106,7 +106,7 @@ def test_a_token_that_is_not_known(store: GoogleStore, monkeypatch: pytest.Monke
     monkeypatch.setenv("CLOUDSDK_AUTH_ACCESS_TOKEN", "made-up-and-wrong")
     with (
         Secrets(store, interactive=False, timeout=60) as secrets,
-        pytest.raises(AuthenticationError, match="does not recognize"),
+        pytest.raises(AuthenticationError, match="rejected your credentials"),
     ):
         secrets.get(SERVICE, "token")
 

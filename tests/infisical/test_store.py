@@ -48,7 +48,7 @@ def test_a_value_comes_back_as_it_is_or_is_not_sent(secrets: Secrets, server: In
         secrets.set("odd", text)
         assert secrets.get("odd") == text
     else:
-        with pytest.raises(ArgumentValueError, match="removes spaces"):
+        with pytest.raises(ArgumentValueError, match="would strip the whitespace"):
             secrets.set("odd", text)
         assert server.secrets == {}
 
@@ -65,7 +65,7 @@ def test_a_hidden_value_is_not_absent_and_costs_only_itself(secrets: Secrets, se
     server.secrets |= {"OPEN": "one", "CLOSED": "two"}
     server.hidden.add("CLOSED")
     try:
-        with pytest.raises(AccessDeniedError, match="not its value"):
+        with pytest.raises(AccessDeniedError, match="cannot read its value"):
             secrets.get("/", "CLOSED")
         with pytest.warns(match="CLOSED"):
             found = secrets.get_many("/")
@@ -111,15 +111,15 @@ def test_what_passes_is_waited_for(secrets: Secrets, server: InfisicalApi) -> No
 def test_who_asks_and_for_which_folder(store: InfisicalStore, monkeypatch: pytest.MonkeyPatch) -> None:
     with (
         Secrets(f"infisical://{PROJECT}/prod", interactive=False, timeout=60) as secrets,
-        pytest.raises(UnavailableError, match="no such project"),
+        pytest.raises(UnavailableError, match="project, environment or folder not found"),
     ):
         secrets.get(SERVICE, "token")
     with Secrets(store, interactive=False, timeout=60) as secrets:
         monkeypatch.setenv("INFISICAL_UNIVERSAL_AUTH_CLIENT_SECRET", "made-up-and-wrong")
-        with pytest.raises(AuthenticationError, match="refuses the login"):
+        with pytest.raises(AuthenticationError, match="rejected the credentials"):
             secrets.get(SERVICE, "token")
         monkeypatch.delenv("INFISICAL_UNIVERSAL_AUTH_CLIENT_SECRET")
-        with pytest.raises(AuthenticationError, match="no credentials"):
+        with pytest.raises(AuthenticationError, match="no Infisical credentials"):
             secrets.get(SERVICE, "token")
         monkeypatch.delenv("INFISICAL_PROJECT_ID")
         with pytest.raises(UnavailableError, match="no Infisical project"):

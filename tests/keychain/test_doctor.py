@@ -49,7 +49,7 @@ def test_a_default_keychain_that_others_do_not_search(keychain: KeychainDouble) 
     assert (found.state, found.detail.split("/")[-1]) == ("note", "build.keychain-db is not in the search list")
 
 
-@pytest.mark.parametrize(("signature", "words"), [("adhoc", "signed ad hoc"), ("none", "not signed")])
+@pytest.mark.parametrize(("signature", "words"), [("adhoc", "an ad hoc signature"), ("none", "not signed")])
 def test_a_python_that_will_be_asked_for_every_entry(keychain: KeychainDouble, signature: str, words: str) -> None:
     keychain.set(signature=signature)
     found = _findings(keychain.open())["signature"]
@@ -101,14 +101,14 @@ def test_auto_takes_the_keychain_on_a_mac(mac: KeychainDouble) -> None:
     with warnings.catch_warnings():
         warnings.simplefilter("error")
         secrets.set(SERVICE, "token", "one")
-    assert (auto.name, auto.reason) == ("keychain", "this user has a default keychain")
+    assert (auto.name, auto.reason) == ("keychain", "found a default keychain")
     assert Secrets("keychain", interactive=False).get(SERVICE, "token") == "one"
 
 
 def test_auto_takes_the_vault_where_there_is_no_keychain(mac: KeychainDouble) -> None:
     mac.set(no_default=1)
     secrets = Secrets("auto", interactive=False)
-    with pytest.warns(FallbackWarning, match="this user has no default keychain"):
+    with pytest.warns(FallbackWarning, match="no default keychain found"):
         secrets.set(SERVICE, "token", "one")
     assert secrets.get(SERVICE, "token") == "one"
 

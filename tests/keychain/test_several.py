@@ -42,7 +42,7 @@ def test_what_is_deleted_is_found_in_no_keychain(
     keychain.set(search="build", default="build")
     secrets.set(SERVICE, "token", "of build")
     keychain.set(search=search, default=default)
-    with pytest.warns(HistoryWarning, match="was in 2 keychains") as told:
+    with pytest.warns(HistoryWarning, match="was stored in 2 keychains") as told:
         assert secrets.delete(SERVICE, "token") is True
     assert all(f"Keychains/{name}.keychain-db" in str(told[0].message) for name in ("login", "build"))
     assert secrets.get(SERVICE, "token") is None

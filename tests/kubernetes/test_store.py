@@ -64,7 +64,7 @@ def test_places(secrets: Secrets, cluster: Cluster) -> None:
         assert here.get("token") == "of the team"
     with (
         Secrets("k8s://absent", interactive=False, timeout=60) as absent,
-        pytest.raises(FactoryWagerError, match="knows no cluster"),
+        pytest.raises(FactoryWagerError, match="no cluster is configured"),
     ):
         absent.get(SERVICE, "token")
 
@@ -73,7 +73,7 @@ def test_a_namespace_that_is_not_there(secrets: Secrets, cluster: Cluster) -> No
     """The cluster has no secret there, and refuses a new one (``NamespaceLifecycle`` of its API server)."""
     none = refusal(404, "NotFound", 'secrets "com.example.kubernetes" not found')
     cluster.faults += [none, refusal(404, "NotFound", 'namespaces "team" not found')]
-    with pytest.raises(FactoryWagerError, match="the cluster has no namespace team"):
+    with pytest.raises(FactoryWagerError, match="namespace not found: team"):
         secrets.set("elsewhere", "token", "made-up")
 
 

@@ -87,7 +87,7 @@ def test_a_server_without_an_agent_says_that_there_is_no_token(
     monkeypatch.setenv("BAO_ADDR", server.address)
     with (
         Secrets(OpenBaoStore(), service=SERVICE, interactive=False, timeout=60) as secrets,
-        pytest.raises(AuthenticationError, match="no token") as caught,
+        pytest.raises(AuthenticationError, match="no OpenBao token") as caught,
     ):
         secrets.get("token")
     assert "bao login" in caught.value.hint

@@ -37,14 +37,14 @@ def test_a_log_is_compared_with_every_checkpoint_that_openbao_has(
         write(5)
     assert server.cli("kv", "get", "-field=value", f"secret/{PATH}").startswith("factorywager/")
     assert main(["audit", "verify"]) == 0
-    assert "records of the checkpoint in OpenBao are all there and unchanged" in capfd.readouterr().out
+    assert "records covered by the checkpoint in OpenBao are intact" in capfd.readouterr().out
 
     shutil.rmtree(log)
     before.rename(log)
     write(100)  # so that the log is longer than both
     assert main(["audit", "checkpoint", "--openbao", PATH]) == 0, "this one is right, and hides the other two"
     assert main(["audit", "verify"]) == 14
-    assert "records are not those of the checkpoint" in capfd.readouterr().err
+    assert "records do not match the checkpoint" in capfd.readouterr().err
 
 
 @pytest.mark.long
@@ -53,7 +53,7 @@ def test_what_openbao_does_not_say_is_reported(
 ) -> None:
     server.cli("kv", "put", f"secret/{PATH}", "value=another secret")
     assert main(["audit", "checkpoint", "--openbao", PATH]) == 12
-    assert "holds no checkpoint of this log" in capfd.readouterr().err
+    assert "holds something other than a checkpoint of this log" in capfd.readouterr().err
     server.api("DELETE", f"secret/metadata/{PATH}")
     assert main(["audit", "checkpoint", "--openbao", PATH]) == 0
     server.api("DELETE", f"secret/metadata/{PATH}")
@@ -61,4 +61,4 @@ def test_what_openbao_does_not_say_is_reported(
     assert "not asked: OpenBao: the checkpoints have been deleted" in capfd.readouterr().out
     monkeypatch.delenv("BAO_ADDR")
     main(["audit", "verify"])
-    assert "not asked: OpenBao: no OpenBao server is set" in capfd.readouterr().out
+    assert "not asked: OpenBao: no OpenBao server is configured" in capfd.readouterr().out

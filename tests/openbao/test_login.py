@@ -128,7 +128,7 @@ def test_every_way_in(log_in: Callable[..., Secrets], way: str) -> None:
     ],
 )
 def test_a_refused_login(log_in: Callable[..., Secrets], way: str, wrong: str) -> None:
-    with pytest.raises(AuthenticationError, match="refuses the login") as caught:
+    with pytest.raises(AuthenticationError, match="rejected your credentials") as caught:
         log_in(way, **{wrong: "made-up-too"}).get(SERVICE, "token")
     assert "made-up" not in f"{caught.value} {caught.value.hint}"
 
@@ -152,7 +152,7 @@ def test_a_pod_of_kubernetes(
         monkeypatch.setenv("BAO_AUTH_METHOD", "kubernetes")
         monkeypatch.setenv("BAO_AUTH_ROLE", "app")
         monkeypatch.setattr(access, "_POD", str(tmp_path / "token"))
-        with pytest.raises(AuthenticationError, match="no service account token"):
+        with pytest.raises(AuthenticationError, match="no Kubernetes service account token"):
             log_in("").get(SERVICE, "token")
         (tmp_path / "token").write_text(token)
         secrets = log_in("")
@@ -168,10 +168,10 @@ def test_a_wrapping_token_that_somebody_else_has_opened(log_in: Callable[..., Se
     """A thief may have wrapped a different secret in its place."""
     wrapped = server.api.wrapped("auth/token/create", {"policies": ["all"]})
     assert Api(server.port, wrapped)("POST", "sys/wrapping/unwrap")[0] == 200
-    with pytest.raises(AuthenticationError, match="opened already"):
+    with pytest.raises(AuthenticationError, match="already been used"):
         log_in("", WRAPPING_TOKEN=wrapped).get(SERVICE, "token")
     other = server.api.wrapped("sys/wrapping/wrap", {"token": "made-up"})
-    with pytest.raises(AuthenticationError, match="holds neither a token nor"):
+    with pytest.raises(AuthenticationError, match="contains neither a token nor"):
         log_in("", WRAPPING_TOKEN=other).get(SERVICE, "token")
 
 

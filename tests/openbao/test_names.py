@@ -54,7 +54,7 @@ def test_places_that_cannot_be(text: str) -> None:
 
 def test_only_a_remote_store_has_a_place() -> None:
     assert open_store(Settings.current(store="openbao://bao.example/kv")).name == "openbao"
-    with pytest.raises(ArgumentValueError, match="one place only"):
+    with pytest.raises(ArgumentValueError, match="does not accept an address"):
         open_store(Settings.current(store="vault://bao.example"))
     assert PROVIDERS.provider("openbao").summary
 

@@ -135,7 +135,7 @@ def test_a_write_whose_outcome_nobody_can_find_out(answer: bytes, monkeypatch: p
         with pytest.raises(StoreError) as caught:
             secrets.set(SERVICE, "a", "made-up-value")
     engine.server.stop()
-    assert "whether the value was stored is not known" in str(caught.value)
+    assert "the value may or may not have been stored" in str(caught.value)
     assert "made-up" not in str(caught.value)
 
 
@@ -149,7 +149,7 @@ def test_a_server_that_asks_to_be_left_alone(monkeypatch: pytest.MonkeyPatch) ->
         for _ in range(2):
             with pytest.raises(DeadlineError) as caught:
                 secrets.get(SERVICE, "a")
-            assert "left alone" in caught.value.hint
+            assert "rate limiting" in caught.value.hint
     server.stop()
     assert len(server.requests) == 1
 
@@ -172,7 +172,7 @@ def test_a_value_that_was_stored_without_an_answer_is_not_denied(
     monkeypatch.setenv("BAO_ADDR", relay.url)
     with (
         Secrets(OpenBaoStore(), timeout=1) as secrets,
-        pytest.raises(DeadlineError, match="it may be stored") as caught,
+        pytest.raises(DeadlineError, match="may still have been stored") as caught,
     ):
         secrets.set(SERVICE, "late", "made-up")
     relay.stop()

@@ -84,7 +84,7 @@ def test_what_was_read_can_be_read_again(secrets: Secrets, line: Line, tmp_path:
     assert secrets.get_many(SERVICE) == both
     assert secrets.get(SERVICE, "none") is None
     line.instead = CUT
-    with pytest.warns(OfflineWarning, match=f"cannot be reached .*: {SERVICE}/db is as it was on 20"):
+    with pytest.warns(OfflineWarning, match=f"cannot reach .*; using the value of {SERVICE}/db cached on 20"):
         assert secrets.get(SERVICE, "db") == VALUE
     with pytest.warns(OfflineWarning):
         assert (secrets.get(SERVICE, "none"), secrets.get_many(SERVICE)) == (None, both)
@@ -102,7 +102,7 @@ def test_a_network_that_answers_in_the_servers_place(secrets: Secrets, line: Lin
     """As a hotel's does until one has logged in there; with TLS, its certificate is not trusted."""
     assert secrets.get(SERVICE, "db") == VALUE
     line.instead = b"<html>log in first</html>\r\n\r\n"
-    with pytest.warns(OfflineWarning, match="what is not HTTP"):
+    with pytest.warns(OfflineWarning, match="invalid HTTP response"):
         assert secrets.get(SERVICE, "db") == VALUE
 
 
@@ -174,7 +174,7 @@ def test_a_server_that_does_not_answer_in_time(
 
     def silent(ref: object, terms: object) -> None:
         left.append(terms.deadline.seconds)
-        raise Deadline(1).error("no server could carry this out")
+        raise Deadline(1).error("the request could not be completed")
 
     monkeypatch.setattr(store, "get", silent)
     with pytest.warns(OfflineWarning):
@@ -195,12 +195,12 @@ def test_the_command_line(line: Line, monkeypatch: pytest.MonkeyPatch, capfd: py
     assert main(get) == 0
     said = capfd.readouterr()
     assert said.out.strip() == VALUE
-    assert "warning: the openbao store cannot be reached" in said.err
+    assert "warning: cannot reach the openbao store" in said.err
     assert main(["diff", "--service", SERVICE, "db"]) == UnavailableError.exit_status
     line.instead = None
     capfd.readouterr()
     main(["doctor", "--all"])
-    assert "1 entries, the last one read on 20" in capfd.readouterr().out
+    assert "1 cached, last updated 20" in capfd.readouterr().out
 
 
 @pytest.mark.long
@@ -218,4 +218,4 @@ def test_a_program_gets_the_references_and_the_project_s_values(line: Line, comm
         line.instead = instead
         done = command(*argv)
         assert (done.status, done.out.decode()) == (0, f"{VALUE} {VALUE}\n"), done.err
-    assert "cannot be reached" in done.err
+    assert "cannot reach" in done.err

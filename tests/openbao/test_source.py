@@ -62,7 +62,7 @@ def test_a_project_that_nobody_allowed_sends_no_login_anywhere(server: Developme
 @pytest.mark.long
 def test_a_login_that_is_missing_is_named(server: Development, login: dict[str, str]) -> None:
     shop = _shop(server, {"bao/role-id": login["bao/role-id"]}, allowed=True)
-    assert "secret_id for the source company is missing" in str(shop.outcomes()["DB"].error)
+    assert "source company needs its secret_id" in str(shop.outcomes()["DB"].error)
     shop.resolver.close()
 
 

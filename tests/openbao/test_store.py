@@ -220,7 +220,7 @@ def test_the_token_that_login_has_left(secrets: Secrets, server: Development, mo
     secrets.set(SERVICE, "db", "one")
     secrets.close()
     left.chmod(0o644)
-    with pytest.raises(AccessDeniedError, match="others may use"):
+    with pytest.raises(AccessDeniedError, match="accessible to other users"):
         secrets.get(SERVICE, "db")
 
 

@@ -39,7 +39,7 @@ class TestUnversioned(StoreConformance):
 def test_what_the_engine_lacks_is_absent(store: UnversionedStore) -> None:
     for lacking in (abilities.KeepsVersions, abilities.Creates, abilities.Revises, abilities.KnowsOwners):
         assert not isinstance(store, lacking)
-    with pytest.raises(ArgumentValueError, match="cannot keep versions"):
+    with pytest.raises(ArgumentValueError, match="does not keep previous versions"):
         Secrets(store, interactive=False).versions(SERVICE, "db")
 
 
@@ -54,7 +54,7 @@ def test_openbaos_own_command_reads_and_writes_the_same_entries(store: Unversion
     assert json.loads(server.cli("kv", "get", "-format=json", path))["data"] == {"value": "four", "owner": "ops"}
     server.cli("kv", "put", path, "user=app")
     assert secrets.get(SERVICE, "db") == '{"user": "app"}'
-    with pytest.raises(ConflictError, match="none is named 'value'"):
+    with pytest.raises(ConflictError, match="no field named 'value'"):
         secrets.set(SERVICE, "db", "five")
 
 
@@ -66,7 +66,7 @@ def test_the_other_version_is_named(store: UnversionedStore, name: str, found: s
     """An engine answers the paths of the other version as if nothing were there."""
     secrets = Secrets(name, interactive=False)
     for ask in (lambda: secrets.get(SERVICE, "none"), lambda: secrets.set(SERVICE, "none", "one")):
-        with pytest.raises(UnavailableError, match=f"is of version {found}") as caught:
+        with pytest.raises(UnavailableError, match=f"is KV version {found}") as caught:
             ask()
-        assert f"name it openbao://HOST/{hint}" in str(caught.value.hint)
+        assert f"specify the store as openbao://HOST/{hint}" in str(caught.value.hint)
     secrets.close()

@@ -43,10 +43,10 @@ def test_in_asyncio(tmp_path: Path, other: VaultStore) -> None:
 
 def test_what_it_does_not_take(other: VaultStore) -> None:
     secrets = blocking.Secrets(other, service=SERVICE)
-    with pytest.raises(ArgumentError, match="in step with itself"):
+    with pytest.raises(ArgumentError, match="cannot sync a service with itself"):
         blocking.Sync(secrets, other=secrets)
     sync = blocking.Sync(secrets, other=blocking.Secrets(other, service="com.example.there"))
-    with pytest.raises(ArgumentError, match="several names"):
+    with pytest.raises(ArgumentError, match="a list of names"):
         sync.apply(here="a")
-    with pytest.raises(ArgumentError, match="no argument 'prunes'"):
+    with pytest.raises(ArgumentError, match="unexpected keyword argument 'prunes'"):
         sync.plan(prunes=True)  # type: ignore[call-arg]

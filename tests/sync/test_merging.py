@@ -41,9 +41,10 @@ def test_a_conflict_is_settled_by_name(machine: Machine, other: VaultStore, wins
 def test_a_conflict_that_nobody_has_is_a_slip(machine: Machine, other: VaultStore) -> None:
     fill(machine.store, {"one": "ours"})
     fill(other, {"one": "theirs"})
-    with pytest.raises(ArgumentValueError, match="neither store has an entry 'on'"):
+    with pytest.raises(ArgumentValueError, match="no secret named 'on' in either store") as caught:
         machine.apply(Consent(here=["on"]))
-    with pytest.raises(ArgumentValueError, match="only one side can win 'one'"):
+    assert caught.value.hint == "did you mean `one`?"
+    with pytest.raises(ArgumentValueError, match="'one' was passed to more than one"):
         machine.apply(Consent(here=["one"], there=["one"]))
     assert (machine.entries(), held(other)) == ({"one": "ours"}, {"one": "theirs"})
 
@@ -85,7 +86,9 @@ def test_a_pairing_of_one_direction(tmp_path: Path, other: VaultStore, said: dic
     machine = Machine(tmp_path / "home", other, **said)
     fill(machine.store, {"here": "1"})
     fill(other, {"there": "1"})
-    assert [text for text in machine.actions().values() if kept in text] == [f"the pairing does not {kept}"]
+    allowed = "pull" if kept == "push" else "push"
+    assert machine.actions()["here" if kept == "push" else "there"] == f"this remote is {allowed}-only"
+    assert sum("-only" in text for text in machine.actions().values()) == 1
     machine.apply()
     assert sorted(machine.entries()) == (["here", "there"] if kept == "push" else ["here"])
     assert sorted(held(other)) == (["there"] if kept == "push" else ["here", "there"])

@@ -36,7 +36,7 @@ def test_nothing_is_newer_than_what_has_no_date(machine: Machine, other: VaultSt
     machine.apply()
     fill(machine.store, {"a": None})
     fill(other, {"a": "2"})
-    assert "not known which side is newer" in machine.actions(Consent(newer=["a"]))["a"]
+    assert "cannot tell which side is newer" in machine.actions(Consent(newer=["a"]))["a"]
 
 
 def test_a_rename_is_shown_as_one(machine: Machine, other: VaultStore) -> None:
@@ -46,7 +46,7 @@ def test_a_rename_is_shown_as_one(machine: Machine, other: VaultStore) -> None:
     fill(other, {"there": None, "moved": "3"})
     renamed = {change.name: change.renamed for change in machine.plan().changes if change.renamed}
     assert renamed == {"old": "new", "there": "moved"}
-    assert "its value is also in new now; --prune" in machine.actions(Consent())["old"]
+    assert "renamed to new; use --prune" in machine.actions(Consent())["old"]
     machine.apply()
     assert machine.entries() == held(other) == {"new": "1", "moved": "3"}
 
@@ -95,10 +95,10 @@ def test_what_a_token_may_not_do_is_said_beforehand(
     fill(machine.store, {"a": "2", "b": None, "mine": "1", "new": "1"})
     adopted = ALL._replace(adopt=["a", "b"])
     assert machine.actions(adopted) == {
-        "a": "you may not write it there",
-        "b": "you may not delete it there",
+        "a": "no permission to write it on the remote",
+        "b": "no permission to delete it on the remote",
         "mine": "push",
-        "new": "you may not write it there",
+        "new": "no permission to write it on the remote",
     }
     assert machine.apply(adopted).failed == {}
     assert held(company) == {"a": "1", "b": "1", "mine": "1"}
@@ -112,7 +112,7 @@ def test_an_empty_value_there_deletes_nothing_here(
     fill(ours.store, {"a": "1", "b": "1"})
     ours.apply()
     server.api("POST", f"secret/data/{SERVICE}/a", {"data": {"value": ""}})
-    assert ours.actions() == {"a": "it cannot be read, or is empty"}
+    assert ours.actions() == {"a": "the value is empty or unreadable"}
     ours.apply()
     assert ours.entries() == {"a": "1", "b": "1"}
 

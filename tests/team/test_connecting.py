@@ -18,7 +18,7 @@ TOKEN = "made-up-token-1234567890ab"
 PROJECT = (
     '[project]\nname = "com.example.shop"\n\n# of the service\n[secrets.API_TOKEN]\n[secrets.LEVEL]\nrequired = false\n'
 )
-LINES = """# what the team shares, in factorywager.team
+LINES = """# Secrets shared with the team are in factorywager.team.
 [sources.team]
 kind = "team"
 
@@ -56,7 +56,7 @@ def alice(command: CommandLine) -> Person:
     person.directory.mkdir()
     (person.directory / "factorywager.toml").write_text(PROJECT)
     said = person("team", "init", "alice").err
-    assert "changed factorywager.toml: the project reads the team's file, too" in said
+    assert "updated factorywager.toml to use the team file" in said
     set_ = ("set", "--store", "team", "--service", "com.example.shop", "api-token")
     assert person(*set_, stdin=TOKEN.encode()).status == 0
     return person
@@ -72,8 +72,8 @@ def test_a_new_member_s_program_runs_after_a_pull(command: CommandLine, alice: P
     for arguments in (("check",), ("setup",), run):
         done = nina(*arguments)
         said = done.out.decode() + done.err
-        assert "you have no key for teams yet" in said
-        assert "`fw team key` makes one; a member then adds it with `fw team add`" in said
+        assert "you do not have a team key yet" in said
+        assert "run `fw team key` to create one, then ask a member to add you with `fw team add`" in said
     # a job that is no member has the value in its environment; an optional one may be missing
     assert nina(*run, env={"API_TOKEN": "of the job"}).out == b"of the job\n"
     assert alice("team", "add", "nina", nina("team", "key").out.decode().strip()).status == 0
@@ -89,13 +89,13 @@ def test_the_project_s_file_has_these_lines_more(alice: Person) -> None:
 
 def test_a_project_that_does_not_read_the_file_is_told_how(command: CommandLine, alice: Person) -> None:
     (alice.directory / "factorywager.toml").write_text(PROJECT)
-    how = 'factorywager.team has API_TOKEN; to use it, write [sources.team] with `kind = "team"`'
+    how = 'factorywager.team has API_TOKEN; to use it, add [sources.team] with `kind = "team"`'
     assert how in alice("check", "--store", "vault").err
     said = alice("setup").err
     assert said.index(how) < said.index("API_TOKEN (1 of 1)")
     other = Person(command, "alice")
     other._own = {**other._own, "FACTORYWAGER_HOME": str(command.directory / "another home")}
-    assert "factorywager.team has API_TOKEN, and you cannot read it yet: " in other("check").err
+    assert "factorywager.team has API_TOKEN, but you cannot read it yet: " in other("check").err
 
 
 def test_a_project_that_was_allowed_stays_so(command: CommandLine) -> None:
@@ -106,7 +106,7 @@ def test_a_project_that_was_allowed_stays_so(command: CommandLine) -> None:
 
 
 def test_a_project_that_begins_later_reads_the_file_too(command: CommandLine) -> None:
-    assert "`fw init` makes a project's file that reads it" in command("team", "init", "alice").err
+    assert "run `fw init` to create a manifest that uses the team file" in command("team", "init", "alice").err
     assert command("init").status == 0
     assert LINES.strip() in (command.directory / "factorywager.toml").read_text()
     assert command("check").status == 0
@@ -115,7 +115,7 @@ def test_a_project_that_begins_later_reads_the_file_too(command: CommandLine) ->
 def test_a_dry_run_changes_no_file(command: CommandLine) -> None:
     file = command.directory / "factorywager.toml"
     file.write_text(PROJECT)
-    assert "this would change factorywager.toml" in command("team", "init", "alice", "--dry-run").err
+    assert "would update factorywager.toml" in command("team", "init", "alice", "--dry-run").err
     assert file.read_text() == PROJECT
 
 
@@ -123,8 +123,8 @@ def test_a_file_that_takes_no_lines_is_reported_and_the_team_is_there(command: C
     (command.directory / "factorywager.toml").write_text('project = { name = "p" }\ndefaults = { secret = true }\n')
     done = command("team", "init", "alice")
     assert done.status == 0
-    assert "the project does not read it yet: factorywager.toml: nothing can be added" in done.err
-    assert "write [sources.team]" in done.err
+    assert "could not add the team file to the manifest: factorywager.toml: nothing can be added" in done.err
+    assert "add [sources.team]" in done.err
 
 
 @pytest.mark.parametrize(
@@ -158,7 +158,7 @@ def test_a_file_that_cannot_take_them_is_refused(text: str) -> None:
 
 def test_an_env_file_goes_into_the_team_s_file_at_once(command: CommandLine) -> None:
     (command.directory / ".env").write_text(f"API_TOKEN={TOKEN}\n")
-    assert "`fw import --store team` moves the secrets of .env there" in command("team", "init", "alice").err
+    assert "run `fw import --store team` to move the secrets from .env" in command("team", "init", "alice").err
     assert command("import", "--store", "team").status == 0
     assert command("run", "--", "printenv", "API_TOKEN").out.decode() == f"{TOKEN}\n"
 
@@ -171,7 +171,7 @@ def test_status_names_what_a_former_member_could_read(command: CommandLine, alic
     for store in ((), ("--store", "team")):
         done = alice("status", *store)
         assert "1 needs you" in done.err
-        assert b"a former member could read it" in done.out
+        assert b"a removed member may know this value" in done.out
     (line,) = re.findall(r"`factorywager ([^`]+)`", done.out.decode())
     done = alice(*line.split(), stdin=b"made-up-token-new")
     assert done.status == 0, done.err

@@ -61,7 +61,7 @@ def test_set_names_the_command_for_the_other_copy(
 ) -> None:
     command = request.getfixturevalue(project)
     said = _succeed(command, "set", "API_TOKEN", *store, stdin=NEW).err
-    assert "still has another value of API_TOKEN" in said
+    assert "still has a different value of API_TOKEN" in said
     assert _read_values(command) == (NEW, NEW if store else OLD)
     _follow_advice(command, said)
     assert _read_values(command) == (NEW, NEW)
@@ -157,7 +157,7 @@ def test_a_rotation_and_its_undo_reach_the_team_and_leave_nothing_to_sync(synced
 
 def test_a_rotation_does_not_overwrite_a_different_value_of_the_team(synced: CommandLine) -> None:
     _succeed(synced, "set", "API_TOKEN", *TEAM, stdin=NEW)
-    assert "still has another value" in _succeed(synced, "rotate", "API_TOKEN", "--driver", "generated").err
+    assert "still has a different value" in _succeed(synced, "rotate", "API_TOKEN", "--driver", "generated").err
     assert _read_values(synced)[1] == NEW
 
 
@@ -174,7 +174,7 @@ def test_a_token_that_the_team_still_uses_is_not_revoked(synced: CommandLine) ->
 
 def test_restore_and_delete_name_the_team_file(synced: CommandLine) -> None:
     _follow_advice(synced, _succeed(synced, "set", "API_TOKEN", stdin=NEW).err)
-    assert "factorywager.team still has another value" in _succeed(synced, "restore", "API_TOKEN").err
+    assert "factorywager.team still has a different value" in _succeed(synced, "restore", "API_TOKEN").err
     said = _succeed(synced, "delete", "API_TOKEN").err
     assert "(store: team)" in said
     _follow_advice(synced, said)
@@ -190,7 +190,7 @@ def test_edit_changes_the_value_that_the_project_reads(project: str, team: str, 
     done = command("edit", "API_TOKEN", env={"VISUAL": shlex.join([sys.executable, "-c", script])})
     assert done.status == 0, done.err
     assert _read_values(command) == (NEW, team)
-    assert ("still has another value" in done.err) is (team == OLD)
+    assert ("still has a different value" in done.err) is (team == OLD)
 
 
 def test_due_names_the_secrets_that_it_skips(shared: CommandLine) -> None:
@@ -201,14 +201,14 @@ def test_due_names_the_secrets_that_it_skips(shared: CommandLine) -> None:
 
 def test_somebody_who_is_no_member_runs_with_a_value_of_their_own(shared: CommandLine) -> None:
     env = {"FACTORYWAGER_HOME": str(shared.directory / "another home")}
-    assert "factorywager.team may keep the old value" in shared("set", "API_TOKEN", stdin=NEW.encode(), env=env).err
+    assert "factorywager.team may still have the old value" in shared("set", "API_TOKEN", stdin=NEW.encode(), env=env).err
     done = shared("run", "--", "printenv", "API_TOKEN", env=env)
     assert (done.out.decode().strip(), done.err) == (NEW, "")
 
 
 def test_deleting_the_team_s_copy_names_the_member_s_own(synced: CommandLine) -> None:
     said = _succeed(synced, "delete", "API_TOKEN", *TEAM).err
-    assert "store still has API_TOKEN, so `fw run` gets it" in said
+    assert "store still has API_TOKEN, so `fw run` will still use it" in said
     _follow_advice(synced, said)
     assert synced("get", "API_TOKEN").status != 0
 
@@ -217,7 +217,7 @@ def test_a_named_service_and_a_profile_are_compared_too(synced: CommandLine) -> 
     service = json.loads(_succeed(synced, "get", "API_TOKEN", "--json").out)["service"]
     with (synced.directory / "factorywager.toml").open("a") as file:
         file.write("\n[profiles.staging]\n")
-    assert "still has another value" in _succeed(synced, "set", "--service", service, "api-token", stdin=NEW).err
+    assert "still has a different value" in _succeed(synced, "set", "--service", service, "api-token", stdin=NEW).err
     for store, value in (((), OLD), (TEAM, NEW)):
         _succeed(synced, "set", "--service", f"{service}/staging", "api-token", *store, stdin=value)
     run = ("run", "--profile", "staging", "--", "printenv", "API_TOKEN")
@@ -244,7 +244,7 @@ def test_the_shortcuts_name_the_team_s_copy(
     if own:
         _succeed(command, "copy", variable, *TEAM, "--to-store", "vault")
     said = _succeed(command, *words.split(), stdin=given).err
-    assert f"factorywager.team still has another value of {variable}" in said
+    assert f"factorywager.team still has a different value of {variable}" in said
     _follow_advice(command, said)
     assert OLD.encode() not in _succeed(command, "get", variable, *TEAM).out
 
@@ -274,7 +274,7 @@ def test_restoring_a_backup_names_the_team_s_copy(synced: CommandLine) -> None:
     _succeed(synced, "vault", "backup", "old.age", "--to", str(KEY.public))
     _succeed(synced, "rotate", "API_TOKEN", "--leaked", stdin=NEW)
     _succeed(synced, "purge", "API_TOKEN", "--yes")
-    assert "still has another value" in _succeed(synced, "vault", "restore", "old.age", "--key", "key").err
+    assert "still has a different value" in _succeed(synced, "vault", "restore", "old.age", "--key", "key").err
 
 
 def test_moving_a_secret_into_the_team_file_gives_no_warning(synced: CommandLine) -> None:
@@ -292,4 +292,4 @@ def test_a_change_names_the_sync_remotes(command: CommandLine) -> None:
 def test_a_rotation_names_a_url_of_the_team_that_contains_the_value(synced: CommandLine) -> None:
     _succeed(synced, "set", "remote", *TEAM, stdin=f"https://oauth2:{OLD}@gitlab.example.com:8443/shop.git")
     said = _succeed(synced, "rotate", "API_TOKEN", "--leaked", stdin=NEW).err
-    assert "/remote in factorywager.team also holds the old value" in said
+    assert "/remote in factorywager.team also contains the old value" in said

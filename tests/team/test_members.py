@@ -96,7 +96,7 @@ def test_a_container_and_its_host_write_one_after_the_other(
 
 def test_members_read_and_others_do_not(alice: Member, member: Make) -> None:
     bob = member()
-    with pytest.raises(NotFoundError, match="no key for teams"):
+    with pytest.raises(NotFoundError, match="do not have a team key"):
         _get(bob)
     key = bob.key
     with pytest.raises(AccessDeniedError, match="not a member"):
@@ -167,7 +167,7 @@ def test_a_value_moved_to_another_entry_is_refused(alice: Member) -> None:
     rows = _rows(alice)
     rows[-1]["sealed"], rows[-2]["sealed"] = rows[-2]["sealed"], rows[-1]["sealed"]
     _write(alice, rows)
-    with pytest.raises(CorruptError, match="not made by a member"):
+    with pytest.raises(CorruptError, match="not written by a member"):
         _get(alice)
 
 
@@ -176,7 +176,7 @@ def test_who_may_only_push_cannot_become_a_member(alice: Member, member: Make) -
     rows = _rows(alice)
     like = next(row for row in rows if "member" in row)
     _write(alice, [*rows, {**like, "member": "mallory", "public": mallory.key, "identity": "0" * 12}])
-    with pytest.raises(CorruptError, match="not made by a member"):
+    with pytest.raises(CorruptError, match="not written by a member"):
         alice.add("bob", "age1usduegqzu3meqlw2w6jzq7rlp0y0c542jse9409zyvk03fvjqdasutzyyr")
     assert _get(alice) == "made-up-one"
 
@@ -225,9 +225,9 @@ def test_an_earlier_branch_is_read_and_not_changed_after_a_member_has_left(alice
     for version in versions:
         (alice.place / FILE).write_bytes(version)
         alice.store.close()
-        with pytest.warns(BestPracticeWarning, match="before a member left"):
+        with pytest.warns(BestPracticeWarning, match="before a member was removed"):
             assert _get(alice) == "made-up-one"
-        with pytest.raises(ConflictError, match="could read what is stored there") as caught:
+        with pytest.raises(ConflictError, match="could read anything you store in it") as caught:
             _set(alice, "made-up-two")
         assert "git checkout" in str(caught.value.hint)
         assert (alice.place / FILE).read_bytes() == version
@@ -334,5 +334,5 @@ def test_several_keys_in_one_file_are_refused(alice: Member, member: Make) -> No
     """A code host lists all keys of a user; with only the first, the others' machines could read nothing."""
     keys = [member().key for _ in range(2)]
     assert checked_public(f"# laptop\n{keys[0]}\n") == keys[0]
-    with pytest.raises(ArgumentValueError, match="these are 2 public keys"):
+    with pytest.raises(ArgumentValueError, match="expected one public key, found 2"):
         checked_public("\n".join(keys))

@@ -94,7 +94,7 @@ def test_a_conflict_costs_only_its_own_entry(team: Team) -> None:
     team.set(team.alice, one="alice's")
     team.set(team.bob, one="bob's")
     team.merge()
-    with pytest.warns(UnreadableWarning, match="changed at the same time"):
+    with pytest.warns(UnreadableWarning, match="has conflicting values"):
         assert secrets.get_many(SERVICE) == {"two": "2", "three": "3"}
     with pytest.warns(UnreadableWarning):
         assert secrets.get_many(SERVICE, ["one", "two"]) == {"two": "2"}
@@ -144,7 +144,7 @@ def test_who_was_taken_out_meanwhile_is_told_so(team: Team) -> None:
     team.alice.remove("bob")
     team.merge()
     for act in (lambda: team.get(team.bob, "one"), team.bob.team):
-        with pytest.raises(AccessDeniedError, match="the team has a key that you were not given"):
+        with pytest.raises(AccessDeniedError, match="you do not have the current team key"):
             act()
 
 
