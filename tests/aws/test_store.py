@@ -149,7 +149,10 @@ def test_a_profile_is_botocores_to_find(server: Moto, tmp_path, monkeypatch: pyt
     with Secrets("aws://ended", interactive=False) as secrets, pytest.raises(AuthenticationError) as caught:
         secrets.get(SERVICE, "profile")
     assert caught.value.hint == "run: aws sso login --profile ended"
-    with Secrets("aws://absent", interactive=False) as secrets, pytest.raises(AuthenticationError, match="no such"):
+    with (
+        Secrets("aws://absent", interactive=False) as secrets,
+        pytest.raises(AuthenticationError, match="profile not found"),
+    ):
         secrets.get(SERVICE, "profile")
 
 

@@ -97,7 +97,10 @@ def test_a_value_that_azure_does_not_take_is_refused_before_it_is_sent(secrets: 
 
 def test_a_login_that_is_refused(store: AzureStore, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("AZURE_CLIENT_SECRET", "made-up-and-wrong")
-    with Secrets(store, interactive=False, timeout=60) as secrets, pytest.raises(AuthenticationError, match="rejected the credentials"):
+    with (
+        Secrets(store, interactive=False, timeout=60) as secrets,
+        pytest.raises(AuthenticationError, match="rejected the credentials"),
+    ):
         secrets.get(SERVICE, "token")
 
 

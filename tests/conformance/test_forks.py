@@ -218,7 +218,7 @@ def test_memory_in_a_child_reports_what_stayed_behind(service: str) -> None:
 
     def child() -> bool:
         assert secrets.exists(service, "token")
-        with pytest.raises(SecretReleasedError, match=r"token.* stays in the parent process") as caught:
+        with pytest.raises(SecretReleasedError, match=r"token.* is not available in a forked child") as caught:
             secrets.get(service, "token")
         assert "set it again" in (caught.value.hint or "")
         secrets.set(service, "token", "two")

@@ -51,7 +51,9 @@ def test_a_variable_that_is_declared(secrets: Secrets) -> None:
 @pytest.mark.parametrize("name", ["hidden", "undeclared"])
 def test_what_cannot_be_seen_is_not_said_to_be_absent(secrets: Secrets, name: str) -> None:
     for verb in (secrets.get, secrets.exists, secrets.delete, secrets.versions, lambda name: secrets.set(name, "new")):
-        with pytest.raises(AccessDeniedError, match="not declared in any policy, or you do not have permission") as caught:
+        with pytest.raises(
+            AccessDeniedError, match="not declared in any policy, or you do not have permission"
+        ) as caught:
             verb(name)
         assert "!variable" in caught.value.hint
 

@@ -110,7 +110,10 @@ def test_which_vault(store: OnePasswordStore, server: Connect, monkeypatch: pyte
     other = "o" * 26
     server.vaults[other] = "The other one"
     try:
-        with Secrets(store, interactive=False) as secrets, pytest.raises(UnavailableError, match="2 1Password vaults") as caught:
+        with (
+            Secrets(store, interactive=False) as secrets,
+            pytest.raises(UnavailableError, match="2 1Password vaults") as caught,
+        ):
             secrets.get(SERVICE, "token")
         assert "onepassword://VAULT" in caught.value.hint
         with Secrets("onepassword://The other one", interactive=False) as secrets:

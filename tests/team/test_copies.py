@@ -201,7 +201,9 @@ def test_due_names_the_secrets_that_it_skips(shared: CommandLine) -> None:
 
 def test_somebody_who_is_no_member_runs_with_a_value_of_their_own(shared: CommandLine) -> None:
     env = {"FACTORYWAGER_HOME": str(shared.directory / "another home")}
-    assert "factorywager.team may still have the old value" in shared("set", "API_TOKEN", stdin=NEW.encode(), env=env).err
+    assert (
+        "factorywager.team may still have the old value" in shared("set", "API_TOKEN", stdin=NEW.encode(), env=env).err
+    )
     done = shared("run", "--", "printenv", "API_TOKEN", env=env)
     assert (done.out.decode().strip(), done.err) == (NEW, "")
 

@@ -136,7 +136,11 @@ def test_what_git_does_not_have_either_is_not_to_be_repaired_again(command: Comm
     team.begin(command)
     (command.directory / FILE).write_bytes(b"")
     refused = command("team", "repair")
-    assert (refused.status, "team repair" in refused.err, "or in its last committed version" in refused.err) == (14, False, True)
+    assert (refused.status, "team repair" in refused.err, "or in its last committed version" in refused.err) == (
+        14,
+        False,
+        True,
+    )
 
 
 def _commit(command: CommandLine) -> None:
