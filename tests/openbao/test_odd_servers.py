@@ -176,7 +176,7 @@ def test_a_value_that_was_stored_without_an_answer_is_not_denied(
     ):
         secrets.set(SERVICE, "late", "made-up")
     relay.stop()
-    assert "factorywager list --store openbao" in str(caught.value.hint)
+    assert "fw list --store openbao" in str(caught.value.hint)
     monkeypatch.setenv("BAO_ADDR", server.address)
     with Secrets(OpenBaoStore()) as secrets:
         assert secrets.get(SERVICE, "late") == "made-up"

@@ -21,3 +21,10 @@ def test_the_page_s_commands(store: OpenBaoStore, command: CommandLine) -> None:
     blocks = re.findall(r"^```console\n(.*?)^```", PAGE.read_text(), re.M | re.S)
     assert blocks
     replay_guide("".join(blocks), command)
+
+
+@pytest.mark.long
+def test_the_offline_guide_s_command(store: OpenBaoStore, command: CommandLine) -> None:
+    assert command("set", "--store", "openbao", "--service", "shop", "DB_PASSWORD", stdin=b"example").status == 0
+    (block,) = re.findall(r"^```console\n(.*?)^```", (PAGE.parents[1] / "guides/offline.md").read_text(), re.M | re.S)
+    replay_guide(block, command)

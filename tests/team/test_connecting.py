@@ -89,13 +89,13 @@ def test_the_project_s_file_has_these_lines_more(alice: Person) -> None:
 
 def test_a_project_that_does_not_read_the_file_is_told_how(command: CommandLine, alice: Person) -> None:
     (alice.directory / "factorywager.toml").write_text(PROJECT)
-    how = 'factorywager.team has API_TOKEN; to use it, add [sources.team] with `kind = "team"`'
+    how = 'factorywager.team contains API_TOKEN; to use it, add [sources.team] with `kind = "team"`'
     assert how in alice("check", "--store", "vault").err
     said = alice("setup").err
     assert said.index(how) < said.index("API_TOKEN (1 of 1)")
     other = Person(command, "alice")
     other._own = {**other._own, "FACTORYWAGER_HOME": str(command.directory / "another home")}
-    assert "factorywager.team has API_TOKEN, but you cannot read it yet: " in other("check").err
+    assert "factorywager.team contains API_TOKEN, but you cannot read it yet: " in other("check").err
 
 
 def test_a_project_that_was_allowed_stays_so(command: CommandLine) -> None:
@@ -123,7 +123,7 @@ def test_a_file_that_takes_no_lines_is_reported_and_the_team_is_there(command: C
     (command.directory / "factorywager.toml").write_text('project = { name = "p" }\ndefaults = { secret = true }\n')
     done = command("team", "init", "alice")
     assert done.status == 0
-    assert "could not add the team file to the manifest: factorywager.toml: nothing can be added" in done.err
+    assert "could not add the team file to the manifest: factorywager.toml: cannot edit the file" in done.err
     assert "add [sources.team]" in done.err
 
 
@@ -166,19 +166,19 @@ def test_an_env_file_goes_into_the_team_s_file_at_once(command: CommandLine) -> 
 def test_status_names_what_a_former_member_could_read(command: CommandLine, alice: Person) -> None:
     (command.directory / "bob.pub").write_bytes(Person(alice._command, ".")("team", "key").out)
     assert alice("team", "add", "bob", str(command.directory / "bob.pub")).status == 0
-    assert "nothing needs you" in alice("status").err
+    assert "no problems found" in alice("status").err
     assert alice("team", "remove", "bob").status == 0
     for store in ((), ("--store", "team")):
         done = alice("status", *store)
-        assert "1 needs you" in done.err
-        assert b"a removed member may know this value" in done.out
+        assert "1 needs attention" in done.err
+        assert b"a removed team member had access" in done.out
     (line,) = re.findall(r"`factorywager ([^`]+)`", done.out.decode())
     done = alice(*line.split(), stdin=b"made-up-token-new")
     assert done.status == 0, done.err
     (revoke,) = re.findall(r"`factorywager (revoke [^`]+)`", done.err)
-    assert "1 needs you" in alice("status", "--store", "team").err
+    assert "1 needs attention" in alice("status", "--store", "team").err
     assert alice(*revoke.split(), "--done").status == 0
-    assert "nothing needs you" in alice("status", "--store", "team").err
-    assert "nothing needs you" in alice("status").err
+    assert "no problems found" in alice("status", "--store", "team").err
+    assert "no problems found" in alice("status").err
     alice.directory.joinpath("factorywager.team").rename(command.directory / "elsewhere")
     assert b"leaks/team" not in alice("doctor").out  # its key is in the team's file

@@ -140,14 +140,17 @@ def test_a_leaked_value_is_replaced_everywhere(
     command = request.getfixturevalue(project)
     _succeed(command, "rotate", "API_TOKEN", "--leaked", *store, stdin=NEW)
     assert _read_values(command) == (NEW, NEW)
-    assert b"revoke api-token" in _succeed(command, "status").out
+    assert b"fw revoke API_TOKEN" in _succeed(command, "status").out
     if not store:
         _succeed(command, "revoke", "API_TOKEN", "--done")
-        assert b"revoke api-token" not in _succeed(command, "status").out
+        assert b"fw revoke" not in _succeed(command, "status").out
 
 
 def test_a_rotation_and_its_undo_reach_the_team_and_leave_nothing_to_sync(synced: CommandLine) -> None:
-    assert "in factorywager.team too" in _succeed(synced, "rotate", "API_TOKEN", "--driver", "generated").err
+    assert (
+        "Also updated API_TOKEN in factorywager.team"
+        in _succeed(synced, "rotate", "API_TOKEN", "--driver", "generated").err
+    )
     own, team = _read_values(synced)
     assert own == team != OLD
     assert json.loads(_succeed(synced, "sync", "plan", "--json").out)["changes"] == []
@@ -169,15 +172,15 @@ def test_a_token_that_the_team_still_uses_is_not_revoked(synced: CommandLine) ->
     finally:
         gitlab.stop()
     assert (done.status, gitlab.valid) == (12, {OLD})
-    assert "in factorywager.team has the old value now" in done.err
+    assert re.search(r"still used by \S+ in factorywager\.team", done.err)
 
 
 def test_restore_and_delete_name_the_team_file(synced: CommandLine) -> None:
     _follow_advice(synced, _succeed(synced, "set", "API_TOKEN", stdin=NEW).err)
     assert "factorywager.team still has a different value" in _succeed(synced, "restore", "API_TOKEN").err
     said = _succeed(synced, "delete", "API_TOKEN").err
-    assert "(store: team)" in said
-    _follow_advice(synced, said)
+    (warning,) = [line for line in said.splitlines() if "(store: team)" in line]
+    _follow_advice(synced, warning)
     assert synced("get", "API_TOKEN").status != 0
 
 
@@ -196,7 +199,7 @@ def test_edit_changes_the_value_that_the_project_reads(project: str, team: str, 
 def test_due_names_the_secrets_that_it_skips(shared: CommandLine) -> None:
     file = shared.directory / "factorywager.toml"
     file.write_text(file.read_text().replace("API_TOKEN = {}", 'API_TOKEN = { rotate_after = "30d" }'))
-    assert "skipped API_TOKEN in the team file" in _succeed(shared, "rotate", "--due").err
+    assert "skipped API_TOKEN (stored in the team file)" in _succeed(shared, "rotate", "--due").err
 
 
 def test_somebody_who_is_no_member_runs_with_a_value_of_their_own(shared: CommandLine) -> None:
@@ -287,8 +290,8 @@ def test_a_change_names_the_sync_remotes(command: CommandLine) -> None:
     manifest = '[project]\nname = "shop"\n[secrets.API_TOKEN]\n[sync.backup]\nstore = "vault"\nservice = "copy"\n'
     (command.directory / "factorywager.toml").write_text(manifest)
     for words in ("set API_TOKEN", "rotate API_TOKEN --driver generated", "restore API_TOKEN", "copy API_TOKEN other"):
-        assert _succeed(command, *words.split(), stdin=OLD).err.count("`fw sync apply backup` updates it") == 1
-    assert "`fw sync plan backup` shows" in _succeed(command, "delete", "API_TOKEN").err
+        assert _succeed(command, *words.split(), stdin=OLD).err.count("`fw sync apply backup` to update it") == 1
+    assert "`fw sync plan backup` to see" in _succeed(command, "delete", "API_TOKEN").err
 
 
 def test_a_rotation_names_a_url_of_the_team_that_contains_the_value(synced: CommandLine) -> None:

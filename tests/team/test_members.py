@@ -151,6 +151,9 @@ def test_the_last_member_stays(alice: Member) -> None:
         alice.remove("alice")
     with pytest.raises(NotFoundError):
         alice.remove("nobody")
+    with pytest.raises(NotFoundError) as caught:
+        alice.remove("alcie")
+    assert caught.value.hint == "did you mean `alice`?"
     with pytest.raises(ConflictError):
         alice.init("alice")
 

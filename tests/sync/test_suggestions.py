@@ -1,0 +1,28 @@
+"""A mistyped remote or store gets a suggestion, and the mistyped word is not repeated."""
+
+from __future__ import annotations
+
+import pytest
+
+from factorywager.errors import ArgumentValueError, NotFoundError
+from factorywager.stores.registry import open_named
+from factorywager.sync.pairing import Pairing, chosen
+
+
+@pytest.mark.parametrize(
+    ("typed", "hint"), [("compnay", "did you mean `company`?"), ("zzz", "specify one of: company, team")]
+)
+def test_unknown_remote(typed: str, hint: str) -> None:
+    remotes = {name: Pairing(name, f"shop/{name}", "vault", "shop", name) for name in ("company", "team")}
+    with pytest.raises(NotFoundError) as caught:
+        chosen(remotes, typed)
+    assert caught.value.hint == hint
+    assert typed not in str(caught.value)
+
+
+@pytest.mark.parametrize(("typed", "meant"), [("opnebao", "openbao"), ("kubernetes", "k8s")])
+def test_unknown_store_in_a_reference(typed: str, meant: str) -> None:
+    with pytest.raises(ArgumentValueError) as caught:
+        open_named(typed)
+    assert str(caught.value.hint).startswith(f"did you mean `{meant}`? Available stores: ")
+    assert typed not in f"{caught.value} {caught.value.hint}"
