@@ -120,3 +120,11 @@ def test_the_architecture_has_the_layers_that_are_enforced() -> None:
 )
 def test_a_common_search_term_is_in_a_heading_of_its_page(word: str, page: str) -> None:
     assert re.search(rf"^#+ .*{word}", (ROOT / "docs" / page).read_text(), re.M | re.I)
+
+
+def test_the_messages_that_troubleshooting_quotes_exist() -> None:
+    rows = re.findall(r"^\|[^|]*\|", (ROOT / "docs/troubleshooting.md").read_text(), re.M)
+    quoted = re.findall(r'"([a-z][^"]*)"', "".join(rows))
+    source = "".join(path.read_text() for path in (ROOT / "src").rglob("*.py"))
+    assert len(quoted) > 5
+    assert [message for message in quoted if message not in source] == []

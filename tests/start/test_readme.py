@@ -62,7 +62,7 @@ def test_a_value_is_replaced(machine: Machine) -> None:
     """The previous version goes into a vault, which once did not open on Windows with Python 3.12 or later."""
     shell = machine("ada")
     for value in ("made-up-first", "Paßwort-für-€"):
-        follow("```sh\nfw set token --yes\n```\n```console\nValue of token: ⏎\n…\n```\n", shell, secret=value)
+        follow("```sh\nfw set token --yes\n```\n```console\nValue for token: ⏎\n…\n```\n", shell, secret=value)
     assert shell.type("fw get token").text == "Paßwort-für-€\n"
 
 
