@@ -31,7 +31,7 @@ from sync.machines import Machine, fill, held
 ROOT = Path(__file__).parents[2]
 SOURCE = ROOT / "src/factorywager"
 PAGE = ROOT / "docs/reference/compatibility.md"
-REFUSAL = "made by a later version of factorywager (format 2, this one reads 1)"
+REFUSAL = "written by a newer version of factorywager (format 2; this version supports up to 1)"
 SERVICE = "com.example.formats"
 
 
@@ -83,7 +83,7 @@ def test_no_number_means_the_first_and_a_damaged_one_is_damage() -> None:
     for found in (0, -1, True, 1.0, "", "x", [1]):
         with pytest.raises(CorruptError, match="the made-up file: damaged"):
             form.checked(found)
-    with pytest.raises(UnavailableError, match="the made-up file: made by a later version") as refused:
+    with pytest.raises(UnavailableError, match="the made-up file: written by a newer version") as refused:
         form.checked(4)
     assert (refused.value.hint, refused.value.absent) == ("upgrade factorywager", False)
 
@@ -259,7 +259,7 @@ def test_former_values_that_a_later_version_has_kept(tmp_path: Path) -> None:
         kept.date(SERVICE, ["token"], None, terms),
         kept.forget(SERVICE, ["token"], terms),
     ):
-        with pytest.raises(UnavailableError, match="later version"):
+        with pytest.raises(UnavailableError, match="newer version"):
             run(flow)
     run(vault.delete(archive.NUMBER, terms))  # as the released versions write it
     assert run(kept.get(ref, 1, terms)).reveal() == "one"
@@ -279,7 +279,7 @@ def test_what_a_later_version_remembers_of_a_sync(tmp_path: Path, monkeypatch: p
     machine.syncs.close()
     fill(machine.store, {"token": "two"})
     for act in (machine.plan, machine.apply, machine.undo):
-        with pytest.raises(UnavailableError, match="later version"):
+        with pytest.raises(UnavailableError, match="newer version"):
             act()
     assert held(other) == {"token": "one"}
     run(vault.delete(base.NUMBER, terms))  # as the released versions write it

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from importlib.metadata import Distribution
 
 _PACKAGE: Final = "factorywager"
+_EVERYTHING: Final = "cli"  # the extra of the documented installation
 _REQUIRED: Final = re.compile(r"([\w.-]+)[^;]*;.*\bextra *== *[\"']([\w-]+)[\"']")
 # What may be a token: all before the host of a web address; SSH needs the name of a user.
 _LOGIN: Final = re.compile(r"(?:(?<=https://)|(?<=http://))[^/@]*@|(?<=://)[^/@]*:[^/@]*@")
@@ -40,6 +41,8 @@ def with_extra(extra: str) -> str:
     packages = [text.partition(";")[0].strip() for text, _ in required.get(extra, ())]
     owner = next((each for each, file in _OWNERS if os.path.exists(os.path.join(sys.prefix, file))), None)
     extras = {name for name, each in required.items() if owner and all(_is_there(package) for _, package in each)}
+    if _EVERYTHING in extras:
+        extras -= {name for name in extras if _list_packages(required[name]) < _list_packages(required[_EVERYTHING])}
     source = _source(installed, {extra, *extras})
     if _is_the_systems():
         if not source:
@@ -70,7 +73,7 @@ def for_every_program() -> str:
     from importlib.metadata import PackageNotFoundError, distribution
 
     try:
-        source = _source(distribution(_PACKAGE), ("cli",))
+        source = _source(distribution(_PACKAGE), (_EVERYTHING,))
     except PackageNotFoundError:
         source = []
     if not source:
@@ -85,6 +88,10 @@ def _required(installed: Distribution) -> dict[str, list[tuple[str, str]]]:
         if found := _REQUIRED.match(text):
             required.setdefault(found[2], []).append((text, found[1]))
     return required
+
+
+def _list_packages(requirements: list[tuple[str, str]]) -> set[str]:
+    return {package for _, package in requirements}
 
 
 def _is_there(package: str) -> bool:
