@@ -51,9 +51,7 @@ def test_a_passphrase_brings_everything_back(command: CommandLine, new: CommandL
     assert (file.stat().st_mode & 0o777, document["size"]) == (0o600, file.stat().st_size)
     wrong = new("vault", "restore", "file", stdin=b"something else")
     assert (wrong.status, wrong.err.splitlines()[0]) == (7, "error: cannot decrypt file with this passphrase")
-    assert new("vault", "restore", "file", "--dry-run", stdin=_PHRASE).err.startswith(
-        "this would restore 1 of 1 entry into"
-    )
+    assert new("vault", "restore", "file", "--dry-run", stdin=_PHRASE).err.startswith("would restore 1 of 1 secret to")
     assert new("get", "token").status == 3
     done = new("vault", "restore", "file", stdin=_PHRASE)
     assert done.status == 0, done.err

@@ -191,7 +191,7 @@ def test_a_hook_outlives_its_environment(
     done = hooked.commit(PATH=str(bare))
     assert done.status != 0
     (line,) = done.err.splitlines()
-    assert "factorywager is gone" in line
+    assert "factorywager not found" in line
     assert "--no-verify" in line
     # a program of the work tree, or one beside it that PATH names relatively, is not taken for ours
     for folder in ("node_modules/.bin", "."):

@@ -131,7 +131,7 @@ def test_files_that_root_has_restored_are_given_back(home: Path) -> None:
         os.setuid(54321)
         with pytest.raises(AccessDeniedError, match="owned by user 0, but you are user 54321") as caught:
             read(VaultStore(home), "entry")
-        assert f"sudo chown -R 54321 '{home}' " in (caught.value.hint or "")
+        assert f"sudo chown -R 54321 '{home}'`" in (caught.value.hint or "")
 
     assert status_of(fork(work)) == 0
 

@@ -52,7 +52,7 @@ def run(session: Session, options: Options) -> Result[None]:
         seed = session.run(seed_of(found.keeper, found.state))
         tree = pruning.tree_of(found.directory, seed)
         if options.dry_run:  # the first one stores the key that signs
-            return Result(note=f"this would create a checkpoint of {tree.size:,} records")
+            return Result(note=f"would create a checkpoint of {tree.size:,} records")
         note = session.run(checkpoints.make(found.keeper, found.state.log, tree))
         notes = []
         if options.openbao is not None:

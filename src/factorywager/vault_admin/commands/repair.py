@@ -51,7 +51,7 @@ def run(session: Session, options: Options) -> Result[VaultRepair]:
             hint = "run `fw vault repair --start-anew` to set aside the files that cannot be opened"
         failure = CorruptError("some data could not be recovered", hint=hint, store="vault")
     entries = "1 secret" if saved.entries == 1 else f"{saved.entries} secrets"
-    answer = f"this would recover {entries}" if options.dry_run else f"the vault has {entries} intact"
+    answer = f"would recover {entries}" if options.dry_run else f"the vault has {entries} intact"
     if not is_there:
         answer = f"no vault found; {'some run records are unreadable' if lines else 'all run records are intact'}"
     if saved.aside:
