@@ -174,7 +174,7 @@ def test_doctor_remarks_what_came_beside_ours_since(place: Place) -> None:
     place.write("docker/config.json", json.dumps({"credHelpers": {"ghcr.io": "factorywager"}, "auths": login}))
     git, docker = _doctor(place)
     assert "git also uses store" in git
-    assert "config.json still has 1 in plain text" in docker
+    assert "config.json still contains 1 plaintext secret" in docker
     assert "made-up" not in docker
 
 

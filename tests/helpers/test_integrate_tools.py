@@ -236,7 +236,7 @@ def test_run_gives_npm_the_token_that_was_in_its_file(place: Place, matrix: Matr
         place.write("npmrc", f"registry={server.url}/\n//127.0.0.1:{server.port}/:_authToken=made-up-token\n")
         before = texts_of(place)
         npm = [str(Path(sys.executable).with_name("npm")), "whoami"]
-        assert "factorywager run npm" in done_by(place, "npm")
+        assert "fw run npm" in done_by(place, "npm")
         assert "made-up-token" not in (place.home / "npmrc").read_text()
         place.run(npm, npm_config_cache=str(place.home / "cache"))
         assert "Bearer made-up-token" not in server.said

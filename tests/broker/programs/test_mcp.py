@@ -67,7 +67,7 @@ def test_an_agent_uses_a_credential_by_its_name(shop: Shop, mode: str) -> None:
 def test_an_agent_that_starts_it_elsewhere_names_the_project(shop: Shop, tmp_path: Path) -> None:
     async def use() -> None:
         async with _agent(shop, cwd=tmp_path) as call:
-            assert "there is no factorywager.toml" in await call("list_secrets")
+            assert "no factorywager.toml found" in await call("list_secrets")
         async with _agent(shop, words=("mcp", str(shop.directory)), cwd=tmp_path) as call:
             assert (await call("run", command=["pwd"]))["output"] == f"{shop.directory}\n"
 
@@ -106,7 +106,7 @@ def test_no_way_to_a_value_shows_it(shop: Shop) -> None:
     assert "GITHUB_TOKEN=[masked:GITHUB_TOKEN]" in said[3]
     assert "is disabled under `fw run --broker` because it would reveal secrets" in said[7]
     assert "[masked:GITHUB_TOKEN]" in said[9]
-    assert said[-5].startswith("no rule allows DATABASE_URL in a request")
+    assert said[-5].startswith("no rule allows DATABASE_URL in requests")
     assert said[-4].startswith("HOME is not declared")
     assert said[-2:] == ["invalid URL: it must start with https://", "GITHUB_TOKEN is stored"]
 
@@ -169,7 +169,7 @@ def test_a_secret_in_a_locked_store_is_not_called_missing(shop: Shop) -> None:
     async def ask() -> None:
         async with _agent(shop) as call:
             assert {each["stored"] for each in await call("list_secrets")} == {None}
-            assert (await call("ask_for_secret", name="GITHUB_TOKEN")).startswith("GITHUB_TOKEN could not be read: ")
+            assert (await call("ask_for_secret", name="GITHUB_TOKEN")).startswith("cannot read GITHUB_TOKEN: ")
             done = await call("run", command=["echo", "started"])
             assert done["status"] != 0
             assert "started" not in done["output"]

@@ -251,7 +251,8 @@ def test_the_caller_s_own_secrets_and_authorities_are_named(shop: Shop) -> None:
     show = "import json, os; print(json.dumps(dict(os.environ)))"
     done = shop.behind(sys.executable, "-c", show, env=env)
     assert (
-        f"warning: {_PROGRAM} inherits MADE_UP_API_KEY from this shell: `--except MADE_UP_API_KEY` hides it" in done.err
+        f"warning: {_PROGRAM} inherits MADE_UP_API_KEY from this shell; add `--except MADE_UP_API_KEY` to hide it"
+        in done.err
     )
     assert "warning: cannot read any certificate from /nowhere.pem (set in CURL_CA_BUNDLE)" in done.err
     got = json.loads(done.out)
