@@ -148,7 +148,7 @@ def test_a_profile_is_botocores_to_find(server: Moto, tmp_path, monkeypatch: pyt
         secrets.get(SERVICE, "profile")
     with Secrets("aws://ended", interactive=False) as secrets, pytest.raises(AuthenticationError) as caught:
         secrets.get(SERVICE, "profile")
-    assert caught.value.hint == "run: aws sso login --profile ended"
+    assert caught.value.hint == "run `aws sso login --profile ended`"
     with (
         Secrets("aws://absent", interactive=False) as secrets,
         pytest.raises(AuthenticationError, match="profile not found"),

@@ -146,7 +146,7 @@ def test_a_program_that_knows_no_services_and_cannot_write() -> None:
     with Secrets("flat", timeout=60, interactive=False) as secrets:
         assert secrets.get_many(SERVICE) == {"a": "of a", "b": "of b"}
         for write in (lambda: secrets.set(SERVICE, "a", "x"), lambda: secrets.delete(SERVICE, "a")):
-            with pytest.raises(ArgumentValueError, match="has no `(set|delete)` command"):
+            with pytest.raises(ArgumentValueError, match=r"has no `(set|delete)` command"):
                 write()
 
 

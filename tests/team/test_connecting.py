@@ -172,7 +172,7 @@ def test_status_names_what_a_former_member_could_read(command: CommandLine, alic
         done = alice("status", *store)
         assert "1 needs attention" in done.err
         assert b"a removed team member had access" in done.out
-    (line,) = re.findall(r"`factorywager ([^`]+)`", done.out.decode())
+    (line,) = re.findall(r"`fw ([^`]+)`", done.out.decode())
     done = alice(*line.split(), stdin=b"made-up-token-new")
     assert done.status == 0, done.err
     (revoke,) = re.findall(r"`factorywager (revoke [^`]+)`", done.err)

@@ -140,7 +140,7 @@ def test_a_leaked_value_is_replaced_everywhere(
     command = request.getfixturevalue(project)
     _succeed(command, "rotate", "API_TOKEN", "--leaked", *store, stdin=NEW)
     assert _read_values(command) == (NEW, NEW)
-    assert b"fw revoke API_TOKEN" in _succeed(command, "status").out
+    assert re.search(rb"fw revoke (API_TOKEN|api-token --store team)`", _succeed(command, "status").out)
     if not store:
         _succeed(command, "revoke", "API_TOKEN", "--done")
         assert b"fw revoke" not in _succeed(command, "status").out
