@@ -76,36 +76,51 @@ def refused(code: str, message: str) -> str:
 @pytest.mark.parametrize(
     ("code", "message", "said", "hint"),
     [
-        ("AccessDenied", "User: x is not authorized to perform: sts:AssumeRole", "does not allow", "get-role"),
-        ("InvalidClientTokenId", "The security token included in the request is invalid.", "does not know", "aws sts"),
+        ("AccessDenied", "User: x is not authorized to perform: sts:AssumeRole", "denied permission", "get-role"),
+        (
+            "InvalidClientTokenId",
+            "The security token included in the request is invalid.",
+            "does not recognize",
+            "aws sts",
+        ),
         ("SignatureDoesNotMatch", "Signature expired: 1 is now earlier than 2 (3 - 15 min.)", "clock", "timedatectl"),
         ("SignatureDoesNotMatch", "Signature not yet current: 2 is still later than 1", "clock", "timedatectl"),
-        ("ExpiredToken", "The security token included in the request is expired", "has expired", "aws sso login"),
+        ("ExpiredToken", "The security token included in the request is expired", "have expired", "aws sso login"),
         (
             "ValidationError",
             "The requested DurationSeconds exceeds the MaxSessionDuration set for this role.",
-            "does not allow a session of the role deploy to last so long",
+            "exceeds the maximum for a session for AWS role deploy",
             "aws iam get-role --role-name deploy",
         ),
         (
             "ValidationError",
             "The requested DurationSeconds exceeds the 1 hour session limit for roles assumed by role chaining.",
-            "an hour at most",
-            'duration = "1h"',
+            "limited to one hour",
+            '`duration` to "1h"',
         ),
         (
             "ValidationError",
             "1 validation error detected: Value '60' at 'durationSeconds' failed to satisfy constraint: …",
-            "of this duration",
+            "invalid duration",
             "15 minutes",
         ),
-        ("ValidationError", "Request ARN is invalid", f"{ROLE}deploy is not the ARN of a role", "Role.Arn"),
-        ("ValidationError", "1 validation error detected: Value 'x' at 'externalId' …", "`external_id`", "the owner"),
+        ("ValidationError", "Request ARN is invalid", f"invalid role ARN: {ROLE}deploy", "Role.Arn"),
+        (
+            "ValidationError",
+            "1 validation error detected: Value 'x' at 'externalId' …",
+            "`external_id`",
+            "role's owner",
+        ),
         ("ValidationError", "1 validation error detected: Value 'x' at 'roleSessionName' …", "name", "_SESSION_NAME"),
-        ("RegionDisabledException", "STS is not activated in this region", "this region gives no", "AWS_REGION"),
-        ("MalformedPolicyDocument", "made up", "these `policies`", "aws iam list-policies"),
-        ("Unheard", "made up", "refused", "CloudTrail"),
-        ("", "", "what answers for AWS", "proxy"),
+        (
+            "RegionDisabledException",
+            "STS is not activated in this region",
+            "STS is disabled in this region",
+            "AWS_REGION",
+        ),
+        ("MalformedPolicyDocument", "made up", "invalid `policies`", "aws iam list-policies"),
+        ("Unheard", "made up", "rejected", "CloudTrail"),
+        ("", "", "unexpected response from the AWS endpoint", "proxy"),
     ],
 )
 def test_a_refusal_names_the_role_and_what_helps(
@@ -121,14 +136,14 @@ def test_a_refusal_names_the_role_and_what_helps(
 
 def test_a_session_gets_no_other_one_without_a_role(answering: Callable[..., WebServer]) -> None:
     answering(403, refused("AccessDenied", "Cannot call GetSessionToken with session credentials"))
-    with pytest.raises(AccessDeniedError, match="your login is a session itself") as caught:
+    with pytest.raises(AccessDeniedError, match="your AWS credentials are already temporary") as caught:
         obtained()
     assert "auth = { key = … }" in str(caught.value.hint)
 
 
 def test_a_busy_aws_is_asked_again_as_long_as_there_is_time(answering: Callable[..., WebServer]) -> None:
     answering(400, refused("Throttling", "Rate exceeded"), "Retry-After: 3600")  # too long a wait for a run
-    with pytest.raises(DeadlineError, match="AWS gave no session of the role deploy") as caught:
+    with pytest.raises(DeadlineError, match="cannot create a session for AWS role deploy") as caught:
         obtained(role=f"{ROLE}deploy")
     assert "try again" in str(caught.value.hint)
 
@@ -197,7 +212,7 @@ def test_a_profile(
 
 def test_limits_of_a_role_without_one_are_no_limits(answering: Callable[..., WebServer]) -> None:
     server = answering(200, SAID.format("2999-01-01T00:00:00Z"))
-    with pytest.raises(FactoryWagerError, match="for the session of a role"):
+    with pytest.raises(FactoryWagerError, match="require `role`"):
         obtained(policies=["arn:a"])
     assert server.requests == []
 
@@ -301,10 +316,10 @@ def test_a_command_without_a_session_does_not_start(shop: CommandLine, account: 
     declare(shop, means=f'role = "{ROLE}admin"')
     denied = shop("run", "touch", "started")
     assert denied.status == 4
-    assert "AWS does not allow a session of the role admin" in denied.err
+    assert "AWS denied permission to create a session for AWS role admin" in denied.err
     unknown = shop("run", "touch", "started", env={"AWS_ACCESS_KEY_ID": "AKIAMADEUPMADEUPMADE"})
     assert unknown.status == 7
-    assert "AWS does not know the access key" in unknown.err
+    assert "AWS does not recognize your access key" in unknown.err
     assert account.key["SecretAccessKey"] not in denied.err + unknown.err
     assert not (shop.directory / "started").exists()
     assert shop("lease", "list").out == b""
@@ -313,7 +328,7 @@ def test_a_command_without_a_session_does_not_start(shop: CommandLine, account: 
 @pytest.mark.long
 def test_what_a_killed_run_has_left_is_no_news(shop: CommandLine) -> None:
     assert shop("run", "sh", "-c", f"(kill -KILL $PPID); {STAYS}").status == -9
-    assert "has ended" in shop("lease", "list").out.decode()
+    assert "exited" in shop("lease", "list").out.decode()
     done = shop("run", "true")
     assert (done.status, done.err) == (0, "")
     assert shop("lease", "list").out == b""
@@ -330,10 +345,10 @@ def test_a_session_cannot_be_revoked_while_it_runs(shop: CommandLine) -> None:
         process.wait_for_line("begun")
         refused = shop("lease", "revoke", "deploy")
         assert refused.status != 0
-        assert "AWS cannot revoke it: it ends by itself in 60 min" in refused.err
+        assert "AWS cannot revoke this lease; it expires in 60 min" in refused.err
         assert not re.search("^revoked", refused.err, re.M)
         assert json.loads(shop("lease", "revoke", "deploy", "--json").out)["revoked"] == []
-        assert "goes on" in shop("lease", "list").out.decode()
+        assert "running" in shop("lease", "list").out.decode()
         process.write(b"\n")
         process.wait_for_line(":assumed-role/deploy/")
     finally:

@@ -86,9 +86,13 @@ def _is_refused(command: CommandLine, said: str, hint: str) -> None:
 @pytest.mark.parametrize(
     ("login", "said", "hint"),
     [
-        (refused_login(401, "invalid_client", 7000215), "refuses the login of AZURE_CLIENT_ID", "AADSTS7000215"),
+        (
+            refused_login(401, "invalid_client", 7000215),
+            "rejected the credentials for AZURE_CLIENT_ID",
+            "AADSTS7000215",
+        ),
         (refused_login(401, "invalid_client", 7000222), "secret of AZURE_CLIENT_ID has expired", "credential reset"),
-        (refused_login(400, "invalid_scope", 70011), f"does not know the resource {RESOURCE}", "`resource`"),
+        (refused_login(400, "invalid_scope", 70011), f"resource {RESOURCE} not found", "`resource`"),
         ((200, {"token_type": "Bearer"}), "returned no token", "az login"),
     ],
 )
@@ -101,7 +105,7 @@ def test_a_refusal_says_what_to_do(
 
 def test_an_unknown_resource(shop: CommandLine) -> None:
     _declare(shop, "https://typo.example")
-    _is_refused(shop, "does not know the resource https://typo.example", "`resource`")
+    _is_refused(shop, "resource https://typo.example not found", "`resource`")
 
 
 @pytest.mark.parametrize(
@@ -109,7 +113,7 @@ def test_an_unknown_resource(shop: CommandLine) -> None:
     [
         ("Please run 'az login' to setup account.", "`az` is not logged in", "az login"),
         ("AADSTS700082: made-up-value", "has expired", f"az login --scope {RESOURCE}/.default"),
-        ("AADSTS500011: made-up-value", "does not know the resource", "`resource`"),
+        ("AADSTS500011: made-up-value", "not found in your tenant", "`resource`"),
     ],
 )
 def test_a_login_of_az_that_does_not_suffice(shop: CommandLine, complaint: str, said: str, hint: str) -> None:
@@ -119,7 +123,7 @@ def test_a_login_of_az_that_does_not_suffice(shop: CommandLine, complaint: str, 
 
 def test_without_a_login(shop: CommandLine) -> None:
     shop.env.update(PATH=str(shop.directory), AZURE_CLIENT_SECRET="")
-    _is_refused(shop, "no credentials for Azure", "az login")
+    _is_refused(shop, "no Azure credentials found", "az login")
 
 
 @pytest.mark.parametrize("member", ["expires_on", "expiresOn"])
@@ -137,7 +141,7 @@ echo '{json.dumps({"accessToken": TOKEN, member: said[member]})}'""",
         assert f"Azure {RESOURCE}" in shop("lease", "list").out.decode()
         refused = shop("lease", "revoke", "postgres")
         assert refused.status != 0
-        assert re.search(r"Azure cannot revoke it: it ends by itself in (20|19) min", refused.err)
+        assert re.search(r"Azure cannot revoke this lease; it expires in (20|19) min", refused.err)
         assert "`duration`" not in refused.err
     assert shop("lease", "list").out == b""
 
@@ -147,7 +151,7 @@ def test_nobody_but_azure_is_asked() -> None:
     asked = first_request(AzureLender({"resource": RESOURCE}, PRINCIPAL).obtain(Secret("0"), terms))
     assert asked == "<POST request to login.microsoftonline.com>"
     elsewhere = {**PRINCIPAL, "AZURE_AUTHORITY_HOST": "http://login.example.test"}
-    with pytest.raises(ArgumentValueError, match="no TLS"):
+    with pytest.raises(ArgumentValueError, match="does not use TLS"):
         first_request(AzureLender({"resource": RESOURCE}, elsewhere).obtain(Secret("0"), terms))
 
 

@@ -34,4 +34,4 @@ def test_a_program_may_say_that_it_has_revoked_a_lease(lent: CommandLine) -> Non
 
 def test_a_program_that_fails_may_say_why(lent: CommandLine) -> None:
     (lent.directory / "lend").write_text("echo no user is left; exit 3\n")
-    assert "`sh obtain` ended with status 3" in lent("run", "true").err
+    assert "`sh obtain` exited with status 3" in lent("run", "true").err

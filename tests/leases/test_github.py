@@ -112,7 +112,7 @@ def test_the_next_run_finds_what_a_killed_one_has_left(shop: CommandLine, apps: 
 def test_a_token_is_revoked_while_its_command_runs(shop: CommandLine, apps: GitHubApps) -> None:
     with running(shop, 'echo "$GITHUB_TOKEN"') as process:
         assert apps.valid == {process.wait_for_line("ghs_")}
-        assert "goes on" in shop("lease", "list").out.decode()
+        assert "running" in shop("lease", "list").out.decode()
         assert shop("lease", "revoke", "bot").status == 0
         assert apps.valid == set()
     assert process.errors == []
@@ -181,40 +181,40 @@ _ENCRYPTED = "-----BEGIN RSA PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\n\nAAAA\n-
     "saved", ["made-up", "ghp_madeup", _ENCRYPTED, _ENCRYPTED.replace("Proc-Type: 4,ENCRYPTED", "")]
 )
 def test_what_is_no_private_key_is_reported(saved: str) -> None:
-    with pytest.raises(ArgumentValueError, match="private key of a GitHub App") as caught:
+    with pytest.raises(ArgumentValueError, match="GitHub App private key") as caught:
         private_key(Secret(saved))
-    assert "factorywager set github-app" in str(caught.value.hint)
+    assert "fw set github-app" in str(caught.value.hint)
     assert "made" not in f"{caught.value}"
 
 
 REFUSALS: dict[str, tuple[Mapping[str, Any], Mapping[str, Any], str, str]] = {
-    "no app": ({}, {"app": ""}, "`app` is missing", "Iv23li"),
-    "no account": ({}, {"account": ""}, "`account` is missing", "acme"),
-    "an empty list": ({}, {"repositories": []}, "`repositories` is empty", "leave it out"),
-    "no key": ({}, {"number": None}, "no key of the app", "auth ="),
-    "the key of another app": ({}, {"number": 1}, f"not one of the GitHub App {CLIENT}", "new keys"),
-    "an unknown app": ({}, {"app": "Iv0"}, "knows no app Iv0", "client ID"),
+    "no app": ({}, {"app": ""}, "missing `app`", "Iv23li"),
+    "no account": ({}, {"account": ""}, "missing `account`", "acme"),
+    "an empty list": ({}, {"repositories": []}, "`repositories` is empty", "remove `repositories`"),
+    "no key": ({}, {"number": None}, "needs the app's private key", "auth ="),
+    "the key of another app": ({}, {"number": 1}, f"does not belong to GitHub App {CLIENT}", "new private key"),
+    "an unknown app": ({}, {"app": "Iv0"}, "App Iv0 not found", "client ID"),
     "a clock that is behind": ({"ahead": 1200}, {}, "clock is 20 min behind GitHub's", "timedatectl"),
     "a clock that is ahead": ({"ahead": -1200}, {}, "clock is 20 min ahead of GitHub's", "timedatectl"),
     "another account": ({}, {"account": "ada"}, "not installed on ada", "Install App"),
     "a suspended installation": ({"suspended": True}, {}, "is suspended on acme", "unsuspend"),
-    "another repository": ({}, {"repositories": ["shop", "x"]}, "not installed on each of these: shop, x", "owner"),
+    "another repository": ({}, {"repositories": ["shop", "x"]}, "one or more of these repositories: shop, x", "owner"),
     "another permission": (
         {},
         {"permissions": {"contents": "read", "issues": "read", "metadata": "write"}},
-        "no such permission on acme: issues = read, metadata = write",
-        "accept it in the settings of acme",
+        "lacks these permissions on acme: issues = read, metadata = write",
+        "approve them in the settings of acme",
     ),
-    "a limit by the minute": ({"limits": {"Retry-After": "90"}}, {}, "no more requests", "in 2 min"),
+    "a limit by the minute": ({"limits": {"Retry-After": "90"}}, {}, "rate limit was exceeded", "in 2 min"),
     "a limit by the hour": (
         {"limits": {"X-RateLimit-Remaining": "0", "X-RateLimit-Reset": str(int(time.time()) + 36000)}},
         {},
-        "no more requests",
+        "rate limit was exceeded",
         " min",
     ),
-    "a limit without a time": ({"limits": {}}, {}, "no more requests", "in 1 min"),
-    "a page in between": ({"faults": [200]}, {}, "not one of GitHub's", "proxy"),
-    "another server": ({"path": "/other"}, {}, "refused the request with status 403", "`server`"),
+    "a limit without a time": ({"limits": {}}, {}, "rate limit was exceeded", "in 1 min"),
+    "a page in between": ({"faults": [200]}, {}, "unexpected response", "proxy"),
+    "another server": ({"path": "/other"}, {}, "GitHub rejected the request .HTTP 403", "`server`"),
 }
 
 
@@ -261,7 +261,7 @@ def test_a_token_that_has_ended_is_no_failure(apps: GitHubApps, monkeypatch: pyt
 def test_a_run_that_was_killed_before_its_record_may_have_left_a_token(apps: GitHubApps) -> None:
     user = User(apps)
     key = run(user.lender.begin(Terms(Deadline(PATIENCE), False)))
-    with pytest.raises(UnrevokedError, match="may be valid for 60 min"):
+    with pytest.raises(UnrevokedError, match="may stay valid for 60 min"):
         user.revoke(key)
     user.revoke(Secret(str(int(time.time()) - 1)))
 
@@ -280,5 +280,5 @@ def test_each_server_has_its_own_address(server: str, api: str) -> None:
 
 
 def test_a_server_without_tls_is_not_used() -> None:
-    with pytest.raises(ArgumentValueError, match="no TLS"):
+    with pytest.raises(ArgumentValueError, match="does not use TLS"):
         api_of("http://github.example.test")

@@ -85,13 +85,13 @@ NARROW = refusal(403, "PERMISSION_DENIED", "ACCESS_TOKEN_SCOPE_INSUFFICIENT", se
 @pytest.mark.parametrize(
     ("fault", "said", "hint"),
     [
-        (refusal(403, "PERMISSION_DENIED"), f"may not create tokens of {ACCOUNT}", "iam.serviceAccountTokenCreator"),
-        (refusal(404, "NOT_FOUND"), "no such account", "iam.serviceAccountTokenCreator"),
+        (refusal(403, "PERMISSION_DENIED"), f"cannot create a token for {ACCOUNT}", "iam.serviceAccountTokenCreator"),
+        (refusal(404, "NOT_FOUND"), "does not exist", "iam.serviceAccountTokenCreator"),
         (DISABLED, "is not enabled in the project 1234", "enable iamcredentials.googleapis.com --project=1234"),
-        (NARROW, "lacks the scope cloud-platform", "gcloud auth application-default login"),
-        (refusal(400, "INVALID_ARGUMENT"), "does not accept the account", "`scopes`"),
-        ((200, {"accessToken": "made-up-value"}), "has no token", ""),
-        ((200, {"accessToken": "made-up-value", "expireTime": "2020-01-01T00:00:00Z"}), "expired already", "clock"),
+        (NARROW, "lack the cloud-platform scope", "gcloud auth application-default login"),
+        (refusal(400, "INVALID_ARGUMENT"), "rejected the service account", "`scopes`"),
+        ((200, {"accessToken": "made-up-value"}), "does not contain a token", ""),
+        ((200, {"accessToken": "made-up-value", "expireTime": "2020-01-01T00:00:00Z"}), "already expired", "clock"),
     ],
 )
 def test_a_refusal_says_what_to_do(
@@ -113,19 +113,19 @@ def _is_refused(command: CommandLine, said: str, hint: str) -> None:
 
 def test_more_than_an_hour_needs_a_policy(deploying: CommandLine, server: ServiceAccounts) -> None:
     _declare(deploying, ', duration = "12h"')
-    _is_refused(deploying, "more than an hour", "allowServiceAccountCredentialLifetimeExtension")
+    _is_refused(deploying, "limited to one hour", "allowServiceAccountCredentialLifetimeExtension")
     server.lasting.add(ACCOUNT)
     assert deploying("run", "true").status == 0
     server.lasting.clear()
     _declare(deploying, ', duration = "13h"')
-    _is_refused(deploying, "12 h at most", "`duration`")
+    _is_refused(deploying, "at most 12 hours", "`duration`")
 
 
 def test_without_a_login(deploying: CommandLine) -> None:
     deploying.env["GOOGLE_APPLICATION_CREDENTIALS"] = str(deploying.directory / "none.json")
-    _is_refused(deploying, "no credentials for Google Cloud", "gcloud auth application-default login")
+    _is_refused(deploying, "Google Cloud credentials were not found", "gcloud auth application-default login")
     deploying.env[VARIABLE] = "made-up-value"
-    _is_refused(deploying, "does not recognize", "gcloud auth application-default login")
+    _is_refused(deploying, "rejected your credentials", "gcloud auth application-default login")
 
 
 def test_it_cannot_be_revoked_while_the_command_runs(deploying: CommandLine, server: ServiceAccounts) -> None:
@@ -136,7 +136,7 @@ def test_it_cannot_be_revoked_while_the_command_runs(deploying: CommandLine, ser
         assert f"Google Cloud {ACCOUNT}" in deploying("lease", "list").out.decode()
         refused = deploying("lease", "revoke", "deploy")
         assert refused.status != 0
-        assert "Google Cloud cannot revoke it: it ends by itself in 10 min" in refused.err
+        assert "Google Cloud cannot revoke this lease; it expires in 10 min" in refused.err
     assert deploying("lease", "list").out == b""
 
 
@@ -147,7 +147,7 @@ def test_nobody_but_google_is_asked() -> None:
     asked = first_request(lender.obtain(Secret("0"), terms))
     assert asked == "<POST request to iamcredentials.googleapis.com>"
     elsewhere = {**login, "CLOUDSDK_API_ENDPOINT_OVERRIDES_IAMCREDENTIALS": "http://tokens.example.test"}
-    with pytest.raises(ArgumentValueError, match="no TLS"):
+    with pytest.raises(ArgumentValueError, match="does not use TLS"):
         first_request(GoogleLender({"account": ACCOUNT}, elsewhere).obtain(Secret("0"), terms))
 
 

@@ -89,7 +89,7 @@ def test_a_token_is_revoked_while_its_command_runs(shop: CommandLine, cluster: C
     with running(shop, 'echo "$CLUSTER_TOKEN"') as process:
         token = process.wait_for_line("made-up")
         assert cluster.accepts(token)
-        assert "goes on" in shop("lease", "list").out.decode()
+        assert "running" in shop("lease", "list").out.decode()
         assert shop("lease", "revoke", "cluster").status == 0
         assert not cluster.accepts(token)
     assert process.errors == []
@@ -105,7 +105,7 @@ def test_who_may_create_no_secrets_gets_a_token_that_stays(shop: CommandLine, cl
     revoked = shop("lease", "revoke", "cluster")
     assert revoked.status != 0
     assert (
-        "without the right to create Secrets, Kubernetes cannot revoke it: it ends by itself in 60 min" in revoked.err
+        "without permission to create Secrets, Kubernetes cannot revoke this lease; it expires in 60 min" in revoked.err
     )
 
 
@@ -167,7 +167,7 @@ def test_another_cluster_under_the_same_name_is_noticed(cluster: Cluster) -> Non
     run(lender.revoke(granted.key, _terms()))
     granted.key.wipe()
     elsewhere = type(granted.key)(json.dumps({**key, "server": "https://old.example.test"}))
-    with pytest.raises(FactoryWagerError, match="another cluster") as caught:
+    with pytest.raises(FactoryWagerError, match="a different cluster") as caught:
         run(lender.revoke(elsewhere, _terms()))
     assert "https://old.example.test" in str(caught.value.hint)
     run(lender.revoke(type(elsewhere)(json.dumps({**key, "server": "", "ends": 0})), _terms()))
@@ -176,11 +176,16 @@ def test_another_cluster_under_the_same_name_is_noticed(cluster: Cluster) -> Non
 @pytest.mark.parametrize(
     ("known", "denied", "said", "hint"),
     [
-        ({}, "", "no service account is named", "account ="),
-        ({**ACCOUNT, "duration": 60}, "", "less than 10 minutes", "duration"),
-        ({**ACCOUNT, "context": "absent"}, "", "knows no cluster", "get-contexts"),
-        ({"account": "nobody"}, "", "no service account nobody in team", "get serviceaccounts -n team"),
-        (ACCOUNT, "token", "may not create tokens of the service account deployer in team", "serviceaccounts/token"),
+        ({}, "", "missing `account`", "account ="),
+        ({**ACCOUNT, "duration": 60}, "", "at least 10 minutes", "duration"),
+        ({**ACCOUNT, "context": "absent"}, "", "no cluster is configured", "get-contexts"),
+        (
+            {"account": "nobody"},
+            "",
+            "service account nobody not found in namespace team",
+            "get serviceaccounts -n team",
+        ),
+        (ACCOUNT, "token", "token for service account deployer in namespace team", "serviceaccounts/token"),
     ],
 )
 def test_a_refusal_says_what_to_do(
@@ -197,7 +202,7 @@ def test_who_may_not_delete_secrets_is_told(cluster: Cluster) -> None:
     cluster.denied = {"DELETE"}
     lender = KubernetesLender(ACCOUNT, os.environ)
     granted = run(lender.obtain(run(lender.begin(_terms())), _terms()))
-    with pytest.raises(FactoryWagerError, match="may not delete Secrets in team"):
+    with pytest.raises(FactoryWagerError, match="permission denied to delete Secrets in namespace team"):
         run(lender.revoke(granted.key, _terms()))
 
 
@@ -205,6 +210,6 @@ def test_a_cluster_that_is_away(cluster: Cluster) -> None:
     lender = KubernetesLender(ACCOUNT, os.environ)
     key = run(lender.begin(_terms()))
     cluster.faults.append(refusal(503, "ServiceUnavailable"))
-    with pytest.raises(FactoryWagerError, match="not available now"):
+    with pytest.raises(FactoryWagerError, match="temporarily unavailable"):
         run(lender.obtain(key, _terms()))
     run(lender.revoke(key, _terms()))

@@ -81,4 +81,4 @@ def test_the_page_s_issuers_are_as_the_manifest_has_them(command: CommandLine, s
     (command.directory / "factorywager.toml").write_text(f'[project]\nname = "shop"\n{declared}')
     checked = command("check", "--verbose")
     assert checked.status == 0, checked.err
-    assert "would lease" in checked.out.decode()
+    assert "is only available to `fw run`" in checked.out.decode()

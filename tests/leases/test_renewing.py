@@ -106,7 +106,7 @@ def test_what_cannot_be_renewed_is_reported_once_before_its_end(shop: Shop) -> N
     for shop.ahead in (UNATTENDED - 5, UNATTENDED + 5):
         run(shop.leases.renew())
     (report,) = shop.reports
-    assert "start the command again" in report
+    assert "restart the command" in report
 
 
 @pytest.mark.long

@@ -36,7 +36,7 @@ def test_a_command_has_a_user_of_its_own_who_ends_with_it(shop: CommandLine, len
     user, password = done.out.decode().split()
     if how == "run is killed":
         assert lending.accepts(user, password)
-        assert "has ended" in shop("lease", "list").out.decode()
+        assert "exited" in shop("lease", "list").out.decode()
         assert shop("run", "true").status == 0  # which revokes what the other has left
     lending.are_gone()
     assert not lending.accepts(user, password)
@@ -84,14 +84,14 @@ def test_only_a_run_of_a_project_that_was_allowed_obtains_anything(shop: Command
     before = {*lending.users()}
     checked = shop("check", "--verbose")
     assert checked.status == 0, checked.err
-    assert "would lease" in checked.out.decode()
+    assert "is only available to `fw run`" in checked.out.decode()
     for words in (["export", "--secrets"], ["env-file", "--print"]):
         assert shop(*words).status != 0
     assert shop("run", "--except", "DB_USER", "--except", "DB_PASSWORD", "true").status == 0
     assert shop("deny").status == 0
     refused = shop("run", "true")
     assert refused.status == 4
-    assert "factorywager allow" in refused.err
+    assert "fw allow" in refused.err
     assert {*lending.users()} <= before
 
 
@@ -110,7 +110,7 @@ def test_nobody_else_sees_the_values(shop: CommandLine, lending: Lending) -> Non
         assert len(places) > 5
         assert [str(each) for each in places if password.encode() in each.read_bytes()] == []
         (lease,) = [line.split()[0] for line in shop("lease", "list").out.decode().splitlines()[1:]]
-        assert "goes on" in shop("lease", "list").out.decode()
+        assert "running" in shop("lease", "list").out.decode()
         assert shop("lease", "cleanup").status == 0
         assert lending.users() != []
         assert shop("lease", "revoke", lease).status == 0
@@ -146,7 +146,7 @@ def test_a_lease_that_ends_is_replaced_if_the_command_can_be_started_again(shop:
     process = Process([*argv, "sh", "-c", f'echo "$DB_USER"; {STAYS}'], env=shop.env)
     try:
         eventually(lambda: len({*process.lines}) > 1, "the command has another user", within=120)
-        eventually(lambda: any("gets a new one" in line for line in process.errors), "the reason is reported")
+        eventually(lambda: any("requesting a new one" in line for line in process.errors), "the reason is reported")
     finally:
         process.stop()
     lending.are_gone()

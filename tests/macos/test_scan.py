@@ -66,7 +66,7 @@ def test_a_report_is_complete_and_claims_no_processes(mac: Mac, tmp_path: Path) 
 def test_asking_for_a_place_of_linux_fails(place: str, mac: Mac) -> None:
     done = mac("fw", "scan", "--places", place, ".")
     assert done.returncode == 21
-    assert f"{place} was not searched: not available on this system" in done.stderr
+    assert f"cannot search {place}: not available on this system" in done.stderr
 
 
 def test_the_list_of_all_places_of_earlier_releases_demands_none(mac: Mac) -> None:
@@ -80,7 +80,7 @@ def test_protected_folders_are_named_with_the_fix(mac: Mac, tmp_path: Path) -> N
     said = " ".join(mac("python", "-c", _PROTECTED, "scan").stderr.split())
     assert all(str(folder) in said for folder in (trash, container))
     assert "give your terminal Full Disk Access" in said
-    assert "2 paths (blocked by privacy settings)" in said
+    assert "2 paths skipped" in said
     assert not json.loads(mac("python", "-c", _PROTECTED, "prove", "--json").stdout)["complete"]
     named = mac("python", "-c", _PROTECTED, "scan", str(trash))
     assert (named.returncode, named.stderr.count("Full Disk Access")) == (21, 1)

@@ -88,6 +88,15 @@ def test_compose_gets_the_secret(project: CommandLine, compose: str) -> None:
     assert "start Compose with fw run" in forgotten.err
 
 
+def test_env_file_keeps_working_after_an_import(command: CommandLine, compose: str) -> None:
+    (command.directory / ".env").write_text("API_TOKEN=example-token-17-aZ93kQ\n")
+    (command.directory / "compose.yaml").write_text("services:\n  app:\n    image: my-app\n    env_file: .env\n")
+    assert command("import").status == 0
+    assert "example-token" not in (command.directory / ".env").read_text()
+    config = json.loads(command("run", "--", compose, "config", "--format", "json").out)
+    assert config["services"]["app"]["environment"] == {"API_TOKEN": "example-token-17-aZ93kQ"}
+
+
 def test_a_compose_secret_is_not_in_the_environment(project: CommandLine, compose: str) -> None:
     (project.directory / "compose.yaml").write_text(_find_block("yaml", "api_token"))
     config = json.loads(project("run", "--", compose, "config", "--format", "json").out)

@@ -93,7 +93,7 @@ def test_every_command_ends_well_or_says_what_to_do(place: str, box: Path, env_f
     ("restrict", "status", "said"),
     [
         ('mount -o remount,ro "$BOX"', 4, "is on a read-only file system"),
-        ('head -c 9000000 /dev/zero > "$BOX/ballast" 2>/dev/null || true', 16, "no room"),
+        ('head -c 9000000 /dev/zero > "$BOX/ballast" 2>/dev/null || true', 16, "no space left"),
     ],
     ids=["read-only", "full"],
 )
@@ -130,15 +130,18 @@ def test_a_requested_secret_service_is_not_replaced_by_the_vault(box: Path) -> N
     for line, done in zip((["set", "x"], ["get", "x"]), sandbox.run(["set", "x"], ["get", "x"]), strict=True):
         _check(line, done)
         assert done.status == 10
-        assert "no session bus" in done.err
+        assert "no D-Bus session bus" in done.err
 
 
 @pytest.mark.long
 def test_doctor_and_auto_know_a_container_and_say_what_to_do(box: Path) -> None:
     sandbox = Sandbox(box, _TMPFS.format("size=4m"), {"HOME": str(box), "container": "podman"})
     stored, doctor = sandbox.run(["set", "x"], ["doctor"])
-    assert "warning: there is no session bus here, in a container: using the encrypted vault in" in stored.err
-    assert "keep the vault on a volume (FACTORYWAGER_HOME)" in stored.err
+    assert (
+        "warning: no system keyring is available (no D-Bus session bus found); using the encrypted vault in"
+        in stored.err
+    )
+    assert "point FACTORYWAGER_HOME at a volume" in stored.err
     assert doctor.status == 0
-    assert b"recognized by $container" in doctor.out
-    assert b"keep the vault on a volume" in doctor.out
+    assert b"detected from $container" in doctor.out
+    assert b"point FACTORYWAGER_HOME at a volume" in doctor.out

@@ -92,7 +92,7 @@ def test_a_program_that_floods_stderr_waits_for_no_reader() -> None:
 
 
 def test_a_program_that_closes_stdout_and_lives_on() -> None:
-    with pytest.raises(DeadlineError, match="did not end"):
+    with pytest.raises(DeadlineError, match="did not exit"):
         run("import os, signal; os.close(1); signal.pause()", 0.5)
 
 
@@ -129,18 +129,18 @@ def test_what_a_program_has_started_ends_with_it() -> None:
 
 
 def test_a_program_that_is_missing_or_cannot_be_run(tmp_path: Path) -> None:
-    with pytest.raises(PlatformError, match="no such program in PATH") as caught:
+    with pytest.raises(PlatformError, match="not found in PATH") as caught:
         find("no-such-program", ENVIRONMENT)
     assert caught.value.hint == "install no-such-program"
     text = tmp_path / "text"
     text.write_text("not a program")
-    with pytest.raises(PlatformError, match="no such program"):
+    with pytest.raises(PlatformError, match="not found in PATH"):
         find("text", {"PATH": str(tmp_path)})
     for command in (Command([str(text)], {}), Command([str(tmp_path / "none")], {})):
-        with pytest.raises(PlatformError, match="cannot be run"):
+        with pytest.raises(PlatformError, match="cannot run"):
             Run(command, Deadline(5)).perform()
     text.chmod(0o755)
-    with pytest.raises(PlatformError, match="cannot be run: exec format error"):
+    with pytest.raises(PlatformError, match=r"cannot run \S+: exec format error"):
         Run(Command([find("text", {"PATH": str(tmp_path)})], {}), Deadline(5)).perform()
 
 
@@ -208,7 +208,7 @@ def test_one_programs_output_is_anothers_input() -> None:
 def test_a_silent_program() -> None:
     with Child(code("import signal; signal.pause()")) as child:
         assert child.read(memoryview(bytearray(10)), Deadline(0.1)) is None
-        with pytest.raises(DeadlineError, match="printed nothing"):
+        with pytest.raises(DeadlineError, match="produced no output"):
             next(child.lines(0.1))
 
 

@@ -203,9 +203,9 @@ def test_a_secret_that_aws_does_not_rotate(server: Moto) -> None:
     secret, mine = Managed(server), rotations()
     ref = store("secret", secret.renew())
     for options, kind, message in (
-        ({"secret": "nothing"}, ArgumentValueError, "AWS has no secret nothing"),
-        ({"secret": "plain"}, ConflictError, "AWS does not rotate this secret"),
-        ({"secret": "shop", "admin": "admin"}, ArgumentValueError, "admin is for access keys"),
+        ({"secret": "nothing"}, ArgumentValueError, "secret nothing not found in AWS"),
+        ({"secret": "plain"}, ConflictError, "rotation is not enabled for this secret"),
+        ({"secret": "shop", "admin": "admin"}, ArgumentValueError, "only applies to access keys"),
     ):
         if options["secret"] == "plain":
             secret.manager.create_secret(Name="plain", SecretString=stored(ref))
@@ -213,7 +213,7 @@ def test_a_secret_that_aws_does_not_rotate(server: Moto) -> None:
             run(mine.rotate(Task(ref, "aws", options)))
     value = json.dumps({"username": "app", "password": "made-up"})
     secret.manager.put_secret_value(SecretId=secret.name, SecretString=value, VersionStages=["AWSPENDING"])
-    with pytest.raises(UnavailableError, match="is replacing the value now, or has failed to"):
+    with pytest.raises(UnavailableError, match="is still rotating this secret, or its last rotation failed"):
         run(mine.rotate(Task(ref, "aws", secret.options)))
     assert run(mine.journals()) == []
 
@@ -254,9 +254,9 @@ def test_what_cannot_be_rotated(server: Moto) -> None:
     user, mine = User(server, {}), rotations()
     first = user.renew()
     assert user.accepts(_json(user.iam.create_access_key(UserName="app")["AccessKey"]))  # one that is in use
-    with pytest.raises(ConflictError, match="has two access keys already"):
+    with pytest.raises(ConflictError, match="already has two access keys"):
         run(mine.rotate(Task(store("a", first), "aws", {})))
-    with pytest.raises(AccessDeniedError, match="does not allow ListAccessKeys"):
+    with pytest.raises(AccessDeniedError, match="denied permission for ListAccessKeys"):
         run(mine.rotate(Task(store("b", User(server, {}, "reader").renew()), "aws", {})))
     with pytest.raises(CorruptError, match="not an AWS access key"):
         run(mine.rotate(Task(store("c", "made-up"), "aws", {})))

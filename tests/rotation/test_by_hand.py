@@ -76,7 +76,7 @@ def test_nobody_may_be_asked_and_an_issuer_that_says_neither(issuer: Issuer) -> 
         run(mine.rotate(task))
     assert run(mine.journals()) == []  # nothing was made: there is nothing to resume
     issuer.status = 503
-    with pytest.raises(PlatformError, match="answered 503: it is not known"):
+    with pytest.raises(PlatformError, match=r"cannot verify the value: .* returned HTTP 503"):
         run(mine.rotate(task))
     assert (stored(ref), run(mine.journals())) == (OLD, [])
 
@@ -90,7 +90,7 @@ def test_an_issuer_that_asks_for_a_moment_is_asked_again(issuer: Issuer) -> None
 
 def test_the_old_value_is_not_a_new_one() -> None:
     ref = store("github", OLD)
-    with pytest.raises(ConflictError, match="this is the old value"):
+    with pytest.raises(ConflictError, match="the same as the old one"):
         run(_rotations(OLD).rotate(Task(ref, "by-hand", {})))
 
 
@@ -115,6 +115,6 @@ def test_what_the_issuer_refuses_by_now_does_not_come_back(issuer: Issuer) -> No
     (journal,) = run(mine.journals())
     journal = run(mine.resume(journal))
     for refused in (mine.rehearse_undo(journal), mine.undo(journal)):
-        with pytest.raises(ConflictError, match="must not become valid again"):
+        with pytest.raises(ConflictError, match="can no longer be restored"):
             run(refused)
     assert (stored(ref), run(mine.journals())[0].stage) == (NEW, Stage.DONE)

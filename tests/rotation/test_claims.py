@@ -79,7 +79,7 @@ def test_one_machine_at_a_time(machines: tuple[Machine, Machine], door: Door) ->
     with one as rotations:
         journal = run(rotations.rotate(Task(REF, "door", {}, overlap=3600)))
     with other as rotations:
-        with pytest.raises(ConflictError, match="rotates it: nothing was changed"):
+        with pytest.raises(ConflictError, match=r"is being rotated on .*; nothing was changed"):
             run(rotations.rotate(Task(REF, "door", {})))
         assert run(rotations.journals()) == []
     with one as rotations:
@@ -100,7 +100,7 @@ def test_a_machine_that_was_thought_to_be_gone_does_no_more(machines: tuple[Mach
     now = _stored(other)
     with one as rotations:
         for flow in (rotations.resume(journal, waits=False), rotations.undo(journal)):
-            with pytest.raises(ConflictError, match="another machine has taken this entry over"):
+            with pytest.raises(ConflictError, match="another machine has taken over the rotation"):
                 run(flow)
     assert _stored(one) == now
     assert door.accepts(now)
@@ -114,7 +114,7 @@ def test_a_claim_without_a_number_is_read_and_a_later_one_is_not(machines: tuple
     said = json.loads(run(internally.require(claim)).reveal())
     run(internally.set(claim, Secret(json.dumps({**said, "format": 2}))))
     with other as rotations:
-        with pytest.raises(ConflictError, match="made by a later version"):
+        with pytest.raises(ConflictError, match="written by a newer version"):
             run(rotations.rotate(Task(REF, "door", {})))
         assert run(rotations.journals()) == []
     del said["format"]

@@ -53,6 +53,18 @@ def _project(end: str) -> None:
     _store("shop", session_key="made-up", copy="made-up", door="made-up", by_hand="made-up", plain="made-up")
 
 
+def test_results_show_the_variable_of_a_project_s_secret(capfd: pytest.CaptureFixture[str]) -> None:
+    _project("2099-01-31")
+    assert main(["rotate", "PLAIN"]) == 2
+    said = capfd.readouterr().err
+    assert "error: don't know how to rotate PLAIN\n" in said
+    assert "fw rotate PLAIN --driver generated\n" in said
+    assert main(["rotate", "PLAIN", "--driver", "generated"]) == 0
+    assert "rotated PLAIN (store: vault)\n" in capfd.readouterr().err
+    assert main(["rotate", "--undo"]) == 0
+    assert capfd.readouterr().err == "restored the old value of PLAIN\n"
+
+
 def test_what_is_due_is_rotated_and_what_needs_a_person_is_named(capfd: pytest.CaptureFixture[str]) -> None:
     _project("2020-01-31")
     assert main(["rotate", "--plan", "--json"]) == 0
@@ -66,8 +78,8 @@ def test_what_is_due_is_rotated_and_what_needs_a_person_is_named(capfd: pytest.C
     assert stored(Ref("shop", "session-key")) == "made-up"
     assert main(["rotate", "--due"]) == PERSON
     said = capfd.readouterr().err
-    assert "DOOR is due, and needs a person: the project's files decide where it goes" in said
-    assert "BY_HAND is due, and needs a person: the project's file names no driver for it" in said
+    assert "DOOR is due for rotation and needs attention: the project is not allowed yet" in said
+    assert "BY_HAND is due for rotation and needs attention: no `rotate.driver` is set" in said
     assert len(stored(Ref("shop", "session-key"))) == 40
     assert stored(Ref("shop", "copy")) == stored(Ref("shop", "session-key"))
     assert stored(Ref("shop", "door")) == stored(Ref("shop", "plain")) == "made-up"
@@ -96,9 +108,15 @@ def test_one_at_a_time_from_the_command_line(capfd: pytest.CaptureFixture[str]) 
     assert main(["rotate", "--resume"]) == 0
     capfd.readouterr()
     assert main(["rotate", "token"]) == 2
-    assert "drivers are: generated" in capfd.readouterr().err
+    said = capfd.readouterr().err
+    assert said.startswith("error: don't know how to rotate ")
+    assert re.findall(r"fw rotate token --driver (\S+)", said) == ["generated", "by-hand"]
+    assert main(["rotate", "token", "--driver", "generate"]) == 2
+    assert "unknown driver; did you mean `generated`?\nhint: use one of: generated" in capfd.readouterr().err
+    assert main(["rotate", "token", "--driver", "generated", "--with", "lenght=16"]) == 2
+    assert "did you mean `length`?" in capfd.readouterr().err
     assert main(["rotate", "github", "--with", "length=16"]) == 2
-    assert "the driver by-hand has no such option" in capfd.readouterr().err  # the value shows what it is
+    assert "unknown option for the `by-hand` driver" in capfd.readouterr().err  # the value shows what it is
 
 
 def test_a_person_is_reminded_of_the_old_value(capfd: pytest.CaptureFixture[str], tmp_path: Path) -> None:
@@ -113,7 +131,7 @@ def test_a_person_is_reminded_of_the_old_value(capfd: pytest.CaptureFixture[str]
     finally:
         os.dup2(before, 0)
         os.close(before)
-    assert "the old value works until you revoke it where it was made" in capfd.readouterr().err
+    assert "the old value stays valid until you revoke it with its issuer" in capfd.readouterr().err
     assert stored(Ref("com.factorywager.cli", "token")) == "another"
 
 
@@ -138,7 +156,7 @@ def test_lines_that_make_no_sense(line: list[str]) -> None:
 def test_a_store_that_forgets(monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]) -> None:
     monkeypatch.setenv("FACTORYWAGER_STORE", "memory")
     assert main(["rotate", "token", "--driver", "generated"]) == 2
-    assert "and would lose the rotation too" in capfd.readouterr().err
+    assert "cannot keep a record of the rotation" in capfd.readouterr().err
 
 
 def test_a_window_may_go_past_midnight() -> None:
@@ -147,7 +165,7 @@ def test_a_window_may_go_past_midnight() -> None:
     at = {hour: datetime(2027, 1, 31, hour) for hour in (0, 4, 12, 23)}
     assert [is_within("22:00-05:30", moment) for moment in at.values()] == [True, True, False, True]
     assert [is_within("04:00-12:00", moment) for moment in at.values()] == [False, True, False, False]
-    with pytest.raises(ArgumentValueError, match="expected a window"):
+    with pytest.raises(ArgumentValueError, match="expected a time window"):
         is_within("at night", at[0])
 
 
@@ -170,9 +188,12 @@ def test_an_entry_that_would_keep_the_old_value_is_named(capfd: pytest.CaptureFi
     line = ["rotate", "database-password", "--driver", "generated"]
     for said in (["--dry-run"], []):
         assert main([*line, *said]) == 0
-        assert "database-url also holds the old value, and keeps it: --also database-url" in capfd.readouterr().err
+        assert (
+            "database-url also contains the old value and will not be updated; use `--also database-url"
+            in capfd.readouterr().err
+        )
     assert main(["rotate", "--undo"]) == main([*line, "--also", "database-url"]) == 0
-    assert "holds the old value" not in capfd.readouterr().err
+    assert "contains the old value" not in capfd.readouterr().err
     assert stored(Ref("com.factorywager.cli", "database-password")) in stored(
         Ref("com.factorywager.cli", "database-url")
     )
@@ -212,10 +233,10 @@ def test_a_document_is_never_replaced_by_a_password(capfd: pytest.CaptureFixture
     }
     _store(_CLI, **texts)
     for name, said in {
-        "several": "several secrets: api_key, password",
-        "none": "without a secret in it",
-        "address": "without a secret in it",
-        "key": "it is a private key",
+        "several": "several credentials: api_key, password",
+        "none": "contains no password or token",
+        "address": "contains no password or token",
+        "key": "cannot replace a private key",
     }.items():
         assert main(["rotate", name, "--driver", "generated"]) == 2
         assert said in capfd.readouterr().err

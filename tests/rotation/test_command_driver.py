@@ -74,11 +74,11 @@ def test_killed_before_every_step(program: Path, undo: bool) -> None:
 @pytest.mark.parametrize(
     ("script", "kind", "message"),
     [
-        ("exit 3", PlatformError, "describe` ended with status 3"),
-        ("echo hello", CorruptError, "does not print its verbs"),
-        ('echo \'{"verbs": ["dance"]}\'', CorruptError, "verbs that do not exist"),
-        ('[ $1 = install ] && exit 1; echo \'{"verbs": ["install"]}\'', ConflictError, "refused the new value"),
-        ('[ $1 = install ] && exit 2; echo \'{"verbs": ["install"]}\'', PlatformError, "it is not known"),
+        ("exit 3", PlatformError, "describe` exited with status 3"),
+        ("echo hello", CorruptError, "list of `verbs`"),
+        ('echo \'{"verbs": ["dance"]}\'', CorruptError, "lists an unknown verb"),
+        ('[ $1 = install ] && exit 1; echo \'{"verbs": ["install"]}\'', ConflictError, "rejected the new value"),
+        ('[ $1 = install ] && exit 2; echo \'{"verbs": ["install"]}\'', PlatformError, "the target is unknown"),
     ],
 )
 def test_a_program_that_fails(program: Path, script: str, kind: type[Exception], message: str) -> None:
@@ -88,13 +88,13 @@ def test_a_program_that_fails(program: Path, script: str, kind: type[Exception],
     with pytest.raises(kind, match=message):
         run(mine.rotate(Task(ref, "command", {"command": str(program)})))
     assert stored(ref) == "first"
-    assert bool(run(mine.journals())) == ("it is not known" in message)
+    assert bool(run(mine.journals())) == ("the target is unknown" in message)
 
 
 def test_no_program(tmp_path: Path) -> None:
     ref = store("login", "first")
     mine = rotations()
-    with pytest.raises(ArgumentValueError, match="needs a program"):
+    with pytest.raises(ArgumentValueError, match="needs a command"):
         run(mine.rotate(Task(ref, "command", {})))
-    with pytest.raises(PlatformError, match="cannot be run"):
+    with pytest.raises(PlatformError, match="cannot run"):
         run(mine.rotate(Task(ref, "command", {"command": os.fspath(tmp_path / "nothing")})))

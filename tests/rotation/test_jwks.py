@@ -173,12 +173,12 @@ def test_what_cannot_be_used(path: Path) -> None:
     ref = store("signing", _key())
     mine = rotations()
     for options, message in (
-        ({}, "the path of the key set is missing"),
-        ({"file": "x", "announce": "soon"}, "expected a span"),
+        ({}, "needs the path of the JWKS file"),
+        ({"file": "x", "announce": "soon"}, "expected a duration"),
     ):
         with pytest.raises(ArgumentValueError, match=message):
             run(mine.rotate(Task(ref, "jwks", options)))
     path.write_text("not JSON")
-    with pytest.raises(CorruptError, match="not a JSON document"):
+    with pytest.raises(CorruptError, match="expected a JSON object"):
         run(mine.rotate(Task(ref, "jwks", {"file": str(path)})))
     assert path.read_text() == "not JSON"

@@ -70,7 +70,7 @@ def test_a_leaked_value_is_replaced_at_once_and_shown_as_such(capfd: pytest.Capt
     assert main(["rotate", "--due"]) == 0
     assert stored(Ref(SERVICE, "session-key")) == LEAKED  # `prove` writes nothing of the kind
     assert main(["scan", "."]) == FOUND
-    assert f"{SERVICE}/session-key is due now (on_leak)" in capfd.readouterr().err
+    assert f"{SERVICE}/session-key is now due for rotation (on_leak)" in capfd.readouterr().err
     planned = {each["variable"]: each["due"] for each in _json(capfd, "rotate", "--plan")["planned"]}
     assert planned["NOTED"] is None
     assert planned["SESSION_KEY"] is not None
@@ -85,7 +85,7 @@ def test_a_leaked_value_is_replaced_at_once_and_shown_as_such(capfd: pytest.Capt
     (replaced,) = _json(capfd, "prove", ".", status=FOUND)["replaced"]
     assert (replaced["name"], "notes" in replaced["where"], bool(replaced["changed"])) == ("session-key", True, True)
     assert main(["prove", "."]) == FOUND
-    assert "What has been replaced since it leaked" in capfd.readouterr().out
+    assert "Leaked secrets that have been replaced" in capfd.readouterr().out
 
 
 def test_a_person_may_say_that_a_value_has_leaked(capfd: pytest.CaptureFixture[str]) -> None:
@@ -130,7 +130,7 @@ def test_a_record_without_a_number_is_read_and_a_later_one_is_not() -> None:
     run(leaks._with_records(operations(), write_again))
     assert [(each.ref, each.where, each.is_open) for each in run(leaks.known(operations()))] == [(ref, where, True)]
     run(leaks._with_records(operations(), partial(write_again, format=2)))
-    with pytest.raises(UnavailableError, match="a record of a leak: made by a later version"):
+    with pytest.raises(UnavailableError, match="a leak record: written by a newer version"):
         run(leaks.known(operations()))
 
 

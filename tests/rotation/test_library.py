@@ -28,7 +28,7 @@ def test_in_a_program() -> None:
         assert (done.name, done.state, done.waits_until) == ("key", "done", None)
         assert [each.state for each in rotation.status()] == ["done"]
         assert len(str(secrets.get("key"))) == 40
-        with pytest.raises(NotFoundError, match="key: there is no rotation of it"):
+        with pytest.raises(NotFoundError, match="key: no rotation found for this secret"):
             rotation.resume("key")
         rotation.undo("key")
         assert (secrets.get("key"), rotation.status("key")) == ("made-up", [])

@@ -133,7 +133,7 @@ def test_a_target_that_refuses_the_value_is_left_as_it_was(door: Door) -> None:
     with pytest.raises(ConflictError, match="login: too short"):
         run(mine.rotate(_task(ref)))
     door.trouble = {"refuses the new one": True}
-    with pytest.raises(ConflictError, match="does not accept the new value: nothing was changed"):
+    with pytest.raises(ConflictError, match="does not accept the new value; nothing was changed"):
         run(mine.rotate(_task(ref)))
     assert (stored(ref), door.accepts(first), run(mine.journals())) == (first, True, [])
 
@@ -150,7 +150,7 @@ def test_nobody_knows_what_the_target_did(door: Door, at: str, undo: bool) -> No
     assert "--resume" in str(raised.value.hint)
     (journal,) = run(mine.journals())
     assert (journal.items[0].state, stored(ref)) == (RotationState.INSTALLING, first)
-    with pytest.raises(ConflictError, match="its last rotation is not finished"):
+    with pytest.raises(ConflictError, match="previous rotation of this secret is not finished"):
         run(mine.rotate(_task(ref)))
     door.trouble = {"verify": UnavailableError("too many connections")}  # the third answer changes nothing
     with pytest.raises(UnavailableError):
@@ -191,7 +191,7 @@ def test_an_old_value_that_somebody_has_restored_does_not_end(tmp_path: Path) ->
     journal = run(mine.rotate(_task(ref, overlap=3600)))
     new = stored(ref)
     store("login", first)
-    with pytest.raises(ConflictError, match="login holds the old value again"):
+    with pytest.raises(ConflictError, match="login was set back to the old value"):
         run(mine.resume(journal, waits=False))
     assert door.accepts(first)
     store("login", new)
@@ -207,7 +207,7 @@ def test_a_value_that_somebody_has_stored_meanwhile_is_not_overwritten(tmp_path:
     journal = run(mine.rotate(_task(ref)))
     store("login", "a third one")
     for flow in (mine.resume(journal, waits=False), mine.undo(journal)):
-        with pytest.raises(ConflictError, match="login was changed after the rotation began"):
+        with pytest.raises(ConflictError, match="login was changed after the rotation started"):
             run(flow)
         assert stored(ref) == "a third one"
     run(mine.undo(journal, force=True))
@@ -230,7 +230,7 @@ def test_every_entry_that_holds_the_value_follows(door: Door) -> None:
     assert {name: stored(Ref(ref.service, name)) for name in texts} == texts
     assert (stored(ref), door.accepts(first), door.accepts(new)) == (first, True, False)
     store("other", "something else")
-    with pytest.raises(FactoryWagerError, match="other: it does not hold the value of login"):
+    with pytest.raises(FactoryWagerError, match="other: this secret does not contain the value of login"):
         run(mine.rotate(_task(ref, also=("other",))))
 
 
@@ -238,7 +238,7 @@ def test_a_value_that_leaked_cannot_come_back(door: Door) -> None:
     ref = store("login", door.renew())
     mine = rotations(door.make)
     journal = run(mine.rotate(_task(ref, leaked=True)))
-    with pytest.raises(ConflictError, match="cannot or must not become valid again"):
+    with pytest.raises(ConflictError, match="cannot undo the rotation"):
         run(mine.undo(journal))
     assert door.accepts(stored(ref))
 
@@ -256,14 +256,14 @@ def test_the_only_value_that_a_target_has_is_not_lost(door: Door) -> None:
     ref = store("login", "an outdated one")
     mine = rotations(door.make)
     door.trouble = {"refuses the new one": True}  # as behind a pooler with passwords of its own
-    with pytest.raises(ConflictError, match="the entry has the new one now") as raised:
+    with pytest.raises(ConflictError, match="was set on the target and stored") as raised:
         run(mine.rotate(_task(ref)))
     assert "--resume" in str(raised.value.hint)
     assert door.accepts(stored(ref))
     (journal,) = run(mine.journals())
-    with pytest.raises(ConflictError, match="the entry has the new one now"):
+    with pytest.raises(ConflictError, match="was set on the target and stored"):
         run(mine.resume(journal))
-    with pytest.raises(ConflictError, match="cannot or must not become valid again"):
+    with pytest.raises(ConflictError, match="cannot undo the rotation"):
         run(mine.undo(journal))
     door.trouble = {}
     assert run(mine.resume(journal)).stage is Stage.DONE
@@ -280,7 +280,7 @@ def test_undoing_does_not_lose_the_only_value_that_a_target_has(door: Door) -> N
     door.trouble = {}
     (journal,) = run(mine.journals())
     for look in (mine.rehearse_undo, mine.undo):
-        with pytest.raises(ConflictError, match="cannot or must not become valid again") as raised:
+        with pytest.raises(ConflictError, match="cannot undo the rotation") as raised:
             run(look(journal))
         assert "--resume" in str(raised.value.hint)
     assert run(mine.resume(journal)).stage is Stage.DONE
@@ -302,7 +302,7 @@ def test_a_target_that_does_not_take_the_old_value_back(tmp_path: Path, done: bo
             run(mine.rotate(_task(ref)))
     door.trouble = {"had before": first} if answers else {"had before": first, "verify": AssertionError("not asked")}
     (journal,) = run(mine.journals())
-    with pytest.raises(ConflictError, match="old value back: a password may not be used again") as raised:
+    with pytest.raises(ConflictError, match="old value on the target: a password may not be used again") as raised:
         run(mine.undo(journal))
     assert "--resume" in str(raised.value.hint)
     assert run(mine.resume(journal)).stage is Stage.DONE
@@ -334,9 +334,9 @@ def test_a_rotation_that_a_backup_brought_back_leaves_a_later_value_valid(door: 
     later = door.renew()  # as if the rotation had ended, and others after it
     store("login", later)
     (journal,) = run(mine.journals())
-    with pytest.raises(ConflictError, match="login was changed after the rotation began") as raised:
+    with pytest.raises(ConflictError, match="login was changed after the rotation started") as raised:
         run(mine.resume(journal))
-    assert f"rotate --undo --service {ref.service} login` keeps that value" in str(raised.value.hint)
+    assert f"rotate --undo --service {ref.service} login` to keep that value" in str(raised.value.hint)
     assert door.accepts(later)
     assert run(mine.undo(journal)) is False
     assert (stored(ref), door.accepts(later), run(mine.journals())) == (later, True, [])

@@ -161,7 +161,9 @@ def test_a_server_that_refuses_hashes_is_left_as_it_was(server: Database) -> Non
         session.query("install soname 'simple_password_check'")
         try:
             mine = rotations()
-            with pytest.raises(ConflictError, match=r"refused, and nothing was changed: .*ALTER USER failed"):
+            with pytest.raises(
+                ConflictError, match=r"rejected the request, and nothing was changed: .*ALTER USER failed"
+            ):
                 run(mine.rotate(Task(store("login", url), "mariadb", server.options)))
             assert (server.accepts(url), run(mine.journals())) == (True, [])
         finally:
@@ -172,14 +174,14 @@ def test_a_server_that_refuses_hashes_is_left_as_it_was(server: Database) -> Non
 def test_what_cannot_be_rotated(server: Database) -> None:
     url = server.renew()
     mine = rotations()
-    with pytest.raises(ConflictError, match=r"the server refused, and nothing was changed: .* denied"):
+    with pytest.raises(ConflictError, match=r"the server rejected the request, and nothing was changed: .* denied"):
         run(mine.rotate(Task(store("a", url), "mariadb", {})))
-    with pytest.raises(ConflictError, match="there are 0 accounts of nobody"):
+    with pytest.raises(ConflictError, match="user nobody not found"):
         run(mine.rotate(Task(store("b", url.replace("app", "nobody")), "mariadb", server.options)))
     with server.session() as session:
         ways = f"unix_socket or mysql_native_password using password('{login_of(url).password}')"
         session.query(f"alter user app@localhost identified via {ways}")
-    with pytest.raises(ConflictError, match="a different kind of it"):
+    with pytest.raises(ConflictError, match="a different authentication plugin"):
         run(mine.rotate(Task(store("c", url), "mariadb", server.options)))
     assert (server.accepts(url), run(mine.journals())) == (True, [])
 
@@ -191,7 +193,7 @@ def test_what_a_new_password_would_change_besides(server: Database) -> None:
     with server.session() as session:
         session.query("set global read_only = 1")
         try:
-            with pytest.raises(ConflictError, match="the server is read-only, as replicas are"):
+            with pytest.raises(ConflictError, match="the server is read-only; it may be a replica"):
                 run(mine.rotate(task))
         finally:
             session.query("set global read_only = 0")

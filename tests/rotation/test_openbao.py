@@ -127,7 +127,7 @@ def test_a_token_of_a_role_stays_one(server: Development) -> None:
         _, made = server.api("POST", "auth/token/create/app", {"ttl": "1h"})
         ref = store(f"token-{orphan}", made["auth"]["client_token"])
         if not orphan:
-            with pytest.raises(ConflictError, match="end with the one that asks for them"):
+            with pytest.raises(ConflictError, match="revoked together with the old one"):
                 run(mine.rotate(Task(ref, "openbao", {})))
             store("admin", TOKEN)
         run(mine.rotate(Task(ref, "openbao", {} if orphan else {"admin": "admin"})))
@@ -143,7 +143,9 @@ def test_a_token_that_may_not_make_another_one_like_itself(server: Development) 
         tokens[name] = store(name, made["auth"]["client_token"])
     mine = rotations()
     for name, ref in tokens.items():
-        with pytest.raises(ConflictError, match="use them up" if name == "ending" else "may not make another one"):
+        with pytest.raises(
+            ConflictError, match="not enough for a rotation" if name == "ending" else "not allowed to create another"
+        ):
             run(mine.rotate(Task(ref, "openbao", {})))
     store("admin", TOKEN)
     run(mine.rotate(Task(tokens["periodic"], "openbao", {"admin": "admin"})))
@@ -183,14 +185,14 @@ def test_what_cannot_be_rotated(server: Development) -> None:
     first = credential.renew()
     ref, mine = store("id", first), rotations()
     for options, kind, message in (
-        ({"role": "app"}, ArgumentValueError, "secret ids is missing"),
-        ({"role": "nobody", "admin": "admin"}, ArgumentValueError, "no role nobody"),
+        ({"role": "app"}, ArgumentValueError, "manage the role's secret IDs"),
+        ({"role": "nobody", "admin": "admin"}, ArgumentValueError, "AppRole nobody not found"),
     ):
         with pytest.raises(kind, match=message):
             run(mine.rotate(Task(ref, "openbao", options)))
-    with pytest.raises(ConflictError, match="a login has made this token"):
+    with pytest.raises(ConflictError, match="token was issued by logging in"):
         run(mine.rotate(Task(store("a", credential.log_in(first) or ""), "openbao", {})))
     _, made = server.api("POST", "auth/token/create", {"policies": ["default"]})
-    with pytest.raises(AccessDeniedError, match="policies do not allow"):
+    with pytest.raises(AccessDeniedError, match="permission denied by the token's policies"):
         run(mine.rotate(Task(store("b", made["auth"]["client_token"]), "openbao", {})))
     assert run(mine.journals()) == []

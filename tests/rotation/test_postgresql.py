@@ -169,7 +169,7 @@ def test_somebody_else_changes_the_password_while_it_is_rotated(server: Postgres
     (journal,) = run(mine.journals())
     third = role.renew()
     go_on = mine.undo if undo else mine.resume
-    with pytest.raises(ConflictError, match="the password of app has just been changed"):
+    with pytest.raises(ConflictError, match="the password of app was changed by someone else"):
         run(go_on(journal))
     assert role.accepts(third)
     run(go_on(journal, force=True))
@@ -235,9 +235,9 @@ def test_somebody_else_has_changed_the_password(server: Postgres) -> None:
 @pytest.mark.parametrize(
     ("options", "message"),
     [
-        ({"roles": ["app_a"]}, "two roles take turns"),
-        ({"url": "mysql://me@host"}, "has no address of the server"),
-        ({"admin": "nothing"}, "there is no such entry"),
+        ({"roles": ["app_a"]}, "requires exactly two roles"),
+        ({"url": "mysql://me@host"}, "does not contain a server address"),
+        ({"admin": "nothing"}, "secret not found"),
     ],
 )
 def test_options_that_say_too_little(options: dict[str, Any], message: str) -> None:
@@ -253,7 +253,7 @@ def test_one_who_may_not_change_the_password(server: Postgres) -> None:
     first = role.renew()
     store("other", Role(server, {"roles": ["app_a"]}).renew())
     mine = rotations()
-    with pytest.raises(ConflictError, match=r"the server refused, and nothing was changed: .* permission"):
+    with pytest.raises(ConflictError, match=r"the server rejected the request, and nothing was changed: .* permission"):
         run(mine.rotate(Task(store("login", first), "postgresql", role.options)))
     assert (role.accepts(first), run(mine.journals())) == (True, [])
 
@@ -263,7 +263,7 @@ def test_a_role_that_may_not_change_its_password_back(server: Postgres) -> None:
     role = Role(server, {})
     ref = store("login", role.renew())
     role.renew()
-    with pytest.raises(ConflictError, match="refuses them all"):
+    with pytest.raises(ConflictError, match="rejects all known credentials"):
         run(rotations().rotate(Task(ref, "postgresql", {})))
 
 
@@ -307,7 +307,7 @@ def test_through_a_pooler(server: Postgres, asks: bool) -> None:
             assert stored(ref) != url
             assert _psql(stored(ref))
         else:
-            with pytest.raises(ConflictError, match="does not accept the new value: nothing was changed"):
+            with pytest.raises(ConflictError, match="does not accept the new value; nothing was changed"):
                 run(rotations().rotate(Task(ref, "postgresql", {})))
             assert (stored(ref), _psql(server.url(login)), run(rotations().journals())) == (url, True, [])
 
@@ -320,7 +320,7 @@ def test_a_password_that_a_pooler_does_not_know_is_not_lost(server: Postgres) ->
     login = login_of(role.renew())
     with server.pooled(login, asks=False) as url:
         ref = store("login", url.replace(login.password, outdated.password))
-        with pytest.raises(ConflictError, match="the entry has the new one now"):
+        with pytest.raises(ConflictError, match="was set on the target and stored"):
             run(rotations().rotate(Task(ref, "postgresql", role.options)))
         assert role.accepts(server.url(login_of(stored(ref))))
 
@@ -331,9 +331,9 @@ def test_a_standby_is_noticed_before_anything_is_done() -> None:
     try:
         ref, mine = store("login", standby.url(ADMIN)), rotations()
         for look in (mine.rehearse, mine.rotate):
-            with pytest.raises(ConflictError, match="the server is a standby") as raised:
+            with pytest.raises(ConflictError, match="the server is a read-only standby") as raised:
                 run(look(Task(ref, "postgresql", {})))
-            assert "at the primary (options=admin=ENTRY)" in str(raised.value.hint)
+            assert "for the primary (options=admin=NAME)" in str(raised.value.hint)
         assert (stored(ref), run(mine.journals())) == (standby.url(ADMIN), [])
     finally:
         standby.stop()

@@ -89,9 +89,9 @@ def test_a_role_whose_time_is_over(server: Postgres) -> None:
     server.query("alter role app valid until '2020-01-01'")
     store("admin", server.url(ADMIN))
     ref, mine = store("login", server.url(FIRST)), rotations()
-    with pytest.raises(ConflictError, match="the password of app has expired at 2020-01-01") as raised:
+    with pytest.raises(ConflictError, match="the password of app expired at 2020-01-01") as raised:
         run(mine.rotate(Task(ref, "postgresql", {"admin": "admin"})))
-    server.query(str(raised.value.hint).partition(": ")[2])
+    server.query(str(raised.value.hint).split("`")[1])
     assert (run(mine.journals()), accepts(server, FIRST)) == ([], True)
 
 
@@ -111,7 +111,7 @@ def test_an_admin_who_may_not_end_sessions(server: Postgres) -> None:
         with server.session(login_of(stored(ref))) as session:
             with pytest.raises(PlatformError, match="pg_signal_backend") as raised:
                 run(mine.rotate(Task(ref, "postgresql", options, leaked=True)))
-            server.query(str(raised.value.hint).partition("(")[2].partition(")")[0])
+            server.query(str(raised.value.hint).split("`")[1])
             (journal,) = [each for each in run(mine.journals()) if each.unfinished]
             assert run(mine.resume(journal)).stage is Stage.DONE
             with pytest.raises((PlatformError, UnavailableError)):
@@ -123,7 +123,7 @@ def test_an_admin_who_may_not_end_sessions(server: Postgres) -> None:
 def test_sessions_that_a_pooler_keeps_after_a_leak(server: Postgres) -> None:
     with server.pooled(FIRST, asks=True, mode="transaction") as url:
         ref = store("login", url)
-        with pytest.warns(BestPracticeWarning, match=r"127.0.0.1:\d+ is a pooler, which may keep sessions"):
+        with pytest.warns(BestPracticeWarning, match=r"127.0.0.1:\d+ is a connection pooler and may keep sessions"):
             run(rotations().rotate(Task(ref, "postgresql", {}, leaked=True)))
 
 

@@ -263,8 +263,8 @@ def test_what_cannot_be_rotated(server: Server) -> None:
     url = user.renew()
     mine = rotations()
     others = {key: value for key, value in user.options.items() if key != "admin"}
-    with pytest.raises(ConflictError, match="nothing was changed: app may not change it"):
+    with pytest.raises(ConflictError, match="nothing was changed: app is not allowed to change the password"):
         run(mine.rotate(Task(store("a", url), "rabbitmq", others)))
-    with pytest.raises(ConflictError, match="nothing was changed: there is no such user"):
+    with pytest.raises(ConflictError, match="nothing was changed: user not found"):
         run(mine.rotate(Task(store("b", url.replace("app", "nobody")), "rabbitmq", user.options)))
     assert (user.accepts(url), run(mine.journals())) == (True, [])

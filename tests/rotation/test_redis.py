@@ -182,8 +182,8 @@ def test_a_server_that_would_forget_the_change(other: Callable[..., str], capfd:
     for more in (["--dry-run"], [], ["--leaked"]):
         assert main(["--store", "vault", "rotate", "cache", "--service", SERVICE, *more]) == ConflictError.exit_status
         said = capfd.readouterr().err
-        assert "forgets a change when it stops" in said
-        assert "factorywager rotate NAME --driver by-hand" in said
+        assert "would lose the new password on restart" in said
+        assert "fw rotate NAME --driver by-hand" in said
     assert (stored(ref), _client(url), run(rotations().journals())) == (url, True, [])
 
 
@@ -220,7 +220,7 @@ def test_a_rewrite_that_would_stop_the_server_from_starting(
     (tmp_path / "users.conf").write_text(f"{included}\n")
     url = other(str(config), *words)
     ref = store("cache", url)
-    with pytest.raises(ConflictError, match="the server might not start"):
+    with pytest.raises(ConflictError, match="could prevent the server from restarting"):
         run(rotations().rotate(Task(ref, "redis", {})))
     assert (stored(ref), config.read_text(), _client(url)) == (url, text, True)
     assert _client(other(str(config), *words))
@@ -238,7 +238,7 @@ def test_users_in_the_main_file_are_rewritten_only_if_that_can_be_seen(
         run(mine.rotate(Task(ref, "redis", {})))
     assert _client(other(str(config)).replace(FIRST, login_of(stored(ref)).password))
     monkeypatch.setattr("factorywager.rotation.drivers.redis_config.is_here", lambda host: False)
-    with pytest.raises(ConflictError, match="users that may come from an included file"):
+    with pytest.raises(ConflictError, match="users may be defined in an included file"):
         run(mine.rotate(Task(ref, "redis", {})))
 
 
@@ -249,7 +249,7 @@ def test_a_file_that_cannot_be_written(other: Callable[..., str], tmp_path: Path
     config.unlink()
     config.mkdir()  # nobody can write it now, not even root
     ref = store("cache", url)
-    with pytest.raises(ConflictError, match="cannot write its file, and would forget the change"):
+    with pytest.raises(ConflictError, match="cannot save its configuration, so it would lose the new password"):
         run(rotations().rotate(Task(ref, "redis", {})))
     assert (stored(ref), _client(url)) == (url, True)
 
@@ -258,7 +258,7 @@ def test_a_user_without_a_password(other: Callable[..., str], tmp_path: Path) ->
     mine = rotations()
     (tmp_path / "redis.conf").write_text("")
     url = other(str(tmp_path / "redis.conf"))
-    with pytest.raises(ConflictError, match="default logs in without a password"):
+    with pytest.raises(ConflictError, match="default has no password"):
         run(mine.rotate(Task(store("open", url), "redis", {})))
 
 
@@ -289,15 +289,17 @@ def test_a_server_that_is_one_of_several(other: Callable[..., str]) -> None:
     (bus,) = free_ports(1)  # usually the server's own port and 10,000, which another program may have
     alone = other("--requirepass", FIRST, "--cluster-enabled", "yes", "--cluster-port", str(bus))
     for name, url in {"first": first, "second": second, "alone": alone}.items():
-        with pytest.raises(ConflictError, match="the server is one of several"):
+        with pytest.raises(ConflictError, match="the server uses replication or Redis Cluster"):
             run(mine.rotate(Task(store(name, url), "redis", {})))
 
 
 def test_no_such_user_and_no_right_to_change_one(server: Server) -> None:
     url = server.renew()
     mine = rotations()
-    with pytest.raises(ConflictError, match="there is no user nobody"):
+    with pytest.raises(ConflictError, match="user nobody not found"):
         run(mine.rotate(Task(store("a", url.replace("app", "nobody")), "redis", server.options)))
-    with pytest.raises(ConflictError, match=r"the server refused, and nothing was changed: .* no permission"):
+    with pytest.raises(
+        ConflictError, match=r"the server rejected the request, and nothing was changed: .* no permission"
+    ):
         run(mine.rotate(Task(store("b", url), "redis", {})))
     assert (server.accepts(url), run(mine.journals())) == (True, [])

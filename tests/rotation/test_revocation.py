@@ -45,7 +45,7 @@ def test_an_issuer_revokes_what_it_is_sent(issuer: Issuer, request: pytest.Fixtu
     assert issuer.valid == set()
     assert not run(revocation.revoke(operations(), issued))  # another server may have made it
     issuer.refuses = 503
-    with pytest.raises(PlatformError, match="answered 503: it is not known whether the old value is revoked"):
+    with pytest.raises(PlatformError, match="returned HTTP 503; the old value may or may not be revoked"):
         run(revocation.revoke(operations(), issued))
 
 
@@ -59,9 +59,9 @@ def test_an_address_without_tls_is_one_on_this_machine() -> None:
     assert issuer_address("http://127.0.0.1:8080/") == "http://127.0.0.1:8080"
     assert issuer_address("https://gitlab.example.com") == "https://gitlab.example.com:443"
     assert issuer_address("https://example.com:8443/tools/gitlab/") == "https://example.com:8443/tools/gitlab"
-    with pytest.raises(ArgumentValueError, match="not usable"):
+    with pytest.raises(ArgumentValueError, match="the issuer's URL is invalid"):
         issuer_address("https://example.com/gitlab?x=1")
-    with pytest.raises(ArgumentValueError, match="has no TLS"):
+    with pytest.raises(ArgumentValueError, match="does not use TLS"):
         issuer_address("http://gitlab.example.com")
 
 
@@ -72,8 +72,8 @@ def leaked(command: CommandLine, issuer: Issuer) -> CommandLine:
     assert command("set", "token", stdin=GITHUB.encode()).status == 0
     done = command("rotate", "token", "--leaked", "--at", issuer.url, stdin=OTHER.encode())
     assert (done.status, issuer.requests) == (0, [])  # there was no prompt
-    assert "the old value works until it is revoked. Delete it in GitHub" in done.err
-    assert "factorywager revoke token" in done.err
+    assert "the old value stays valid until it is revoked. Delete it in GitHub" in done.err
+    assert "fw revoke token" in done.err
     return command
 
 
@@ -84,7 +84,7 @@ def test_a_script_has_the_old_value_revoked(leaked: CommandLine, issuer: Issuer)
     assert leaked("scan", "notes").status == 20
     done = leaked("revoke", "token", "--at", issuer.url, "--yes")
     assert (done.status, issuer.valid) == (0, set())
-    assert "GitHub has revoked the old value of com.factorywager.cli/token" in done.err
+    assert "GitHub revoked the old value of com.factorywager.cli/token" in done.err
     assert leaked("scan", "notes").status == 0
     assert leaked("scan", "notes", "--earlier").status == 20
 
@@ -94,7 +94,7 @@ def test_a_value_that_another_entry_has_is_not_revoked(leaked: CommandLine, issu
     assert leaked("set", "remote", "--service", "com.example.other", stdin=url.encode()).status == 0
     done = leaked("revoke", "token", "--at", issuer.url, "--yes")
     assert (done.status, issuer.requests) == (12, [])
-    assert "com.example.other/remote has the old value now" in done.err
+    assert "still used by com.example.other/remote" in done.err
 
 
 _LOGIN = base64.b64encode(f"user:{GITHUB}".encode()).decode()
@@ -126,10 +126,10 @@ def test_a_person_is_asked_before_anything_is_sent(
 ) -> None:
     line = [sys.executable, "-m", "factorywager", "revoke", "token", "--at", issuer.url]
     terminal = Terminal(line, env=leaked.env, directory=tmp_path, size=(200, 50))
-    terminal.expect(f"to {issuer.url}, where GitHub revokes it? [y/N]:")
+    terminal.expect(f"to {issuer.url} so that GitHub revokes it? [y/N]:")
     terminal.type(f"{answer}\n")
     if not is_sent:
-        terminal.expect("Is it revoked? [y/N]:")
+        terminal.expect("Have you revoked it? [y/N]:")
         terminal.type("\n")
     assert terminal.end() == (0 if is_sent else 9)
     assert bool(issuer.requests) is is_sent
@@ -141,12 +141,12 @@ def test_a_rotation_ends_with_the_question(refuses: int, command: CommandLine, i
     issuer.refuses = refuses
     line = [sys.executable, "-m", "factorywager", "rotate", "token", "--leaked", "--at", issuer.url]
     terminal = Terminal(line, env=command.env, directory=command.directory, size=(200, 50))
-    terminal.expect("New value of token: ")
+    terminal.expect("New value for token: ")
     terminal.type(f"{OTHER}\n")
     terminal.expect("rotated com.factorywager.cli/token")
-    terminal.expect(f"to {issuer.url}, where GitHub revokes it? [y/N]:")
+    terminal.expect(f"to {issuer.url} so that GitHub revokes it? [y/N]:")
     terminal.type("y\n")
-    terminal.expect("the old value works until it is revoked" if refuses else "GitHub has revoked the old value")
+    terminal.expect("the old value stays valid until it is revoked" if refuses else "GitHub revoked the old value")
     assert terminal.end() == 0  # the entry has its new value
 
 
@@ -194,7 +194,7 @@ def test_a_password_beside_a_token_is_searched_for_until_it_is_revoked(command: 
     for _ in range(2):  # the second attempt does not send the token again
         done = command("revoke", "ci", "--yes", "--at", gitlab.url)
         assert (done.status, len(gitlab.requests)) == (9, 1)
-        assert "Revoke its other secrets where they were made" in done.err
+        assert "Revoke the other secrets in it with their issuers" in done.err
     assert (_is_searched(command, READ), _is_searched(command, PASSWORD)) == (False, True)
     assert command("revoke", "ci", "--done").status == 0
     assert not _is_searched(command, PASSWORD)
@@ -205,14 +205,14 @@ def test_a_token_that_stays_in_use_does_not_protect_the_other(command: CommandLi
     _replace(command, json.dumps({"read": READ, "write": WRITE}), json.dumps({"read": READ}))
     done = command("revoke", "ci", "--yes", "--at", gitlab.url)
     assert (done.status, gitlab.valid) == (12, {READ})
-    assert "GitLab has revoked token 2 in the old value" in done.err
+    assert "GitLab revoked token 2 in the old value" in done.err
 
 
 def test_one_issuer_s_server_does_not_get_another_s_token(command: CommandLine, gitlab: Issuer) -> None:
     _replace(command, json.dumps({"gitlab": READ, "github": GITHUB}))
     done = command("revoke", "ci", "--yes", "--at", gitlab.url)
     assert (done.status, gitlab.requests) == (9, [])
-    assert "tokens of several issuers" in done.err
+    assert "tokens from several issuers" in done.err
 
 
 @pytest.mark.parametrize("other", [PASSWORD, "sk_live_" + "a1B2" * 6])
@@ -227,4 +227,4 @@ def test_replacing_one_secret_of_a_leaked_value_names_the_others(command: Comman
     assert command("set", "ci", stdin=json.dumps({"token": READ, "password": PASSWORD}).encode()).status == 0
     done = command("rotate", "ci", "--leaked", "--driver", "generated", "--with", "member=password")
     assert done.status == 0, done.err
-    assert "still has secrets from the leaked value: replace token too" in done.err
+    assert "still contains other leaked secrets; replace token too" in done.err

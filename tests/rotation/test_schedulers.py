@@ -66,7 +66,7 @@ def test_linux_gets_a_scheduler_that_runs(
     for name in programs:
         (tmp_path / name).touch(0o755)
     if chosen is None:
-        with pytest.raises(UnavailableError, match="found no scheduler"):
+        with pytest.raises(UnavailableError, match="no scheduler found"):
             choose_scheduler("auto")
     else:
         assert choose_scheduler("auto") == chosen
@@ -92,14 +92,15 @@ def test_a_mac_gets_a_launch_agent(command: CommandLine, words: tuple[str, ...])
     done = command.on_a_mac(*words, "--install-timer")
     (file,) = agents.iterdir()
     assert plistlib.loads(file.read_bytes())["Label"] == file.stem
-    assert f"without activating it; `launchctl bootstrap gui/$(id -u) {file}`" in done.err
+    assert f"{file} without activating it" in done.err
+    assert f"`launchctl bootstrap gui/$(id -u) {file}`" in done.err
 
 
 @pytest.mark.parametrize(("kind", "start"), [("launchd", b"<?xml"), ("task-scheduler", b"<Task"), ("cron", b"17 ")])
 def test_another_system_s_definition_is_printed_with_a_warning(command: CommandLine, kind: str, start: bytes) -> None:
     done = command("rotate", "--install-timer", kind, env={"PATH": "/missing"})
     assert (done.status, done.out.startswith(start)) == (0, True)
-    assert f"this system does not have {kind}" in done.err
+    assert f"{kind} is not available on this system" in done.err
 
 
 def test_a_task_repeats_and_survives_sleep_and_battery() -> None:

@@ -136,7 +136,7 @@ def test_a_key_that_may_only_start_one_command(server: Server) -> None:
     runs = server.folder / "runs"
     server.keys.write_text(server.keys.read_text().replace("restrict,", f'restrict,command="echo deployed >> {runs}",'))
     lines, ref, mine = server.keys.read_text(), store("key", first), rotations()
-    with pytest.raises(ConflictError, match="runs a command of its own for this key"):
+    with pytest.raises(ConflictError, match="restricts this key to a forced command"):
         run(mine.rotate(Task(ref, "ssh", server.options)))
     assert runs.read_text() == "deployed\n"
     assert (server.keys.read_text(), stored(ref), run(mine.journals())) == (lines, first, [])
@@ -197,15 +197,15 @@ def test_a_server_that_takes_no_more_connections_has_not_said_no(server: Server)
 def test_what_cannot_be_rotated(server: Server) -> None:
     first = server.renew()
     mine = rotations()
-    with pytest.raises(ArgumentValueError, match="where the key logs in"):
+    with pytest.raises(ArgumentValueError, match="server that the key logs in to"):
         run(mine.rotate(Task(store("key", first), "ssh", {"host": "-oProxyCommand=x@y"})))
     unknown = {**server.options, "option": "UserKnownHostsFile=/dev/null"}
     with pytest.raises(PlatformError, match="Host key verification failed"):
         run(mine.rotate(Task(store("key", first), "ssh", unknown)))
     server.renew()
-    with pytest.raises(ConflictError, match="refuses the stored key"):
+    with pytest.raises(ConflictError, match="rejects the stored key"):
         run(mine.rotate(Task(store("key", first), "ssh", server.options)))
-    with pytest.raises(CorruptError, match="not a private key"):
+    with pytest.raises(CorruptError, match="expected the secret to be an SSH private key"):
         public_ssh_key(b"made-up")
     assert run(mine.journals()) == []
 

@@ -151,7 +151,10 @@ def test_sessions_end_after_a_leak(role: Role) -> None:
 def test_what_cannot_be_rotated(role: Role, monkeypatch: pytest.MonkeyPatch) -> None:
     first = role.renew()
     ref, mine = store("password", login_of(first).password), rotations()
-    for options, message in (({"static": "nobody"}, "no static role nobody"), ({"static": "a", "role": "b"}, "one of")):
+    for options, message in (
+        ({"static": "nobody"}, "static role nobody not found"),
+        ({"static": "a", "role": "b"}, "cannot be used together"),
+    ):
         with pytest.raises(ArgumentValueError, match=message):
             run(mine.rotate(Task(ref, "openbao", options)))
     role.done(
@@ -161,6 +164,6 @@ def test_what_cannot_be_rotated(role: Role, monkeypatch: pytest.MonkeyPatch) -> 
     monkeypatch.setenv("BAO_TOKEN", made["auth"]["client_token"])
     reader = rotations()
     mine.close()
-    with pytest.raises(AccessDeniedError, match="policies do not allow"):
+    with pytest.raises(AccessDeniedError, match="permission denied by the token's policies"):
         run(reader.rotate(Task(ref, "openbao", role.options)))
     assert (role.accepts(first), run(reader.journals())) == (True, [])

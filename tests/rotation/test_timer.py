@@ -29,11 +29,11 @@ def test_systemd_accepts_the_units(project: CommandLine) -> None:
     (analyze,) = require("systemd-analyze")
     units = Path(project.env["HOME"], ".config/systemd/user")
     dry = project("rotate", "--install-timer", "systemd", "--dry-run")
-    assert (dry.status, dry.err.startswith("this would write"), units.exists()) == (0, True, False)
+    assert (dry.status, dry.err.startswith("would write"), units.exists()) == (0, True, False)
     done = project("rotate", "--install-timer", "systemd", "--store", "vault")
     assert done.status == 0, done.err
     (timer,) = units.glob("*.timer")
-    assert f"{timer.name}` starts it" in done.err
+    assert f"{timer.name}` to start the timer" in done.err
     service = timer.with_suffix(".service")
     seen = subprocess.run(
         [analyze, "verify", "--user", "--man=no", timer, service], env=project.env, capture_output=True, text=True

@@ -104,10 +104,15 @@ def test_every_copy_is_named_and_follows_in_its_own_form(server: Postgres, capfd
     line = ["rotate", "database", "--service", SERVICE]
     assert main([*line, "--dry-run"]) == 0
     said = capfd.readouterr().err
-    assert all(f"{name} also holds the old value, and keeps it: --also {name}" in said for name in copies)
+    assert all(
+        f"{name} also contains the old value and will not be updated; use `--also {name}" in said for name in copies
+    )
     assert not any(name in said for name in others)
-    assert "staging also holds the old value, for staging.example.com: if that is the same server" in said
-    assert "com.example.else/database also holds the old value, and keeps it: `fw edit --service" in said
+    assert "staging also contains the old value, for host staging.example.com; if that is the same server" in said
+    assert (
+        "com.example.else/database also contains the old value and will not be updated; "
+        "update it with `fw edit --service" in said
+    )
     assert main([*line, *(word for name in copies for word in ("--also", name))]) == 0
     password = json.loads(stored(ref))["password"]
     assert accepts(server, password)
@@ -125,7 +130,7 @@ def test_which_of_several_passwords(server: Postgres, capfd: pytest.CaptureFixtu
     line = ["rotate", "database", "--service", SERVICE, "--driver", "postgresql"]
     assert main(line) == 2
     said = capfd.readouterr().err
-    assert "several secrets: admin_password, app_password" in said
+    assert "several credentials: admin_password, app_password" in said
     assert "--with member=NAME" in said
     assert stored(ref) == text
     assert main([*line, "--with", "member=app_password"]) == 0
@@ -137,10 +142,10 @@ def test_which_of_several_passwords(server: Postgres, capfd: pytest.CaptureFixtu
 @pytest.mark.parametrize(
     ("text", "options", "message"),
     [
-        ('{"host": "db", "user": "app"}', {}, "no password"),
-        ("postgresql://app@db/shop", {"admin": "admin"}, "no password"),
-        ("mysql://app:made-up@db/shop", {}, "no password of a user of postgresql"),
-        ('{"username": "app", "password": "made-up"}', {}, "has no address of the server"),
+        ('{"host": "db", "user": "app"}', {}, "does not contain a postgresql password"),
+        ("postgresql://app@db/shop", {"admin": "admin"}, "does not contain a postgresql password"),
+        ("mysql://app:made-up@db/shop", {}, "does not contain a postgresql password"),
+        ('{"username": "app", "password": "made-up"}', {}, "does not contain a server address"),
     ],
 )
 def test_refused_before_any_change(text: str, options: dict[str, Any], message: str) -> None:

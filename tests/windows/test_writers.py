@@ -73,7 +73,7 @@ def test_a_blob_that_is_no_utf_16_is_an_error(service: str, operations: Operatio
     _written(f"name.{service}", "name", b"odd")
     (found,) = run(operations.list_foreign(service))
     assert found.writer == "keyring-rs"
-    with pytest.raises(CorruptError, match="UTF-16 text that keyring-rs writes") as caught:
+    with pytest.raises(CorruptError, match="UTF-16, the encoding that keyring-rs uses") as caught:
         run(operations.get_foreign(found))
     assert caught.value.hint
 

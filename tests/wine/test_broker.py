@@ -69,10 +69,10 @@ def test_clients_use_a_token_that_they_do_not_have(shop: WindowsShop) -> None:
     assert [value for value in (TOKEN, DATABASE) if value in done.out.decode() + done.err] == []
     first, _, last = drop_wine_notices(done.err).splitlines()
     assert first == "python.exe gets placeholders for GITHUB_TOKEN and STRIPE_KEY"
-    assert last == "python.exe can still ask the store"
+    assert last == "python.exe is not sandboxed and can still read the store directly"
     rules = shop.fw("rule", "list").out.decode()
     assert "used twice" in rules
-    assert "refused once" in rules
+    assert "blocked once" in rules
     assert f"run python.exe ({shop.host}, 2 requests)" in shop.fw("audit", "show").out.decode()
     assert shop.fw("audit", "verify").status == 0
     assert [path for path in shop.local.rglob("*") if path.is_file() and TOKEN.encode() in path.read_bytes()] == []
@@ -88,7 +88,7 @@ def test_a_value_that_is_stored_meanwhile_is_used_and_get_is_rejected(shop: Wind
     shop.services.value = "made-up-later-aZ93"
     before, after, out, err = _said(shop, code, LATER=shop.services.value)
     assert (before[0], "is not stored yet" in before[1], after) == (403, True, ADA)
-    assert (out, "gives no values to a program behind the broker" in err) == ("", True)
+    assert (out, "is disabled under `fw run --broker`" in err) == ("", True)
 
 
 def test_other_hosts_are_tunneled_or_rejected_and_plain_http_gets_no_value(shop: WindowsShop) -> None:
@@ -106,8 +106,8 @@ def test_other_hosts_are_tunneled_or_rejected_and_plain_http_gets_no_value(shop:
             server.stop()
     assert tunneled == direct == [200, "ok"]
     assert [TOKEN.encode() in request for request in (*listed.requests, *plain.requests)] == [False, False]
-    assert ("refuses hosts that it does not name" in rejected[1], unlisted.connections) == (True, 0)
-    assert "127.0.0.1 cannot be reached: " in unreachable[1]
+    assert ("is not an allowed host" in rejected[1], unlisted.connections) == (True, 0)
+    assert "cannot connect to 127.0.0.1: " in unreachable[1]
     assert "refused" in unreachable[1]
 
 
@@ -179,7 +179,7 @@ def test_the_bundle_is_removed_when_run_is_killed(shop: WindowsShop) -> None:
 def test_failures_before_the_command_starts_leave_no_file(shop: WindowsShop) -> None:
     assert shop.fw("run", "--broker", "--", "no-such-command").status == 127
     done = shop.behind("", HTTPS_PROXY="socks5://127.0.0.1:1")
-    assert (done.status, "the proxy in HTTPS_PROXY is not usable" in done.err) == (2, True), done
+    assert (done.status, "unsupported proxy URL in HTTPS_PROXY" in done.err) == (2, True), done
     done = shop.behind("print('started')", "--contain")
     assert (done.status, done.out) == (17, b"")
     assert "--contain is only available on Linux" in done.err

@@ -46,4 +46,4 @@ def test_copied_and_emptied(wine: Wine, tmp_path: Path) -> None:
 def test_there_is_nowhere_to_edit(wine: Wine) -> None:
     done = wine.factorywager("edit", "token", env=STORE)
     assert done.status == 17
-    assert "must not be written to a disk" in done.err
+    assert "must not be written to disk" in done.err

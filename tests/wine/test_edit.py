@@ -62,5 +62,5 @@ def test_the_default_is_notepad_and_its_failure_changes_nothing(project: Windows
     driver = "os.environ['PATH'] = os.getcwd(); print(start(stdout=PIPE, stderr=STDOUT).communicate()[0].decode())"
     shown = project.drive(driver, "edit", "AUX", "--allow-disk")
     assert shown.lower().startswith("edit-aux.txt")
-    assert "notepad ended with an error: nothing was changed" in shown
+    assert "notepad exited with an error; nothing was changed" in shown
     assert project.list_temporary_files() == []

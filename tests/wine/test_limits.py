@@ -48,7 +48,10 @@ def test_nothing_is_started(project: Project, command: str) -> None:
     before, entries = project.file.read_bytes(), project.run("list", "--all", "--json").out
     done = project.run(*command.split())
     assert done.status == 15, done
-    assert "cannot store JWT_PRIVATE_KEY: a Windows credential has at most 2,560 bytes; nothing was changed" in done.err
+    assert (
+        "cannot store JWT_PRIVATE_KEY: value too long: Credential Manager allows at most 2,560 bytes; "
+        "nothing was changed" in done.err
+    )
     assert "(--except JWT_PRIVATE_KEY)" in done.err
     assert (project.file.read_bytes(), list(project.folder.iterdir())) == (before, [project.file])
     assert project.run("list", "--all", "--json").out == entries

@@ -56,7 +56,7 @@ def test_standard_streams_and_all_32_bits_of_the_status_are_the_commands(token: 
 def test_what_is_not_there(token: Wine, words: list[str]) -> None:
     done = _run(token, *words)
     assert done.status == 127
-    assert "there is no such command" in done.err
+    assert "command not found" in done.err
 
 
 def test_a_variable_that_is_too_long_is_named(token: Wine, tmp_path: Path) -> None:

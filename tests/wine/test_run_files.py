@@ -43,7 +43,7 @@ def test_consent_is_needed_and_a_console_asks_for_it(project: WindowsProject) ->
     command = project.script("print('started')")
     done = project.fw("run", "--", *command)
     assert (done.status, done.out, project.list_temporary_files()) == (17, b"", []), done
-    assert "Key_Path: Windows has no folder in memory" in done.err
+    assert "Key_Path: Windows has no in-memory directory" in done.err
     assert "--allow-disk, or set FACTORYWAGER_ALLOW_DISK=1" in done.err
     console = project.console("run", "--", *command)
     console.expect("[y/N]")

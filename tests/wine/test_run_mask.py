@@ -34,7 +34,7 @@ def test_both_streams_are_masked_and_other_bytes_and_the_status_stay(project: Wi
     assert (done.status, done.out) == (7, bytes(range(256)) * 2000 + MASK + b"\n"), done.err
     assert f"oops {MASK.decode()}\n" in done.err
     assert "masked API_TOKEN 1 time in standard error" in done.err
-    assert "left a process" not in done.err
+    assert "left a background process" not in done.err
 
 
 def test_a_prompt_appears_at_once_and_a_split_value_is_masked(project: WindowsProject) -> None:
@@ -121,4 +121,4 @@ def test_at_a_console_text_is_readable_and_ctrl_c_is_the_commands(project: Windo
 
 def test_a_missing_command_is_reported(project: WindowsProject) -> None:
     done = project.fw("run", "--mask", "--", "no-such-command")
-    assert (done.status, "there is no such command" in done.err) == (127, True), done
+    assert (done.status, "command not found" in done.err) == (127, True), done

@@ -279,7 +279,9 @@ def api_of(server: str) -> str:
     """
     if not server:
         return _PUBLIC
-    found = origin(server, 443, "the address of the GitHub server", 'server = "https://github.example.com"')
+    found = origin(
+        server, 443, "the address of the GitHub server", 'use the form server = "https://github.example.com"'
+    )
     host = urlsplit(found).hostname or ""
     if host == "github.com":
         return _PUBLIC

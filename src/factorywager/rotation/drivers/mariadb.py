@@ -52,6 +52,8 @@ def accounts_of(session: MariaDB, user: str, *passwords: str | None) -> list[Mar
         else:
             if len(hosts) == 1 or any(word and account.find(word) for word in passwords):
                 accounts.append(account)
+    if not hosts:
+        raise ConflictError(f"database user {user} not found")
     if not accounts:
         raise ConflictError(f"the stored password does not match any of the {len(hosts)} accounts named {user}")
     return accounts
