@@ -79,7 +79,7 @@ def _rehearsed(session: Session, options: Options) -> list[str]:
         return ["--dry-run has no effect: a text report changes nothing"]
     there = session.run(proof.rehearse(session.operations))
     keys = "the store's keys" if there else "new keys that would be saved in the store"
-    return [f"would print {'an HTML' if options.html else 'a JSON'} report, sealed with {keys}"]
+    return [f"dry run: this would print {'an HTML' if options.html else 'a JSON'} report, sealed with {keys}"]
 
 
 def _status(made: dict[str, Any]) -> int:
