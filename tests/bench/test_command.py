@@ -57,7 +57,7 @@ def test_measures_everything_that_is_installed_and_leaves_nothing(shared_keyring
 def test_deletes_what_it_wrote_after_ctrl_c(shared_keyring: GnomeKeyring) -> None:
     process = Process([*_BENCH, "--rounds", "10000", "--json"], env=_unbuffered(shared_keyring))
     try:
-        _wait_for_error_line(process, "measuring")
+        _wait_for_error_line(process, "Measuring")
         assert _left_over(shared_keyring) != []
         process.send(signal.SIGINT)
         assert process.wait(within=60) == 130

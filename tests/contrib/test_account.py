@@ -59,7 +59,7 @@ def test_a_person_logs_in_and_out(tool: Path, run: Callable[..., CompletedProces
     done = run("python", "tool.py", "whoami")
     assert (done.returncode, done.stdout) == (3, "")
     assert done.stderr == "error: you are not logged in\nhint: run `tool.py login` to log in\n"
-    assert "hidden" in run("python", "tool.py", "--help").stdout
+    assert "Log in with a token" in run("python", "tool.py", "--help").stdout
 
 
 def test_a_person_who_changes_their_mind_sees_no_traceback(vault: Path, tmp_path: Path) -> None:

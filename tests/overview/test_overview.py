@@ -133,7 +133,7 @@ def test_a_part_that_fails_leaves_the_others(shop: CommandLine) -> None:
     """As the screen gathers them: one after the other."""
 
     def broken() -> Resolver:
-        raise ArgumentValueError("the project's file is not valid")
+        raise ArgumentValueError("invalid manifest")
 
     with closing(Operations(VaultStore())) as operations:
         subject = Subject(
@@ -146,7 +146,7 @@ def test_a_part_that_fails_leaves_the_others(shop: CommandLine) -> None:
             except FactoryWagerError as error:
                 gathering.miss(name, error)
     assert len(gathering.overview.entries) == 2
-    assert gathering.overview.unknown[0] == "could not check the manifest: the project's file is not valid"
+    assert gathering.overview.unknown[0] == "could not check the manifest: invalid manifest"
 
 
 def test_outside_of_a_project(command: CommandLine, tmp_path: Path) -> None:

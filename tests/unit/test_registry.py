@@ -89,7 +89,10 @@ def test_one_that_is_in_order_serves(install: Install) -> None:
         ("Other = 1\n", ("AttributeError",)),
         ("Provider = 1\n", ("TypeError",)),
         ("class Provider:\n    def __init__(self):\n        raise OSError('hunter2')\n", ("OSError",)),
-        ("class Provider:\n    name = 'acme'\n    summary = ''\n", ("lacks scheme, platforms, open",)),
+        (
+            "class Provider:\n    name = 'acme'\n    summary = ''\n",
+            ("missing required attributes: scheme, platforms, open",),
+        ),
     ],
 )
 def test_one_that_cannot_be_loaded_is_an_error_with_its_name_and_package(
@@ -161,7 +164,7 @@ def test_an_unknown_name_lists_the_installed_ones_too(install: Install) -> None:
     for name, meant in {"Vault": "vault", "gnome-keyring": "secret-service", "acmee": "acme"}.items():
         with pytest.raises(ArgumentValueError) as caught:
             Secrets(name)
-        assert (caught.value.hint or "").startswith(f"did you mean {meant}? stores are: ")
+        assert (caught.value.hint or "").startswith(f"did you mean `{meant}`? Available stores: ")
 
 
 def test_another_way_to_open_a_built_in_store() -> None:
