@@ -260,7 +260,18 @@ NAMED = {
     ("credential_manager", 1783): errors.TooLongError,
 }
 
-_NAMES = ("Windows", "Core", "Mac", "AWS", "Google", "Doppler", "Infisical")  # with which a message may begin
+_NAMES = (
+    "D-Bus",
+    "Credential Manager",
+    "Secret Manager",
+    "Windows",
+    "Core",
+    "Mac",
+    "AWS",
+    "Google",
+    "Doppler",
+    "Infisical",
+)  # with which a message may begin
 
 CODES = [pytest.param(room, code, id=f"{room}-{code!r}") for room, native in STORES.items() for code in native.meanings]
 

@@ -6,6 +6,7 @@ Each folder here that has an ``expected.json`` is a release, with a home that it
 from __future__ import annotations
 
 import json
+import re
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -20,6 +21,7 @@ _EXPECTED = sorted(Path(__file__).parent.glob("*/expected.json"))
 _RELEASES = {path.parent.name: json.loads(path.read_text()) for path in _EXPECTED}
 
 _CODE = {"hook"}  # checks whose output only this program's own hook runs, so that its text may change
+_MESSAGE = re.compile(r"\.(tried\[\d+\]\.why|held|not_asked\.the kernel) is '.+', and was '")  # prose within JSON
 
 
 @pytest.fixture(scope="module")
@@ -55,6 +57,7 @@ def test_answers_as_the_released_program_did(home: Place, release: str, name: st
             return done
 
         found = differences(recorded["answers"], answers(check, run, home.home))
+    found = [each for each in found if not _MESSAGE.search(each)]
     if name in _CODE:
         found = [each for each in found if ".content is " not in each]
     if found:

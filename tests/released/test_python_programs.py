@@ -81,7 +81,7 @@ def test_the_default_service_is_the_last_place_that_is_looked_at(monkeypatch: py
     secrets = Secrets("memory", service=SERVICE)
     manager, config = SecretsManager(secrets), HybridConfig(secrets)
     secrets.set(DEFAULT_SERVICE, "api-key", "of the default service")
-    with pytest.warns(FutureWarning, match=f"there is no {SERVICE}/api-key, so {DEFAULT_SERVICE}/api-key is used"):
+    with pytest.warns(FutureWarning, match=f"{SERVICE}/api-key was not found, so {DEFAULT_SERVICE}/api-key is used"):
         assert manager.retrieve_securely("api-key") == "of the default service"
     with pytest.warns(FutureWarning):
         assert config.resolve("api-key") == "of the default service"
@@ -102,7 +102,7 @@ def test_writing_leaves_the_default_service_as_it_is_and_says_so() -> None:
     secrets = Secrets("memory", service=SERVICE)
     manager = SecretsManager(secrets)
     secrets.set(DEFAULT_SERVICE, "api-key", "made-up-1")
-    with pytest.warns(FutureWarning, match=f"{SERVICE}/api-key was stored; {DEFAULT_SERVICE}/api-key"):
+    with pytest.warns(FutureWarning, match=f"{SERVICE}/api-key was stored, but {DEFAULT_SERVICE}/api-key"):
         manager.store_securely("api-key", "made-up-2")
     with warnings.catch_warnings():
         warnings.simplefilter("error")  # once is enough
@@ -115,7 +115,7 @@ def test_writing_leaves_the_default_service_as_it_is_and_says_so() -> None:
 
 def test_a_variable_of_the_default_service_comes_after_the_entry_s_own(monkeypatch: pytest.MonkeyPatch) -> None:
     config = HybridConfig(Secrets("memory", service=SERVICE))
-    with pytest.raises(NotFoundError, match="variable DB_HOST nor in the environment variable DATABASE_HOST"):
+    with pytest.raises(NotFoundError, match="variable DB_HOST or the environment variable DATABASE_HOST"):
         config.resolve("db-host")
     monkeypatch.setenv("DATABASE_HOST", "made-up-1")
     assert config.resolve("db-host") == "made-up-1"

@@ -10,6 +10,8 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.errors import CLOSE_FILES
+
 from .surface import DOCUMENTED, surface
 
 HERE = Path(__file__).parent
@@ -32,10 +34,19 @@ CORRECTED = {
     "5e5f8d5": set(),
 }
 
+# Message texts are not promised, even as a constant or a default.
+REWORDED = {
+    "close files that are not needed, or raise the limit (`ulimit -n`)": CLOSE_FILES,
+    "the store did not answer": "the store did not respond",
+}
+
 
 @pytest.mark.parametrize("commit", DOCUMENTED)
 def test_nothing_was_lost(commit: str) -> None:
-    released = (HERE / commit / "python.txt").read_text().splitlines()
+    text = (HERE / commit / "python.txt").read_text()
+    for old, new in REWORDED.items():
+        text = text.replace(repr(old), repr(new))
+    released = text.splitlines()
     today = set(surface(commit, HERE.parents[1]))
     names = dict(fact.split(": as ") for fact in today if ": as " in fact)
     calls = dict(_taken_apart(fact) for fact in today if fact.endswith(")"))
