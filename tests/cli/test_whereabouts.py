@@ -73,14 +73,14 @@ def test_get_prints_what_the_project_declares(project: CommandLine) -> None:
 
 @pytest.mark.long
 def test_a_project_s_variable_is_its_entry_for_what_can_be_undone(project: CommandLine) -> None:
-    assert "stored local.shop/api-token" in project("set", "API_TOKEN", stdin=b"made-up-token-2").err
+    assert "stored API_TOKEN" in project("set", "API_TOKEN", stdin=b"made-up-token-2").err
     shown = project("run", "--only", "API_TOKEN", "--", "printenv", "API_TOKEN", env={"ABSENT": "x"})
     assert shown.out == b"made-up-token-2\n"
     assert len(project("history", "API_TOKEN").out.splitlines()) == 3
     assert b"changed" in project("diff", "api-token").out
     assert project("restore", "API_TOKEN", "1").status == 0
     assert project("rotate", "API_TOKEN", "--driver", "generated").status == 0
-    assert "deleted local.shop/api-token" in project("delete", "API_TOKEN").err
+    assert "deleted API_TOKEN" in project("delete", "API_TOKEN").err
 
 
 @pytest.mark.long

@@ -142,7 +142,7 @@ def test_a_keyring_is_used_and_emptied_and_a_project_around_left_alone(
     outer.write_text('[project]\nname = "outer"\n[secrets.MISSING]\n')
     done = command("demo", env={"FACTORYWAGER_STORE": "auto"})
     assert done.status == 0, done.err
-    assert b"in the secret-service store" in done.out
+    assert b"(store: secret-service)" in done.out
     assert outer.read_text() == '[project]\nname = "outer"\n[secrets.MISSING]\n'
 
 
@@ -169,7 +169,7 @@ def test_it_empties_the_keyring_after_an_error_at_any_command(
     wrong = demo.Scene("The end", "fw get missing")
     monkeypatch.setattr(demo, "_SCENES", (*demo._SCENES[:scene], wrong))
     assert module.main(["demo", "--store", "secret-service"]) == PlatformError.exit_status
-    assert "error: `fw get missing` failed: secret-service: " in capfd.readouterr().err
+    assert "error: `fw get missing` failed: no secret named missing " in capfd.readouterr().err
 
 
 def _kill_a_command(program: Process) -> None:

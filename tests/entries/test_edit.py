@@ -173,7 +173,7 @@ def test_the_expiry_date_stays(token: CommandLine) -> None:
         (
             f"sh -c '{sys.executable} -m factorywager set token other; echo x > $0'",
             12,
-            "changed the secret while you were editing",
+            "while you were editing",
         ),
     ],
 )

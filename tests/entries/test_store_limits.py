@@ -68,8 +68,8 @@ def test_every_rejected_entry_is_named_and_no_value_is() -> None:
     with pytest.raises(TooLongError) as raised:
         run(require_fit(Operations(SmallStore()), planned))
     assert (
-        str(raised.value)
-        == "small: cannot store A, C: value too long: this store allows at most 8 bytes; nothing was changed"
+        str(raised.value) == "small: cannot store A, C: value too long: "
+        "this store allows at most 8 bytes; nothing was changed"
     )
 
 

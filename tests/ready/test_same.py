@@ -81,7 +81,7 @@ def test_a_tool_gets_the_same(shop: Ready, tool: str, question: bytes) -> None:
 
 def test_a_mistyped_name_gets_the_same_suggestion(shop: Ready) -> None:
     plain = shop.plain("get", "API_TOKN")
-    assert b"did you mean API_TOKEN?" in plain.err
+    assert "did you mean API_TOKEN?" in plain.err
     assert shop.refused("get", "API_TOKN") == plain
 
 
