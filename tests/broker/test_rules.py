@@ -165,7 +165,7 @@ def test_no_rule_takes_for_ever_to_match(rule: str, path: str) -> None:
         ("h:65536", "port"),
         ("h/a**", r"must use \*\*"),
         ("h?key=made-up", "must be a request pattern"),
-        ("h/" + "a" * 500, "longer"),
+        ("h/" + "a" * 500, "at most 500 characters"),
     ],
 )
 def test_another_text_is_no_rule_and_is_not_repeated(text: str, why: str | None) -> None:
