@@ -26,7 +26,7 @@ from .test_exports import ONE_LINE, VALUES
 _HARD = st.text(st.sampled_from("ab1_ $\\{}'\"`#n%~:-=!(\n\té\u0301"), max_size=8)
 # the readers that take a value for another, by the beginning of what is said of it
 _DIFFERENT = {
-    "Next": EXPANDING,
+    "Next.js": EXPANDING,
     "shells": OF_SHELLS,
     "only": READERS.keys() - PYTHON.keys(),
 }

@@ -33,6 +33,7 @@ LOG_LEVEL=debug
 # What the examples call beside this program: what a reader has, and we do not.
 _OTHERS: Final = {
     "npm": 'test "$DATABASE_USER" = me',  # starts a program that needs it
+    "git-credential-factorywager": 'exec fw helper git "$@"',  # installed with this program
     "my-program": "printf made-up | fw --store secret-service set x && fw --store secret-service get x",
 }
 
@@ -50,6 +51,7 @@ _STATUSES: Final = {
 # Line, and why it is not typed here.
 _UNTYPED: Final = {
     "factorywager get smtp-password --copy": "needs a desktop; tests/entries has some",
+    "git -c credential.helper=osxkeychain push": "needs macOS and a remote",
     "aws iam put-role-policy": "needs an account at AWS",
     "fw run -- docker run --rm -e API_TOKEN": "needs a Docker engine; tests/places runs it against a mock",
     "docker run -it --init -v fw-data": "the same",

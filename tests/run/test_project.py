@@ -87,7 +87,7 @@ def test_a_value_in_a_file_has_the_name_of_its_variable_too(project: CommandLine
 def test_output_that_is_lost_behind_the_mask_is_no_success(project: CommandLine) -> None:
     for end, status in (("", 1), ("; exit 7", 7)):
         done = project.shell(f"factorywager run --mask sh -c 'echo x{end}' > /dev/full")
-        assert (done.status, "descriptor 1 cannot be written" in done.err) == (status, True)
+        assert (done.status, "cannot write to file descriptor 1" in done.err) == (status, True)
 
 
 @pytest.mark.parametrize("option", ["--only", "--except"])

@@ -124,7 +124,7 @@ def test_what_makes_an_environment_too_large_is_named(command: CommandLine) -> N
     path.write_text("".join(f"V{number}={'x' * (100_000 + number)}\n" for number in range(80)))
     many = command("run", "--env-file", "large.env", "--", "true")
     assert many.status == 126
-    assert "the largest variables: V79 (100,084 bytes)" in many.err
+    assert "the largest variables are V79 (100,084 bytes)" in many.err
     assert "xxx" not in one.err + many.err
 
 
