@@ -25,6 +25,6 @@ def test_vault_unlock_names_a_step_that_works(darwin_like: DarwinLike, tmp_path:
         assert "vault unlock" not in done.stdout + done.stderr
     done = darwin_like.run(["fw", "vault", "unlock"], env, tmp_path)
     assert done.returncode == 10
-    (step,) = re.findall("`factorywager (.*?)`", done.stderr)
+    (step,) = re.findall("`fw (.*?)`", done.stderr)
     assert darwin_like.run(["fw", *step.split()], known, tmp_path).returncode == 0
     assert darwin_like.run(["fw", "get", "name"], env, tmp_path).stdout == "made up\n"
