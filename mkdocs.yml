@@ -66,7 +66,7 @@ nav:  # docs/site.py adds the pages that are not named here
       - Coding agents and the sandbox: guides/agents.md
       - Python library: guides/library.md
       - Python frameworks: guides/frameworks.md
-      - Scan for leaks: guides/scan.md
+      - Scan for leaked secrets: guides/scan.md
       - Rotate and revoke: guides/rotate.md
       - Share with a team: guides/teams.md
       - Sync two stores: guides/sync.md

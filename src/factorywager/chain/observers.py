@@ -16,7 +16,7 @@ from .links import Context, Onward, report
 
 
 class Outcome(StrEnum):
-    """The end of an operation, if it is not an error of this library; each is also its text.
+    """The result of an operation that did not raise a FactoryWager error. Each member is also a string.
 
     .. versionadded:: 1.4
     """
@@ -38,24 +38,22 @@ class _Fields(NamedTuple):
 
 
 class Event(_Fields):
-    """One finished operation.
+    """A finished operation, as reported to observers.
 
-    As a tuple it has the first six attributes, so that ``operation, store, service, name, outcome, seconds = event``
-    works, also in programs that were written before there were more.
+    It unpacks to its first six attributes: ``operation, store, service, name, outcome, seconds = event``.
 
     Attributes:
         operation: ``get``, ``set``, ``delete``, ``list``, ``get_many``, ``restore``, … (`Verb.name`).
         store: the store's name.
         service: ``None`` for all services, and for operations on the store itself.
-        name: the entry, or ``None`` if the operation means several, or a whole service.
+        name: the secret's name, or ``None`` for an operation on several secrets or a whole service.
         outcome: an `Outcome`, or the error's ``code``.
         seconds: how long it took.
-        names: every entry that the operation names; after reading a whole service, those that were read.
+        names: the names of all the secrets involved. When a whole service is read, the names that were found.
         caller: the program that performed it.
 
     .. versionchanged:: 1.4
-        ``names``, ``caller`` and the outcomes ``cached`` and ``failed`` are new; reads that the cache answers are
-        reported.
+        ``names``, ``caller`` and the outcomes ``cached`` and ``failed`` are new; cached reads are reported.
     """
 
     names: tuple[str, ...]
@@ -82,7 +80,7 @@ class Event(_Fields):
     if not TYPE_CHECKING:
 
         def __getitem__(self, at):
-            """``event[6]`` and ``event[7]`` are ``names`` and ``caller``, though unpacking leaves them out."""
+            """``event[6]`` and ``event[7]`` are ``names`` and ``caller``, although unpacking omits them."""
             return (self.names, self.caller)[at - 6] if at in (6, 7) else super().__getitem__(at)
 
         @classmethod
@@ -99,8 +97,8 @@ class Event(_Fields):
 
 
 Observer: TypeAlias = Callable[[Event], object]
-"""Called with an `Event` after every operation, on the thread that runs it.  What it raises becomes one
-`ObserverWarning`; the operation's outcome is not changed by it."""
+"""Called with an `Event` after every operation, on the thread that runs it.  An exception becomes an
+`ObserverWarning`, and does not change the operation's result."""
 
 
 class Observed:

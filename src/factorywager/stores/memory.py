@@ -37,7 +37,7 @@ class _Former(NamedTuple):
 
 
 class MemoryStore:
-    """Keeps entries in locked memory until the process ends or the store is closed."""
+    """A store that keeps secrets in locked memory until it is closed or the process exits."""
 
     name = "memory"
     keeps_expiry = True
