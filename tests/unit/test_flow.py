@@ -17,6 +17,7 @@ import pytest
 
 from factorywager.errors import ConflictError, DeadlineError
 from factorywager.flow import Abandonable, Deadline, Flow, Lock, Pause, Work, asynchronous, blocking, late
+from factorywager.flow.wakeup import Wakeup
 from harness.caller import in_threads
 from harness.process import PATIENCE, eventually
 from harness.timing import GRACE
@@ -421,3 +422,13 @@ def test_what_a_canceled_task_has_left_behind_ends_first() -> None:
     assert ended == []
     answered.set()
     eventually(lambda: bool(ended), "the interrupted call returns")
+
+
+def test_waking_a_task_of_a_closed_loop_does_nothing() -> None:
+    """After Ctrl-C, a lock's holder is finalized after the loop has closed, and wakes the next in line."""
+    loop = asyncio.new_event_loop()
+    wakeup = Wakeup(loop)
+    wakeup._future.add_done_callback(lambda _: None)  # as a waiting task does
+    loop.close()
+    wakeup.wake()
+    assert not wakeup._future.done()

@@ -20,7 +20,7 @@ class Wakeup:
         self._future: Future[None] = loop.create_future()
 
     def wake(self) -> None:
-        if not self._future.done():
+        if not (self._future.done() or self._loop.is_closed()):
             self._future.set_result(None)
 
     async def wait(self, deadline: Deadline, what: str) -> None:
