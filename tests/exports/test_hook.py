@@ -169,7 +169,9 @@ FW deny 2> /dev/null; prompt; show
 """
     shown, errors = _run(shell, command, script)
     assert shown == ["A=unset B=unset", f"A={_VALUE} B=unset", "A=unset B=unset", "A=unset B=unset"]
-    assert errors.count("not allowed yet") == 2  # once at the beginning, however many prompts follow; once after deny
+    assert (
+        errors.count("not been allowed yet") == 2
+    )  # once at the beginning, however many prompts follow; once after deny
     assert errors.count("has changed since you allowed it") == 1
 
 
@@ -240,7 +242,7 @@ def test_direnv_loads_and_gives_back(command: CommandLine, project: Path) -> Non
 
     (home / ".config/direnv/lib/factorywager.sh").write_text(run(fw, "hook", "direnv").stdout)
     assert run(direnv, "allow").returncode == 0
-    assert "not allowed yet" in run(direnv, "exec", ".", "true").stderr
+    assert "not been allowed yet" in run(direnv, "exec", ".", "true").stderr
     assert run(fw, "allow").returncode == 0
     assert run(direnv, "exec", ".", "printenv", "A").stdout == f"{_VALUE}\n"
     assert run(direnv, "exec", ".", "printenv", "B").stdout == ""  # `deliver` does not let it into a shell
