@@ -180,7 +180,7 @@ class LifeConformance(Fixtures):
     def test_an_expired_entry_is_read_with_a_warning(self, secrets: Caller, service: str, store: Store) -> None:
         then = datetime.now(UTC) - timedelta(days=1)
         if not keeps(store, KeepsExpiry):
-            with pytest.raises(ArgumentValueError, match="keeps no expiry dates"):
+            with pytest.raises(ArgumentValueError, match="does not support expiry dates"):
                 secrets.set(service, "token", "one", expires=then)
             return
         secrets.set(service, "token", "one", expires=then)

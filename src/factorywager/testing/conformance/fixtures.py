@@ -77,7 +77,7 @@ def needs(ability: type) -> Callable[[T], T]:
             if keeps(store, ability):
                 test(self, **given)
                 return
-            with pytest.raises(ArgumentValueError, match=f"the {given['store'].name} store cannot"):
+            with pytest.raises(ArgumentValueError, match=f"the {given['store'].name} store does not"):
                 _ASKED[ability](given.get("secrets") or given["keeping"], given["service"])
 
         return adapted  # type: ignore[return-value]
