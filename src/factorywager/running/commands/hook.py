@@ -9,10 +9,9 @@ For direnv, run this once, then add `use factorywager` to .envrc:
 
 fw hook direnv > ~/.config/direnv/lib/factorywager.sh    # once
 
-For Nushell:
+For Nushell, run `mkdir $nu.user-autoload-dirs.0`, then:
 
-mkdir $nu.user-autoload-dirs.0    # run these two lines once
-fw hook nushell | save -f ($nu.user-autoload-dirs.0 | path join factorywager.nu)
+fw hook nushell | save -f ($nu.user-autoload-dirs.0 | path join factorywager.nu)    # once
 
 The hook loads only variables declared with `deliver = "shell"`, and only after you have run `fw allow`. When you leave
 the directory, it restores their previous values, even in a subshell started inside the project.
