@@ -75,7 +75,7 @@ def test_options_without_effect_are_accepted_where_version_1_3_took_them(
         ("migrate --only API_TOKEN --all --secrets", "--all has no effect with --only"),
         ("migrate --undo --blank", "--blank has no effect with --undo"),
         ("migrate --except NOWHERE", "excluded variable not found: NOWHERE"),
-        ("scan clean --except nowhere", "--except nowhere does not match any secret"),
+        ("scan clean --except nowhere", "cannot exclude nowhere: it does not match any secret"),
     ],
 )
 def test_what_has_no_effect_is_ignored_with_a_warning(line: str, warning: str, command: CommandLine) -> None:

@@ -129,7 +129,7 @@ def test_at_a_terminal_set_asks_whether_programs_get_it(answer: str, status: int
     with (command.directory / "factorywager.toml").open("a") as file:
         file.write("# changed meanwhile\n")
     terminal.type("made-up\n")
-    terminal.expect("Add STRIPE_KEY to the manifest, so that `fw run` passes it to your app? [Y/n]")
+    terminal.expect("Add STRIPE_KEY to the manifest for `fw run`? [Y/n]")
     assert "made-up" not in terminal.screen
     terminal.type(answer)
     assert terminal.end() == 0

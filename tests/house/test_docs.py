@@ -90,6 +90,18 @@ def test_links_lead_somewhere(page: Path) -> None:
             assert (page.parent / target).exists(), target
 
 
+def _list_anchors(page: Path) -> set[str]:
+    """As GitHub derives them from the headings."""
+    headings = re.findall(r"^#+ (.*)", re.sub(r"(?ms)^```.*?^```$", "", page.read_text()), re.M)
+    return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
+
+
+@pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))
+def test_links_lead_to_headings_that_exist(page: Path) -> None:
+    links = re.findall(r"\]\(([^)#:]*)#([^)]*)\)", page.read_text())
+    assert [link for link in links if link[1] not in _list_anchors(page.parent / (link[0] or page.name))] == []
+
+
 def test_the_architecture_names_files_that_are_there() -> None:
     paths = re.findall(r"`([\w./-]+/(?:[\w.-]+\.py)?)`", (ROOT / "ARCHITECTURE.md").read_text())
     assert len(paths) > 30

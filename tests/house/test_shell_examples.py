@@ -50,7 +50,7 @@ _STATUSES: Final = {
 
 # Line, and why it is not typed here.
 _UNTYPED: Final = {
-    "factorywager get smtp-password --copy": "needs a desktop; tests/entries has some",
+    "fw get smtp-password --copy": "needs a desktop; tests/entries has some",
     "git -c credential.helper=osxkeychain push": "needs macOS and a remote",
     "aws iam put-role-policy": "needs an account at AWS",
     "fw run -- docker run --rm -e API_TOKEN": "needs a Docker engine; tests/places runs it against a mock",
@@ -62,8 +62,8 @@ _UNTYPED: Final = {
     "fw team add ci ~/ci-key.pub": "the same",
     "gh secret set FW_TEAM_KEY": "the same",
     "rm ~/ci-key": "the same",
-    "factorywager edit smtp-password": "needs a person; tests/entries/test_edit.py types",
-    "factorywager otp github": "needs an account; tests/entries/test_one_time.py has one",
+    "fw edit smtp-password": "needs a person; tests/entries/test_edit.py types",
+    "fw otp github": "needs an account; tests/entries/test_one_time.py has one",
     "python3 -m venv .venv && .venv/bin/pip install -q . && .venv/bin/fw --store vault demo": "installs from "
     "an index; test_package.py installs the wheel, and tests/demo runs the demo",
     "python3 -m venv .venv && .venv/bin/pip install -q -e '.[test-quick]'": "this is that run",

@@ -77,7 +77,7 @@ class Claims:
             if not self._force:
                 raise ConflictError(
                     "another machine has taken over the rotation of this secret, so this rotation was stopped",
-                    hint="check the secret's current value, or add --force to continue anyway",
+                    hint="check the secret's current value, or continue anyway (force=True)",
                 )
             yield from self._operations.set(ref, self._made())
 

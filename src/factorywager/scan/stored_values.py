@@ -164,7 +164,7 @@ def _check_patterns(
                 hint="run `fw list --all` to see the stored secrets" if near is None else f"did you mean {near}?",
             )
         guess = "" if near is None else f"; did you mean {near}?"
-        warn(f"--except {pattern} does not match any secret{guess}", BestPracticeWarning)
+        warn(f"cannot exclude {pattern}: it does not match any secret{guess}", BestPracticeWarning)
 
 
 def _add(

@@ -48,7 +48,7 @@ class Declaring(NamedTuple):
             return None
         wanted = is_variable(name)
         if session.at_terminal and not session.dry_run:
-            question = f"Add {variable} to the manifest, so that `fw run` passes it to your app? [Y/n]"
+            question = f"Add {variable} to the manifest for `fw run`? [Y/n]"
             wanted = session.prompts.line(question, "").strip().lower() in ("", "y", "yes")
             if not wanted:
                 return None
