@@ -46,7 +46,7 @@ def test_a_project_is_imported_run_and_restored(machine: Machine, tmp_path: Path
 
 
 def test_the_demo_runs(machine: Machine) -> None:
-    shown = machine("ada").type(_find_block("sh", " demo").splitlines()[0].rpartition(".venv/bin/")[2].strip())
+    shown = machine("ada").type(_find_block("sh", " demo").rpartition(".venv/bin/")[2].strip())
     assert shown.status == 0, shown.text
     assert "API_TOKEN = made-up-to…" in shown.text
 

@@ -92,6 +92,15 @@ def test_without_a_source_only_the_missing_packages_are_named(place: Path, said:
     assert installation.with_extra("team") == expected
 
 
+def test_the_cli_extra_stands_for_those_that_it_includes(place: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    included = "".join(f"Requires-Dist: {name}; extra == 'cli'\n" for name in ("pyrage", "hyperscan", "zstandard"))
+    (place / "METADATA").write_text(f"{METADATA}{included}Requires-Dist: pykeepass; extra == 'keepass'\n")
+    (place.parent / "uv-receipt.toml").touch()
+    _came(place, url="https://example.com/a.whl", archive_info={})
+    monkeypatch.setattr(installation, "_is_there", lambda package: package != "pykeepass")
+    assert "'factorywager[cli,keepass] @ " in installation.with_extra("keepass")
+
+
 def test_pipx_and_uv_tool_get_the_extras_that_are_there_too(place: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """They make the environment anew."""
     (place.parent / "uv-receipt.toml").touch()
