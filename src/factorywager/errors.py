@@ -108,7 +108,8 @@ class FactoryWagerError(Exception):
         entry = None if self.service is None else "/".join(filter(None, (self.service, self.name)))
         where = ": ".join(part for part in (self.store, entry, self.message) if part)
         # Bun ends a platform failure's message with the native code, in just this form.
-        return where if self.native is None else f"{where} (code: {self.native})"
+        code = f" (code: {self.native})"
+        return where if self.native is None or code in self.message else where + code
 
     def __reduce__(self) -> tuple[object, ...]:
         # Exception's own pickling loses keyword arguments, and worker pools pickle errors.

@@ -221,7 +221,7 @@ def test_a_log_that_was_removed_whole_is_missed(
     assert main(["audit", "verify"]) == 3  # there has never been one
     shutil.rmtree(turned_on())
     assert main(["audit", "verify"]) == 14
-    assert "the whole log is missing" in capfd.readouterr().err
+    assert "the whole audit log is missing" in capfd.readouterr().err
 
 
 @pytest.mark.parametrize("kept", [None, 30])

@@ -153,7 +153,7 @@ def test_zsh_shows_what_commands_do(name: str, command: CommandLine) -> None:
     terminal.type('autoload -Uz compinit && compinit -u; eval "$(factorywager completion zsh)"; echo set"up"\n')
     terminal.expect("setup\n")
     terminal.type(f"{name} store-\t\t")
-    terminal.expect("-- store the API token")
+    terminal.expect("-- store a token as the secret tier-api-token")
     terminal.expect("-- store database credentials")
     terminal.type(f"\x15{name} get \t")
     terminal.expect("get mine-one ")  # the only offer, so it is typed
@@ -174,7 +174,7 @@ def test_fish_completes_both_names_and_shows_what_commands_do(name: str, command
         )
         return done.stdout.splitlines()
 
-    assert "store-token\tstore the API token" in offers(f"{name} store-")
+    assert "store-token\tstore a token as the secret tier-api-token" in offers(f"{name} store-")
     assert [line.partition("\t")[0] for line in offers(f"{name} get ")] == ["mine-one"]
     assert "--no-newline\tdo not print a trailing newline" in offers(f"{name} get --no-n")
 

@@ -45,4 +45,4 @@ def test_a_url_is_stored_from_a_pipe(command: CommandLine) -> None:
 
 
 def test_what_is_missing_is_named_where_nobody_can_be_asked(command: CommandLine) -> None:
-    assert "input is required (User)" in command("store-db", "localhost", "5432").err
+    assert 'cannot show the prompt "User"' in command("store-db", "localhost", "5432").err

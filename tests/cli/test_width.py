@@ -58,7 +58,7 @@ def test_every_command_is_one_step_away(command: CommandLine) -> None:
         assert re.search(rf"^  {first} ", listed, re.M), name
         if last:
             assert re.search(rf"^  {name} ", command("help", first).out.decode(), re.M), name
-    assert listed.index("\nShortcuts with fixed names:") > listed.index("\n  vault ")
+    assert listed.index("\nShortcuts for common secrets:") > listed.index("\n  vault ")
 
 
 @pytest.mark.parametrize("name", FAMILIES)

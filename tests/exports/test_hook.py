@@ -169,10 +169,8 @@ FW deny 2> /dev/null; prompt; show
 """
     shown, errors = _run(shell, command, script)
     assert shown == ["A=unset B=unset", f"A={_VALUE} B=unset", "A=unset B=unset", "A=unset B=unset"]
-    assert (
-        errors.count("not been allowed yet") == 2
-    )  # once at the beginning, however many prompts follow; once after deny
-    assert errors.count("has changed since you allowed it") == 1
+    assert errors.count("not trusted yet") == 2  # once at the beginning, however many prompts follow; once after deny
+    assert errors.count("has changed since you trusted it") == 1
 
 
 @pytest.mark.long
@@ -242,7 +240,7 @@ def test_direnv_loads_and_gives_back(command: CommandLine, project: Path) -> Non
 
     (home / ".config/direnv/lib/factorywager.sh").write_text(run(fw, "hook", "direnv").stdout)
     assert run(direnv, "allow").returncode == 0
-    assert "not been allowed yet" in run(direnv, "exec", ".", "true").stderr
+    assert "not trusted yet" in run(direnv, "exec", ".", "true").stderr
     assert run(fw, "allow").returncode == 0
     assert run(direnv, "exec", ".", "printenv", "A").stdout == f"{_VALUE}\n"
     assert run(direnv, "exec", ".", "printenv", "B").stdout == ""  # `deliver` does not let it into a shell

@@ -132,7 +132,7 @@ def test_prompt_sees_the_status_of_the_users_command(start: Start, profile: str)
 
 def test_prompt_shows_why_nothing_is_loaded(start: Start, command: CommandLine) -> None:
     assert command.shell("cd p && factorywager deny").status == 0
-    assert "not been allowed yet" in start(_STRICT + _HOOK).type("cd p").text
+    assert "not trusted yet" in start(_STRICT + _HOOK).type("cd p").text
 
 
 def test_failing_program_does_not_break_the_prompt(start: Start, command: CommandLine) -> None:

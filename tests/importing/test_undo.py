@@ -46,6 +46,13 @@ def _list_stored(folder: Path) -> list[str]:
     return sorted(each["name"] for each in json.loads(CommandLine(folder)("list", "--all", "--json").out))
 
 
+def _import_twice(folder: Path) -> None:
+    _write(folder, {".env": _ENV})
+    _fw(folder, "import")
+    _append(folder / ".env", _LATER)
+    _fw(folder, "import")
+
+
 def _run(folder: Path, variable: str) -> str:
     return CommandLine(folder)("run", "--", "printenv", variable).out.decode().strip()
 
@@ -283,3 +290,22 @@ def test_deleting_an_entry_warns_of_the_reference_to_it(monorepo: Path) -> None:
     _fw(monorepo, "import")
     assert "FW_API_TOKEN" in (monorepo / "apps/web/.env").read_text()
     assert ".env" in _fw(monorepo / "apps/web", "delete", "API_TOKEN", "--yes")
+
+
+def test_a_renamed_secret_is_not_reported_as_stored(tmp_path: Path) -> None:
+    _import_twice(folder := tmp_path / "shop")
+    said = _fw(folder, "rename", "API_TOKEN", "OTHER_TOKEN")
+    assert "undoing earlier imports or migrations will not affect OTHER_TOKEN" in said
+    said = _fw(folder, "import", "--undo")
+    assert ".env refers to secrets that are not in the store: API_TOKEN." in said
+    assert "Still only in the store: DB_PASSWORD." in said
+    _fw(folder, "import", "--undo")
+    assert (folder / ".env").read_text() == _ENV + _LATER
+    assert _list_stored(folder) == ["other-token"]
+
+
+def test_delete_suggests_the_command_that_restores_an_imported_file(tmp_path: Path) -> None:
+    _import_twice(folder := tmp_path / "shop")
+    assert "undo the project's imports with `fw import --undo --all`" in _fw(folder, "delete", "API_TOKEN")
+    _fw(folder, "import", "--undo", "--all")
+    assert (folder / ".env").read_text() == _ENV + _LATER

@@ -27,14 +27,14 @@ def _project(file: Path) -> Project:
 
 
 def test_what_was_allowed_holds_until_it_changes(file: Path) -> None:
-    with pytest.raises(AccessDeniedError, match="has not been allowed yet, so web does not start"):
+    with pytest.raises(AccessDeniedError, match="is not trusted yet, so web does not start"):
         Trust().require(_project(file), "web does not start")
     assert Trust().allow(_project(file))
     assert not Trust().allow(_project(file))
     Trust().require(_project(file), "")
     before = file.read_text()
     file.write_text(before.replace("true", "curl"))
-    with pytest.raises(AccessDeniedError, match="has changed since you allowed it") as caught:
+    with pytest.raises(AccessDeniedError, match="has changed since you trusted it") as caught:
         Trust().require(_project(file), "")
     assert caught.value.hint == "review the manifest, then run `fw allow`"
     file.write_text(before)

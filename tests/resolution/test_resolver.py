@@ -322,7 +322,7 @@ def test_everything_that_is_wrong_is_in_one_error() -> None:
     with pytest.raises(NotFoundError) as caught:
         shop.resolver.require(shop.outcomes())
     assert str(caught.value).splitlines() == [
-        "problems with the project's variables: 1 missing, 1 invalid",
+        "1 variable is missing, 1 variable is invalid:",
         "  A is missing: not found in store (memory: shop/a) or env ($A)",
         "  B in store (memory: shop/b) must be an integer",
     ]

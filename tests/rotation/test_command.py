@@ -78,7 +78,7 @@ def test_what_is_due_is_rotated_and_what_needs_a_person_is_named(capfd: pytest.C
     assert stored(Ref("shop", "session-key")) == "made-up"
     assert main(["rotate", "--due"]) == PERSON
     said = capfd.readouterr().err
-    assert "DOOR is due for rotation and needs attention: the project is not allowed yet" in said
+    assert "DOOR is due for rotation and needs attention: the project is not trusted yet" in said
     assert "BY_HAND is due for rotation and needs attention: no `rotate.driver` is set" in said
     assert len(stored(Ref("shop", "session-key"))) == 40
     assert stored(Ref("shop", "copy")) == stored(Ref("shop", "session-key"))

@@ -148,7 +148,7 @@ def test_a_named_command_says_how_it_is_watched(project: CommandLine, start: Sta
     path.write_text((_FILE + commands).replace("localhost", "db.example.com"))
     assert process.stderr is not None
     assert (
-        b"has changed since you allowed it" in process.stderr.readline()
+        b"has changed since you trusted it" in process.stderr.readline()
     )  # a file that has changed must be allowed again
     assert project("allow").status == 0
     assert _says(process) == ["got", "SIGUSR1"]

@@ -242,9 +242,11 @@ def describe_error(error: FactoryWagerError) -> str:
     subject = "/".join(filter(None, (error.service, error.name))) if error.service else None
     first, newline, rest = ": ".join(filter(None, (subject, error.message))).partition("\n  ")
     details = []
-    if error.store and not any(each in first for each in (f"the {error.store} ", f" {error.store} store")):
+    if error.store == "audit log":  # not a store, though it is in that attribute
+        details += [] if "audit log" in first else ["audit log"]
+    elif error.store and not any(each in first for each in (f"the {error.store} ", f" {error.store} store")):
         details.append(f"store: {error.store}")
-    if error.native is not None:
+    if error.native is not None and f"(code: {error.native})" not in error.message:
         details.append(f"code: {error.native}")
     if details:
         first = f"{first.removesuffix(':')} ({', '.join(details)}){':' if first.endswith(':') else ''}"

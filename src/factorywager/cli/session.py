@@ -300,7 +300,7 @@ class Session:
     def prompts(self) -> Prompts:
         from .terminal.prompts import Prompts
 
-        return Prompts(self.interactive)
+        return Prompts(self.interactive, is_disabled=self.settings.interactive is False)
 
     @property
     def store(self) -> str:

@@ -36,6 +36,17 @@ def reword_error(session: Session, error: FactoryWagerError, ref: Ref) -> None:
             advise(session, error)
         if hasattr(session.options, "name"):  # other commands may not have loaded the manifest
             _replace_message(error, f"{label_secret(session, ref)}: {error.message}")
+            _shorten_hint(session, error, ref)
+
+
+def _shorten_hint(session: Session, error: FactoryWagerError, ref: Ref) -> None:
+    """Name the secret by its variable in the command that the hint suggests."""
+    from ..model.ref import typed
+    from ..project.naming import find_declared_variable
+
+    if error.hint is not None and (variable := find_declared_variable(session, ref)) is not None:
+        for end in "` ":
+            error.hint = error.hint.replace(typed(ref) + end, variable + end)
 
 
 def _reword_not_found(session: Session, error: NotFoundError, ref: Ref) -> None:

@@ -61,13 +61,19 @@ def _warn(session: Session, ref: Ref, *, purging: bool, instead: str | None) -> 
             if not _is_imported(session, file):  # those lines follow the manifest
                 session.output.warning(f"{file} refers to {ref}; change the reference to {instead}")
             continue
-        back = f"run `fw migrate --undo --run {run[-8:]}{store}` to put the value back in the file"
+        if _is_imported(session, file):
+            back = f"to restore the file, undo the project's imports with `fw import --undo --all{store}`"
+        else:
+            back = f"to restore the file, undo the whole migration with `fw migrate --undo --run {run[-8:]}{store}`"
         session.output.warning(f"{file} refers to {ref}; {back}{' (not possible after a purge)' if purging else ''}")
 
 
 def _is_imported(session: Session, file: str) -> bool:
     from ..project import current
 
-    manifest = current.manifest(session)
+    try:
+        manifest = current.manifest(session)
+    except FactoryWagerError:  # an invalid manifest does not stop a deletion
+        return False
     tables = () if manifest is None else manifest.dotenvs
     return any(os.path.realpath(os.path.join(each.directory, name)) == file for each in tables for name in each.files)

@@ -96,10 +96,18 @@ def words(session: Session, ref: Ref) -> str:
     from ..model.shell import quote_argument
     from ..scan.finding import words_of
 
-    name = (
-        quote_argument(ref.name) if ref.service == session.service and not ref.name.startswith("-") else words_of(*ref)
-    )
+    is_plain = ref.service == session.service and not ref.name.startswith("-")
+    name = quote_argument(find_declared_variable(session, ref) or ref.name) if is_plain else words_of(*ref)
     return f"{name}{session.store_option}"
+
+
+def find_declared_variable(session: Session, ref: Ref) -> str | None:
+    """The variable that the project declares for a secret of the service in use."""
+    with suppress(FactoryWagerError):  # an invalid manifest must not hide a command's result
+        declaration = declared(session, ref.name) if ref.service == session.service else None
+        if declaration is not None and declaration.entry == ref.name:
+            return declaration.variable
+    return None
 
 
 def declared(session: Session, name: str) -> Declaration | None:

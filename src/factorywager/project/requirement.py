@@ -116,12 +116,13 @@ def _head(
     groups: Sequence[object],
 ) -> str:
     counted = (
-        (len(failed), "could not be read"),
-        (len(missing), "missing"),
-        (len(invalid), "invalid"),
-        (len(groups), "with an unmet group rule"),
+        (len(failed), "variable could not be read", "variables could not be read"),
+        (len(missing), "variable is missing", "variables are missing"),
+        (len(invalid), "variable is invalid", "variables are invalid"),
+        (len(groups), "group rule is not met", "group rules are not met"),
     )
-    return "problems with the project's variables: " + ", ".join(f"{count} {what}" for count, what in counted if count)
+    problems = [f"{count} {one if count == 1 else many}" for count, one, many in counted if count]
+    return f"{', '.join(problems)}:"
 
 
 def describe_problem(outcome: ValueOutcome, *, with_places: bool = True) -> str:

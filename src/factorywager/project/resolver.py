@@ -209,10 +209,26 @@ class Resolver:
             ArgumentValueError: a name is not declared.
         """
         names = list(names)
-        check_declared(self.manifest, names)
+        self.check_names(names)
         declared = self.manifest.declarations
         needed = self._needed({name: declared[name] for name in names})
         return [name for name, declaration in needed.items() if declaration.compose is None]
+
+    def check_names(self, names: Sequence[str]) -> None:
+        """Like `check_declared`, but the error says so if a dotenv file sets the variable.
+
+        Raises:
+            ArgumentValueError: a name is not declared.
+        """
+        for name in names:
+            if name not in self.manifest.declarations and self.manifest.dotenvs:
+                home = self.dotenv.layouts[-1].find_home(name)
+                if home is not None and home.lines[name].form == "value":
+                    raise ArgumentValueError(
+                        f"{name} is a setting in {os.path.relpath(home.path)}, and is not declared in the manifest",
+                        hint=f"run `fw get {name}` to see its value, or edit the file to change it",
+                    )
+        check_declared(self.manifest, names)
 
     def require(self, outcomes: Mapping[str, ValueOutcome], *, at_run: bool = True) -> None:
         """Raise one error for everything that is missing or not valid; see `requirement.check`."""

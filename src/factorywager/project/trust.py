@@ -107,9 +107,9 @@ class Trust:
         """
         if not self.is_allowed(project):
             before = (
-                "the manifest has changed since you allowed it"
+                "the manifest has changed since you trusted it"
                 if self._digests(project)
-                else "this project has not been allowed yet"
+                else "this project is not trusted yet"
             )
             raise AccessDeniedError(
                 f"{project.root}: {before}, so {what}",

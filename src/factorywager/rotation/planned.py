@@ -24,7 +24,7 @@ _HARMLESS: Final = frozenset({"generated"})  # the value goes nowhere but into t
 
 _WHOLE: Final = frozenset({"ssh", "jwks"})  # whose drivers replace a key that is all of an entry
 
-_NOT_ALLOWED: Final = "the project is not allowed yet; review factorywager.toml, then run `fw allow`"
+_NOT_ALLOWED: Final = "the project is not trusted yet; review factorywager.toml, then run `fw allow`"
 
 
 class Planned(NamedTuple):
@@ -54,7 +54,7 @@ class Planned(NamedTuple):
         """
         if self.person == _NOT_ALLOWED:
             raise AccessDeniedError(
-                "this project is not allowed yet, and its manifest decides which server receives the new value",
+                "this project is not trusted yet, and its manifest decides which server receives the new value",
                 hint="review factorywager.toml, then run `fw allow`",
             )
         return self.task

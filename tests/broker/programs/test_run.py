@@ -282,5 +282,5 @@ def test_options_that_make_no_sense_are_refused(shop: Shop, options: list[str], 
 def test_rules_of_a_project_that_nobody_has_allowed_do_not_count(shop: Shop) -> None:
     assert shop("deny").status == 0
     done = shop.behind("true")
-    assert "this project has not been allowed yet, so its broker rules are not in effect" in done.err
+    assert "this project is not trusted yet, so its broker rules are not in effect" in done.err
     assert done.status != 0

@@ -30,7 +30,7 @@ _FORMAT: Final = StoredFormat("the cursor", 1)
 
 
 class Options(CommonOptions):
-    form: str = argument("FORM", "output format: syslog, journal, otlp, ecs, ocsf or cef", choices=tuple(FORMS))
+    form: str = argument("FORMAT", "output format: syslog, journal, otlp, ecs, ocsf or cef", choices=tuple(FORMS))
     cursor: str | None = option(
         "--cursor",
         "FILE",

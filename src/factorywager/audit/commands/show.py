@@ -2,6 +2,10 @@
 
 The newest record is last. `!` marks a record that was tampered with; run `fw audit verify` for details. With
 `--follow`, new records are printed as they arrive, until you press Ctrl-C.
+
+Each row is one request to the store, so one command can add several. The operation `exists` checks for a secret without
+reading it, and the result `missing` means that the secret was not found. `(hint)` marks a lookup that `fw` made only to
+suggest a name or give a warning.
 """
 
 from __future__ import annotations

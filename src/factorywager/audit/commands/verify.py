@@ -62,12 +62,15 @@ def run(session: Session, options: Options) -> Result[AuditVerdict]:
     failure = None
     if verdict.faults:
         failure = CorruptError(
-            f"the log was modified or damaged ({len(verdict.faults)} problem{'s' * (len(verdict.faults) > 1)})",
+            f"the audit log was modified or damaged ({len(verdict.faults)} problem{'s' * (len(verdict.faults) > 1)})",
             hint="the other records are still valid; after investigating, run `fw audit verify --accept` to "
             "acknowledge this",
             store="audit log",
         )
-    return Result(lambda: _document(verdict), text="\n".join([*sentences(verdict), *compared]), failure=failure)
+    lines = [*sentences(verdict), *compared]
+    if not verdict.faults:
+        lines.insert(0, f"No {'new ' * bool(verdict.accepted)}signs of tampering found.")
+    return Result(lambda: _document(verdict), text="\n".join(lines), failure=failure)
 
 
 def _check_never_begun(session: Session) -> None:
@@ -77,7 +80,7 @@ def _check_never_begun(session: Session) -> None:
     """
     if session.run(session.operations.internally("the log that is missing").list(AUDIT)):
         raise CorruptError(
-            f"the whole log is missing, but its key is still in the {session.store} store",
+            f"the whole audit log is missing, but its key is still in the {session.store} store",
             hint="run `fw audit on` to start a new log",
             store="audit log",
         )

@@ -29,8 +29,9 @@ class Prompts:
         DeadlineError: there was no answer within five minutes.
     """
 
-    def __init__(self, allowed: bool) -> None:
+    def __init__(self, allowed: bool, *, is_disabled: bool = False) -> None:
         self._allowed = allowed
+        self._is_disabled = is_disabled  # by the user, and not for lack of a terminal
 
     def secret(self, question: str) -> Secret:
         """A hidden answer, read into locked memory."""
@@ -81,9 +82,13 @@ class Prompts:
     def _terminal(self, question: str) -> Iterator[Terminal | Console]:
         terminal = _open() if self._allowed else None
         if terminal is None:
+            asked = question.partition(" [")[0]
+            text = f'cannot show the prompt "{asked}"'
+            if not self._is_disabled:
+                raise InteractionNotAllowedError(f"{text} without a terminal", hint="run the command in a terminal")
             raise InteractionNotAllowedError(
-                f"input is required ({question.partition(' [')[0]}), but prompting is not possible",
-                hint="pipe the value in, or run the command in a terminal without --no-input",
+                f"{text} because prompts are disabled",
+                hint="run the command in a terminal, without --no-input or FACTORYWAGER_INTERACTIVE=0",
             )
         with closing(terminal):
             yield terminal

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Final
 
-from ...errors import ArgumentValueError, TooLongError
+from ...errors import ArgumentValueError, InteractionNotAllowedError, TooLongError
 from ...flow import Deadline
 from ...model import Secret
 from ...model.locked import LockedBuffer
@@ -41,7 +41,11 @@ def read_secret(session: Session, given: str | None, question: str) -> Secret:
         session.output.warning(_UNWISE)
         raw = Secret(given)
     elif os.isatty(_STDIN):
-        raw = session.prompts.secret(question)
+        try:
+            raw = session.prompts.secret(question)
+        except InteractionNotAllowedError as error:
+            error.hint = f"pipe the value in, or {error.hint}"
+            raise
     else:
         raw = Secret.adopt(read_stdin(Deadline(session.options.timeout)))
     return require_storable(raw)

@@ -1,4 +1,4 @@
-"""Print the API token (the secret `tier-api-token`), for example for `TOKEN=$(fw get-token)`."""
+"""Print the token that `fw store-token` stored, for example for `TOKEN=$(fw get-token)`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Permanently delete a secret and its history, and list the places where the value may still exist.
+"""Delete a secret, its history and its undo data, and list the places where the value may still exist.
 
 Some remote stores (AWS, Azure, OpenBao) can recover a secret after `fw delete`, but not after `fw purge`. Purging also
 removes the undo data that imports, rotations, syncs and integrations keep for the secret, so they can no longer be

@@ -62,7 +62,7 @@ def relocated(session: Session, options: RelocationOptions, source: Ref, *, remo
         there = session.run(original(old))
         session.run(require_fit(new.operations, [PlannedEntry(str(new.ref), new.ref, there.value)], _advise_target))
         kept, lost = session.run(fitted(there, new.operations))
-        runs = _runs(session, old) if removes else []
+        runs = _runs(session, old, new) if removes else []
         _demand_leave(session, options, new, there, lost if removes else [])
         if options.dry_run:
             _rehearse(session, old, new, there, removes=removes)
@@ -127,7 +127,7 @@ def _require_lasting(session: Session, new: EntryLocation) -> None:
         )
 
 
-def _runs(session: Session, old: EntryLocation) -> Sequence[str]:
+def _runs(session: Session, old: EntryLocation, new: EntryLocation) -> Sequence[str]:
     """Notes on runs that know the entry by its old name.
 
     Raises:
@@ -136,9 +136,11 @@ def _runs(session: Session, old: EntryLocation) -> Sequence[str]:
     from ..purging import runs_about
 
     found = session.run(runs_about(session.operations, old.ref))
-    return [
-        f"{number} of the {name} that involved this secret can no longer be undone" for name, number in found.items()
-    ]
+    if not found:
+        return []
+    kinds = " or ".join("imports or migrations" if name == "migrations" else name for name in found)
+    target = label_secret(session, new.ref) if new.operations.name == old.operations.name else str(new)
+    return [f"undoing earlier {kinds} will not affect {target}"]
 
 
 def _demand_leave(
@@ -179,9 +181,13 @@ def _warn_of_references(session: Session, old: EntryLocation, new: EntryLocation
         places = manifest.services_of(declaration.variable)
         near = new.ref.service in places and new.operations.name == old.operations.name
         key = f'name = "{new.ref.name}"' if near else f'from = "{reference}"'
-        session.output.warning(
-            f"the manifest still reads {declaration.variable} from the old location; add {key} to its declaration"
-        )
+        variable = declaration.variable
+        advice = f"add {key} to its declaration"
+        renamed = new.ref.name.upper().replace("-", "_")
+        is_free = is_variable(renamed) and entry_name(renamed) == new.ref.name and renamed not in manifest.declarations
+        if near and is_free and declaration.entry == entry_name(variable) and "name" not in declaration.said:
+            advice = f"rename the variable to {renamed} there and in your app, or keep {variable} and {advice}"
+        session.output.warning(f"the manifest still reads {variable} from the old location; {advice}")
 
 
 def _entry(place: EntryLocation) -> EntryPlace:

@@ -1,4 +1,4 @@
-"""Store the API token (the secret `tier-api-token`).
+"""Store an API token as the secret `tier-api-token`.
 
 Omit TOKEN to type it at a hidden prompt or to pipe it in. At a terminal you are asked before a different token is
 replaced, unless you pass `--yes`.

@@ -36,5 +36,5 @@ def run(session: Session, options: Options) -> Result[list[Version]]:
             {"version": version.number, "written": iso(version.written), "current": version.current}
             for version in versions
         ],
-        table=Table(("VERSION", "WRITTEN", "CURRENT"), rows),
+        table=Table(("VERSION", "MODIFIED", "CURRENT"), rows),
     )

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import time
 from collections.abc import Iterable, Sequence
-from contextlib import closing
+from contextlib import closing, suppress
 from functools import cache
 from typing import TYPE_CHECKING, Protocol
 
@@ -84,7 +84,8 @@ def _undo(session: Session, options: UndoOptions, migrations: Migrations, prospe
         named = read_dotenvs(checkout, options.files, prospect.files) if options.files else files
         writes = _plan_writes(session, options, named, prospect)
     removed = {ref for ref, value in prospect.entries.items() if value is None}
-    report.add_remaining(files, writes, removed, [one for one in own if one.identity not in prospect.undone])
+    earlier = [one for one in own if one.identity not in prospect.undone]
+    report.add_remaining(files, writes, removed, _find_absent(session, files, prospect), earlier)
     report.add_unlisted(_find_unlisted(session, checkout, chosen, files, prospect))
     report.manifests = [folder for folder in checkout.own if checkout.projects.get(folder) is not None]
     writes = [write for write in writes if write.written]
@@ -216,6 +217,18 @@ def _read_values(session: Session, wanted: Iterable[Place]) -> dict[Place, Secre
                 found = session.run(operations.get_many(service, own))
         values |= {Place(store, Ref(service, name)): value for name, value in found.items()}
     return values
+
+
+def _find_absent(session: Session, files: Sequence[DotenvFile], prospect: Prospect) -> set[Place]:
+    """The places that the files refer to and that have no secret, for example after `rename` or `delete`."""
+    places = {place for file in files for mark in file.marks if not mark.is_foreign for place in mark.places}
+    own = {place for place in places if place.store in (None, session.store) and place.ref not in prospect.entries}
+    absent: set[Place] = set()
+    for service in {place.ref.service for place in own}:
+        with suppress(FactoryWagerError):  # a store that cannot list must not prevent the undoing
+            stored = {info.name for info in session.run(session.operations.list(service))}
+            absent |= {place for place in own if place.ref.service == service and place.ref.name not in stored}
+    return absent
 
 
 def _find_unlisted(

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from ...model import Ref
     from ..notes import FileNote
     from ..undo_entries import UndoneItem
-    from ..write_back import DotenvFile, WriteBack
+    from ..write_back import DotenvFile, Place, WriteBack
     from .documents import RemainingSecret, RevertedPart, UndoneImport
 
 _INCOMPLETE: Final = 20  # as when `import` leaves a secret in its file
@@ -43,6 +43,7 @@ class UndoReport:
         self._dry_run = dry_run
         self._remaining: list[RemainingSecret] = []
         self._dangling: dict[str, list[str]] = {}  # by file, the variables whose entries are removed
+        self._absent: dict[str, list[str]] = {}  # by file, the variables whose entries were gone already
         self._earlier = 0
 
     def add_undone(self, journal: Journal[FileNote], items: Sequence[UndoneItem]) -> None:
@@ -53,6 +54,7 @@ class UndoReport:
         files: Sequence[DotenvFile],
         writes: Sequence[WriteBack],
         removed: Container[Ref],
+        absent: Container[Place],
         earlier: Sequence[Journal[FileNote]],
     ) -> None:
         """Note the lines that still stand for stored values after these writes, and the imports that stay."""
@@ -65,6 +67,9 @@ class UndoReport:
                 service = mark.places[0].ref.service if mark.places else None
                 self._service = self._service or service
                 if name in written and name not in problems:
+                    continue
+                if name not in problems and mark.places and all(place in absent for place in mark.places):
+                    self._absent.setdefault(path, []).append(name)
                     continue
                 if mark.places and mark.places[0].ref in removed:
                     self._dangling.setdefault(path, []).append(name)
@@ -203,13 +208,15 @@ class UndoReport:
             yield "Those lines are unchanged. Use `fw get NAME` to read a value, and keep the secret in the store."
         for file, names in self._dangling.items():
             yield f"{file} still refers to removed secrets: {_join(names)}. Copy their values from the restored file."
+        for file, names in self._absent.items():
+            yield f"{file} refers to secrets that are not in the store: {_join(names)}."
         waiting = [one["name"] for one in self._remaining if one["file"] is not None and one["problem"] is None]
         parts = [f"Still only in the store: {_join(waiting)}."] if waiting else []
         if self._earlier:
             parts.append(f"{_count(self._earlier, 'other import')} {'remains' if self._earlier == 1 else 'remain'}.")
         if parts:
             yield " ".join(parts)
-            yield f"To undo everything: fw import --undo --all{self._session.store_option}"
+            yield f"To put every secret back in its file: fw import --undo --all{self._session.store_option}"
         for service, names in unlisted.items():
             yield f"Stored, but not in any dotenv file: {_join(names)}. To read: {self._make_get(names, service)}"
 

@@ -1,9 +1,9 @@
 """Trust this project's manifest.
 
-An allowed project can run the commands in its manifest, load variables into your shell, read files and secrets outside
+A trusted project can run the commands in its manifest, load variables into your shell, read files and secrets outside
 the project, and use your credentials with the servers that it lists. Review the manifest first.
 
-Permission applies to the current contents of the manifest files. Run `fw allow` again after they change, for example
+Trust applies to the current contents of the manifest files. Run `fw allow` again after they change, for example
 after a `git pull`. Use `fw deny` to withdraw it.
 """
 

@@ -14,7 +14,6 @@ from ...cli.results import Result
 from ...cli.session import Session
 from ...cli.spans import iso, iso_of
 from .. import current
-from ..delivery import check_declared
 from ..manifest import writing
 from ..manifest.compiled import DELIVERIES
 from ..outcome import ValueOutcome, ValueStatus, wipe
@@ -50,7 +49,7 @@ class Options(ReadingOptions):
 
 def run(session: Session, options: Options) -> Result[Explained]:
     manifest = current.project(session).manifest
-    check_declared(manifest, [options.name])
+    current.resolver(session).check_names([options.name])
     declaration = manifest.declarations[options.name]
     outcome = changed = read = None
     if not options.offline:

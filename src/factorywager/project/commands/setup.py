@@ -21,7 +21,7 @@ from ...cli.options import ReadingOptions, RehearsedOptions, flag, remaining
 from ...cli.results import Result
 from ...cli.session import Session
 from ...cli.terminal.secret_input import read_secret
-from ...errors import CanceledError, CorruptError, FactoryWagerError
+from ...errors import CanceledError, CorruptError, FactoryWagerError, InteractionNotAllowedError
 from ...model.shell import quote_argument
 from ...operations import checked
 from .. import current
@@ -62,7 +62,10 @@ def run(session: Session, options: Options) -> Result[SetUp]:
     left = [name for setup in setups for name in setup.left]
     failure = next(filter(None, failures), None)
     document = {"schema_version": 1, "stored": stored, "left_out": left, "dry_run": options.dry_run}
-    note = "Nothing to set up: no required values are missing." if not left and not stored and failure is None else ()
+    note: str | tuple[()] = ()
+    if not left and not stored and failure is None:
+        is_edited = any(setup.has_edited_files for setup in setups)
+        note = "No required values are missing." if is_edited else "Nothing to set up: no required values are missing."
     return Result(lambda: cast("SetUp", document), note=note, failure=failure)
 
 
@@ -73,14 +76,16 @@ def _set_up(session: Session, options: Options, resolver: Resolver, only: Sequen
         only: a member's own variables; the project above it has asked for the others.
     """
     has_files = bool(resolver.manifest.dotenvs)
+    has_copied = False
     if has_files:
         from .setup_files import copy_examples, heed_lines, link_lines
 
-        copy_examples(session, resolver)
+        has_copied = copy_examples(session, resolver)
     names = resolver.inputs_of(options.names) or only
     outcomes = session.run(resolver.resolve_all(names, mint=False, ask=False))
     wipe(outcomes)
     setup = _Setup(session, options, resolver, options.names or only)
+    setup.has_edited_files = has_copied
     for outcome in outcomes.values():
         if outcome.status is ValueStatus.FAILED and outcome.error is not None:
             resolver.require({outcome.name: outcome})  # raises: whether there is a value is not known
@@ -97,7 +102,7 @@ def _set_up(session: Session, options: Options, resolver: Resolver, only: Sequen
         setup.groups(outcomes)
     finally:
         if has_files and not options.dry_run:
-            link_lines(session, resolver)
+            setup.has_edited_files |= link_lines(session, resolver)
     if options.names:
         asked = {outcome.name for outcome in wanted}
         setup.leave(
@@ -112,6 +117,7 @@ class _Setup:
     Attributes:
         stored: the variables that were stored, with their places.
         left: the variables that are still missing.
+        has_edited_files: whether a dotenv file was created or updated.
     """
 
     def __init__(self, session: Session, options: Options, resolver: Resolver, names: Sequence[str] | None) -> None:
@@ -121,6 +127,7 @@ class _Setup:
         self._names = names
         self.stored: list[tuple[str, str]] = []
         self.left: list[str] = []
+        self.has_edited_files = False
 
     def wanted(self, outcomes: Iterable[ValueOutcome]) -> Iterator[ValueOutcome]:
         """The values to ask for, in the order of the files."""
@@ -226,6 +233,10 @@ class _Setup:
             except CanceledError:
                 self._session.output.note("  Skipped.")
                 return None
+            except InteractionNotAllowedError as error:
+                setup = spell_command(self._resolver.manifest, "setup")
+                error.hint = f"{error.hint}, or pipe one value at a time into `{setup} {declaration.variable}`"
+                raise
             problem = problem_of(declaration, value)
             if problem is None:
                 return value

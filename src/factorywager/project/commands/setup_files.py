@@ -16,14 +16,17 @@ if TYPE_CHECKING:
     from ..resolver import Resolver
 
 
-def copy_examples(session: Session, resolver: Resolver) -> None:
-    """Create the missing dotenv files from their examples."""
+def copy_examples(session: Session, resolver: Resolver) -> bool:
+    """Create the missing dotenv files from their examples; returns whether there were any."""
+    has_copied = False
     for layout in resolver.dotenv.layouts:
         for example, change in plan_copies(layout):
             change.write(rehearse=session.dry_run)
             verb = "Would copy" if session.dry_run else "Copied"
             session.output.note(f"{verb} {os.path.relpath(example)} to {os.path.relpath(change.path)}.")
+            has_copied = True
     del resolver.dotenv
+    return has_copied
 
 
 def heed_lines(resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> dict[str, ValueOutcome]:
@@ -40,8 +43,9 @@ def heed_lines(resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> dict
     return kept
 
 
-def link_lines(session: Session, resolver: Resolver) -> None:
-    """Replace the samples of stored secrets in the dotenv files."""
+def link_lines(session: Session, resolver: Resolver) -> bool:
+    """Replace the samples of stored secrets in the dotenv files; returns whether there were any."""
+    has_linked = False
     dotenv = resolver.dotenv
     outcomes = session.run(resolver.resolve_all(list(dotenv.by_name)))
     is_stored = {name for name, each in outcomes.items() if dotenv.is_stored(each)}
@@ -51,4 +55,6 @@ def link_lines(session: Session, resolver: Resolver) -> None:
         for change in session.run(plan_links(layout, resolver.manifest, stored, Deadline(session.options.timeout))):
             change.write()
             session.output.note(f"Updated {os.path.relpath(change.path)} to use the stored secrets.")
+            has_linked = True
     del resolver.dotenv
+    return has_linked

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ...errors import FactoryWagerError
-from ...project.naming import declared
+from ...project.naming import find_declared_variable
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -15,7 +13,4 @@ if TYPE_CHECKING:
 
 def label_secret(session: Session, ref: Ref) -> str:
     """The variable, if the current project declares one for this secret; otherwise ``SERVICE/NAME``."""
-    with suppress(FactoryWagerError):  # a broken manifest must not hide the result of a rotation
-        if ref.service == session.service and (declaration := declared(session, ref.name)) is not None:
-            return declaration.variable if declaration.entry == ref.name else str(ref)
-    return str(ref)
+    return find_declared_variable(session, ref) or str(ref)

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
+from datetime import datetime
 from typing import TYPE_CHECKING, Any, cast
 
 from ...cli.results import Result, Table
-from ...cli.spans import iso_of
+from ...cli.spans import iso_of, local
 from ...errors import CorruptError, FactoryWagerError
 from ...ledger.journal import Journal, Stage
 from ...matching.accesses import holds, secrets_in
 from ...matching.parts import parts
+from ...model import Ref
 from ...model.ref import typed
 from ...model.shell import quote_argument
 from ...project.team_changes import find_other_copies
@@ -21,7 +23,6 @@ from .labels import label_secret
 
 if TYPE_CHECKING:
     from ...cli.session import Session
-    from ...model import Ref
     from ..rotations import Rotations, Task
     from .documents import RotationsShown
 
@@ -129,7 +130,15 @@ def shown(
     table = Table(
         ("SECRET", "STATE", "DRIVER", "STARTED", "WAITING UNTIL"),
         [
-            (f"{row['service']}/{row['name']}", row["state"], row["driver"], row["begun"], row["waits_until"] or "-")
+            (
+                label_secret(session, Ref(row["service"], row["name"])),
+                row["state"],
+                row["driver"],
+                *(
+                    local(row[key] and datetime.fromisoformat(row[key]), seconds=True)
+                    for key in ("begun", "waits_until")
+                ),
+            )
             for row in rows
         ],
     )

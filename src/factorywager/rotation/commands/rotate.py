@@ -3,7 +3,7 @@
 The target is the system that accepts the secret, such as a database, and a driver makes the change there. Choose the
 driver with `--driver` or in factorywager.toml. It is detected automatically for database URLs, tokens from known
 issuers, and secrets stored by `fw generate-jwt` and `fw store-db`. For any other secret, `--leaked` prompts you for
-the new value.
+the new value. `--driver by-hand` always does: you create the value at its issuer, and paste it in.
 
 Each step is recorded before it runs, so the target always accepts either the stored value or the value that `--undo`
 restores. Use `--resume` to continue an interrupted rotation, and `--undo` to roll back an interrupted or completed one.

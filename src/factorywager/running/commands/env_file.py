@@ -38,7 +38,7 @@ _FORMS = ("dotenv", "dotenv-expand")
 class Options(ScopedOptions):
     path: str = argument("PATH", "where to serve the file, for example .env")
     format: str = option(
-        "--format", "FORM", f"{' or '.join(_FORMS)} (default: dotenv)", choices=_FORMS, default="dotenv"
+        "--format", "FORMAT", f"{' or '.join(_FORMS)} (default: dotenv)", choices=_FORMS, default="dotenv"
     )
     link: bool = flag("--link", help="serve a link to an in-memory file, for tools that ignore pipes")
     only: tuple[str, ...] = repeated("--only", "NAME", "include only this variable (repeatable)")

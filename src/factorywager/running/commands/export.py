@@ -3,8 +3,12 @@
 eval "$(fw export --secrets || echo exit 1)"    # in a script; exits on failure
 fw export --secrets --format dotenv > /run/user/1000/app.env    # as a file
 
-By default, only settings (variables declared with `secret = false`) are printed. Add `--secrets` to include secrets,
-and `--force` to print them to a terminal. `--unset` prints the commands that remove the variables.
+Secrets are printed only with `--secrets`, and to a terminal only with `--force` as well. Without `--secrets`, you get
+just the variables that the manifest declares with `secret = false`, which may be none. `--unset` prints the commands
+that remove the variables.
+
+Settings that `fw import` left in .env, such as PORT, are included with `--secrets` in file formats such as dotenv and
+json. The shell formats exclude them, because your app still reads them from .env.
 
 `--format github` masks the secrets in the GitHub Actions log, then appends the variables to the GITHUB_ENV file.
 `--format systemd-creds` encrypts the values for this machine and prints them as part of a systemd unit file.
@@ -48,7 +52,7 @@ class Options(ScopedOptions):
     EXCLUSIVE = tuple(("all", name) for name in ("unset", "scope", "only", "besides"))
     IGNORED = (("all", "secrets"),)
 
-    format: str = option("--format", "FORM", f"{', '.join(_FORMS)} (default: sh)", choices=_FORMS, default="sh")
+    format: str = option("--format", "FORMAT", f"{', '.join(_FORMS)} (default: sh)", choices=_FORMS, default="sh")
     secrets: bool = flag("--secrets", help="include secrets")
     force: bool = flag("--force", help="print secrets even if the output is a terminal")
     unset: bool = flag("--unset", help="print the commands that remove the variables")

@@ -23,9 +23,9 @@ def say_nothing(output: Output, project: Project | None) -> None:
 
     A person who types `run` gets the note each time, and a program that starts others through it once per directory.
     """
-    text = ": ".join(filter(None, [here(), _text(project)]))
-    if is_typed() or is_new(text, mark=True):
-        output.note(text)
+    text = _text(project)
+    if is_typed() or is_new(f"{here()}: {text}", mark=True):
+        (output.note if BROKER in os.environ else output.warning)(text)
 
 
 _APPS: Final = ("*/.env", "*/.env.local", "apps/*/.env", "apps/*/.env.local", "packages/*/.env")
@@ -35,10 +35,11 @@ def _text(project: Project | None) -> str:
     if BROKER in os.environ:
         return "already running under `fw run --broker`, so the command inherits its placeholders"
     got = "the command gets no secrets"
+    where = here() or "this directory"
     if project is not None and project.manifest.declarations:
-        return f"none of the project's variables has a value, so {got}; run `fw check` to see why"
+        return f"none of the project's variables has a value in {where}, so {got}; run `fw check` to see why"
     if project is not None:
-        return f"factorywager.toml declares no variables, so {got}; run `fw add NAME` to declare one"
+        return f"factorywager.toml declares no variables for {where}, so {got}; run `fw add NAME` to declare one"
     from glob import glob
 
     file = next(filter(os.path.isfile, (".env", ".env.local")), None)
@@ -48,7 +49,7 @@ def _text(project: Project | None) -> str:
         more = f"run `fw import` here to import the secrets of {os.path.dirname(min(apps))} and any other apps"
     else:
         more = "run `fw init` to create a project, then `fw add NAME` to declare a secret"
-    return f"no factorywager.toml found, so {got}; {more}"
+    return f"no factorywager.toml found in {where}, so {got}; {more}"
 
 
 def warn_once(output: Output, text: str) -> None:

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from ...cli.results import Table
-from ...errors import FactoryWagerError
-from ...project.naming import declared, words
+from ...entries.labels import find_manifest
+from ...project.naming import find_declared_variable, words
 from ...transports.files.descriptor import BLOCKED_BY_MACOS
 from ..document import coverage, describe_places, describe_reason, stated
 from ..exposure import Exposure
@@ -55,23 +54,9 @@ def exposure_of(finding: Finding) -> str:
     return ", ".join(filter(None, (place, readers)))
 
 
-def _find_variable(session: Session, ref: Ref) -> str | None:
-    """The variable that the project declares for this secret."""
-    with suppress(FactoryWagerError):  # a broken manifest must not hide the findings
-        declaration = declared(session, ref.name) if ref.service == session.service else None
-        if declaration is not None and declaration.entry == ref.name:
-            return declaration.variable
-    return None
-
-
 def _name_secret(session: Session, ref: Ref, member: str = "") -> str:
-    variable = _find_variable(session, ref)
+    variable = find_declared_variable(session, ref)
     return entry_of(ref, member) if variable is None else f"{variable} · {member}" if member else variable
-
-
-def _spell_argument(session: Session, ref: Ref) -> str:
-    variable = _find_variable(session, ref)
-    return words(session, ref) if variable is None else f"{variable}{session.store_option}"
 
 
 def _entries(session: Session, finding: Finding) -> str:
@@ -81,13 +66,23 @@ def _entries(session: Session, finding: Finding) -> str:
     return named + f" ({old})" * finding.is_replaced
 
 
-def summarize_scan(report: Report, *, is_partial: bool, verbose: bool) -> str:
+def summarize_scan(session: Session, report: Report, *, is_partial: bool, verbose: bool) -> str:
     """The result in one line, which counts everything that was not searched."""
     searched = f"searched {describe_places(report.searched)}"
     gaps = ", ".join(count_gaps(report))
-    details = f"{searched}; {gaps}{'' if verbose else ', see --verbose'}" if gaps else searched
+    gaps += ", see --verbose" if gaps and not verbose else ""
+    if gaps and not report.findings and not any(report.searched.values()):
+        return f"Nothing was scanned ({gaps})."
+    details = "; ".join(filter(None, (searched, _count_foreign(session, report), gaps)))
     accepted = f"; {count(report.accepted, 'finding')} accepted by the baseline" if report.accepted else ""
     return f"{state_outcome(report, is_partial=is_partial)} ({details}{accepted})."
+
+
+def _count_foreign(session: Session, report: Report) -> str:
+    """Why the summary counts more secrets than the project has; empty if it does not."""
+    manifest = None if report.findings else find_manifest(session)
+    foreign = 0 if manifest is None else sum(ref.service not in manifest.services for ref in report.searched_for)
+    return f"includes {count(foreign, 'secret')} from outside this project" if foreign else ""
 
 
 def state_outcome(report: Report, *, is_partial: bool = False) -> str:
@@ -123,7 +118,10 @@ def count_gaps(report: Report) -> Iterator[str]:
 
 def notes_of(session: Session, report: Report, *, verbose: bool = False) -> Iterator[str]:
     """What to do about the findings, and what was not searched."""
-    yield from _advise(session, report)
+    advice = list(_advise(session, report))
+    if not advice and any(each.refs and each.target.place == "file" for each in report.findings):
+        advice = ["remove the values from these files; for a .env file, run `fw import`"]
+    yield from advice
     _warn_of_secrets(session, report)
     for each in report.unsearched:
         session.output.warning(f"cannot search {each.path}: {describe_reason(each.why)}")
@@ -152,12 +150,12 @@ def _advise(session: Session, report: Report) -> Iterator[str]:
             ends.add((_entries(session, finding) or f"the {finding.kind}", finding.revoke))
     for ref in sorted(seen)[:_MOST_NAMED]:
         name = _name_secret(session, ref)
-        yield f"{name} may have leaked; run `fw rotate {_spell_argument(session, ref)} --leaked` to replace it"
+        yield f"{name} may have leaked; run `fw rotate {words(session, ref)} --leaked` to replace it"
     for subject, sentence in sorted(ends):
         yield f"to revoke {subject}: {sentence}"
     for ref in sorted(replaced)[:_MOST_NAMED]:
         name = _name_secret(session, ref)
-        yield f"a previous version of {name} may still be valid; run `fw revoke {_spell_argument(session, ref)}`"
+        yield f"a previous version of {name} may still be valid; run `fw revoke {words(session, ref)}`"
 
 
 def _describe_skipped(skipped: Skipped) -> str:

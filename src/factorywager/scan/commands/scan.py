@@ -5,6 +5,9 @@ versions are included until they are revoked. Without PATHS, it searches the cur
 editor backups, the trash and, on Linux, running processes and the systemd journal. Only `--write-baseline` writes to
 the store.
 
+In the results, KIND is the encoding of the copy (`plain` if it has none). EXPOSURE is the type of place, followed by
+`all users` if every user of this machine can read it, or `pushed` if it is on a git remote.
+
 The summary counts everything that was skipped, and `--verbose` lists it. The exit status is 20 if a copy was found. It
 is 21 if none was found but the scan was incomplete, for example because a path was unreadable or a secret is too short
 to search for. Your own exclusions (`--exclude`, `--except`) do not make a scan incomplete.
@@ -84,7 +87,7 @@ class ScopeOptions(RehearsedOptions):
         "--exclude", "PATTERN", "exclude files that match this pattern (.gitignore syntax)"
     )
     gitignore: bool = flag("--gitignore", help="exclude files that match .gitignore")
-    largest: int | None = option("--largest", "BYTES", "skip files larger than this", read=_bytes)
+    largest: int | None = option("--largest", "BYTES", "skip files larger than this many bytes", read=_bytes)
 
 
 _ABOUT_FILES: Final = ("places", "since", "gitignore", "largest")
@@ -145,7 +148,7 @@ def run(session: Session, options: Options) -> Result[Scanned]:
     notes: list[str] = []
     if not (options.sarif or options.json):
         if options.hook is None or options.verbose:
-            answer = summarize_scan(report, is_partial=is_partial, verbose=options.verbose)
+            answer = summarize_scan(session, report, is_partial=is_partial, verbose=options.verbose)
             notes += notes_of(session, report, verbose=options.verbose)
         else:
             answer = scan_hooks.summary(session, report)

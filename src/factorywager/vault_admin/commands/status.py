@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+import os
+from typing import TYPE_CHECKING, Final
 
 from ...cli.options import CommonOptions
+from ...cli.output import STDOUT
 from ...cli.results import Result, Table
 from ...cli.session import Session
 from .. import current
@@ -12,6 +14,14 @@ from .. import current
 if TYPE_CHECKING:
     from ...stores.vault.admin import Status
     from .documents import VaultStatus
+
+_LABELS: Final = {
+    "mode": "key protection",
+    "seconds_left": "seconds until it locks",
+    "entries": "entries (including internal records)",
+    "size": "size in bytes",
+    "format": "file format version",
+}
 
 
 class Options(CommonOptions):
@@ -21,6 +31,8 @@ class Options(CommonOptions):
 def run(session: Session, options: Options) -> Result[VaultStatus]:
     status = session.run(current.vault(session).status())
     rows = [(field, _cell(value)) for field, value in document(status).items()]
+    if os.isatty(STDOUT):  # scripts may parse the piped table
+        rows = [(_LABELS.get(field, field), cell) for field, cell in rows]
     return Result(lambda: document(status), table=Table(("FIELD", "VALUE"), rows))
 
 

@@ -1,0 +1,78 @@
+"""Messages and hints describe what happened, under the names that the user knows."""
+
+from __future__ import annotations
+
+import pytest
+
+from factorywager.cli.output import describe_error
+from factorywager.errors import AuthenticationError
+from harness.command_line import CommandLine
+
+pytestmark = pytest.mark.long
+
+
+@pytest.fixture
+def imported(command: CommandLine) -> CommandLine:
+    (command.directory / ".env").write_text("PORT=3000\nAPI_TOKEN=q8Zr4Lm2Xv9Tb7Kd1Wn5\n")
+    assert command("import").status == 0
+    return command
+
+
+def test_setup_without_a_terminal_says_how_to_pipe_a_value(imported: CommandLine) -> None:
+    assert imported("delete", "API_TOKEN").status == 0
+    done = imported("setup", stdin=b"example-value")
+    assert done.status == 8
+    assert "pipe one value at a time into `fw setup API_TOKEN`" in done.err
+    assert "--no-input" not in done.err
+    assert "prompts are disabled" in imported("setup", "--no-input").err
+    assert imported("setup", "API_TOKEN", stdin=b"example-value").status == 0
+
+
+def test_setup_does_not_deny_that_it_changed_a_file(imported: CommandLine) -> None:
+    (imported.directory / ".env").unlink()
+    (imported.directory / ".env.example").write_text("PORT=3000\nAPI_TOKEN=\n")
+    said = imported("setup").err
+    assert "Copied .env.example to .env." in said
+    assert said.endswith("\nNo required values are missing.\n")
+    assert imported("setup").err.startswith("Nothing to set up")
+
+
+@pytest.mark.parametrize("name", ["explain", "setup"])
+def test_a_setting_in_a_dotenv_file_is_recognized(imported: CommandLine, name: str) -> None:
+    done = imported(name, "PORT")
+    assert (done.status, "PORT is a setting in .env" in done.err) == (2, True)
+    assert "NOPE is not declared in the manifest" in imported(name, "NOPE").err
+
+
+def test_export_prints_settings_as_its_help_says(imported: CommandLine) -> None:
+    assert imported("export").out == b""
+    assert b"PORT" not in imported("export", "--secrets").out
+    for form in ("json", "dotenv"):
+        assert b"PORT" in imported("export", "--secrets", "--format", form).out
+
+
+def test_a_scan_of_nothing_does_not_sound_clean(imported: CommandLine) -> None:
+    done = imported("scan", "nope")
+    assert done.status == 21
+    assert done.err.endswith("Nothing was scanned (1 path skipped, see --verbose).\n")
+
+
+def test_a_scan_counts_the_secrets_of_other_projects(imported: CommandLine) -> None:
+    assert "outside this project" not in imported("scan", ".").err
+    assert imported("set", "--service", "other", "key", stdin=b"h3Jp6Ys0Gc8Ue2Ra4Fi7").status == 0
+    assert "includes 1 secret from outside this project" in imported("scan", ".").err
+
+
+def test_rotation_commands_show_the_variable(imported: CommandLine) -> None:
+    assert "`fw rotate API_TOKEN --leaked`" in imported("revoke", "API_TOKEN").err
+    assert imported("rotate", "API_TOKEN", "--driver", "generated").status == 0
+    assert imported("rotate", "--status").out.splitlines()[1].startswith(b"API_TOKEN ")
+
+
+def test_the_audit_log_is_not_called_a_store(command: CommandLine) -> None:
+    assert command("audit", "show").err.startswith("error: no audit log found\n")
+
+
+def test_a_code_that_the_message_quotes_is_not_repeated() -> None:
+    error = AuthenticationError("TOKEN could not be read: rejected (code: UNAUTHENTICATED)", native="UNAUTHENTICATED")
+    assert describe_error(error) == str(error) == error.message
