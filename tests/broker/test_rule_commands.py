@@ -195,7 +195,7 @@ def test_no_program_gets_a_value_that_is_for_requests_alone(project: CommandLine
     (project.directory / "use.py").write_text("from factorywager.blocking import resolve\nresolve('A')\n")
     done = project.module("use", env={"PYTHONPATH": f"{project.directory}:{os.environ.get('PYTHONPATH', '')}"})
     assert "start your app with `fw run --broker`" in done.err
-    assert 'Available to: the broker (deliver = "broker")' in project("explain", "A").out.decode()
+    assert 'Available to: `fw run --broker` (deliver = "broker")' in project("explain", "A").out.decode()
 
 
 def _state(tmp_path: Path) -> dict[str, str]:

@@ -74,7 +74,7 @@ def shop(command: CommandLine) -> CommandLine:
     (command.directory / "factorywager.toml").write_text(
         '[project]\nname = "shop"\nservice = "local.shop"\n[secrets.API_TOKEN]\n'
     )
-    assert command("set", "API_TOKEN", stdin=b"example").err.endswith("stored API_TOKEN in the vault store\n")
+    assert command("set", "API_TOKEN", stdin=b"example").err.endswith("stored API_TOKEN in the vault\n")
     return command
 
 

@@ -161,7 +161,7 @@ def test_half_an_answer_in_a_window_that_is_closed_is_none(monkeypatch: pytest.M
 def test_a_deletion_is_confirmed(answer: str, status: int, start: Start, command: CommandLine) -> None:
     command("set", "x", stdin=b"made up")
     terminal = start("delete", "x")
-    terminal.expect("Delete com.factorywager.cli/x from the vault store? [y/N]: ")
+    terminal.expect("Delete com.factorywager.cli/x from the vault? [y/N]: ")
     terminal.type(f"{answer}\n")
     assert terminal.end() == status
     assert command("get", "x").status == (0 if status else 3)
@@ -212,7 +212,7 @@ def test_replacing_another_value_is_confirmed(
     terminal = start(*line)
     terminal.expect(": ")
     terminal.type("after\n")
-    terminal.expect(f"com.factorywager.cli/{name} already has a different value in the vault store. Replace? [y/N]: ")
+    terminal.expect(f"com.factorywager.cli/{name} already has a different value in the vault. Replace? [y/N]: ")
     terminal.type(f"{answer}\n")
     assert terminal.end() == (0 if answer else 6)
     assert command("get", "-n", name).out == (b"after" if answer else b"before")

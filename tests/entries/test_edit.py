@@ -204,7 +204,7 @@ def test_an_emptied_text_deletes_after_a_question(token: CommandLine) -> None:
     _editor(token, "\n")
     for answer, status in (("n", 6), ("y", 0)):
         terminal = _at_terminal(token)
-        terminal.expect("The file is empty. Delete com.factorywager.cli/token from the vault store? [y/N]")
+        terminal.expect("The file is empty. Delete com.factorywager.cli/token from the vault? [y/N]")
         terminal.type(f"{answer}\n")
         assert terminal.end() == status
     assert token("get", "token").status == 3

@@ -196,7 +196,7 @@ def test_a_person_is_asked(answer: str, status: int, value: bytes, filled: Comma
     assert filled("set", "new", stdin=b"another").status == 0
     line = [sys.executable, "-m", "factorywager", "copy", "old", "new"]
     terminal = Terminal(line, env={**filled.env, "TERM": "dumb"}, directory=filled.directory)
-    terminal.expect("com.factorywager.cli/new in the vault store already has a different value. Continue? [y/N]")
+    terminal.expect("com.factorywager.cli/new in the vault already has a different value. Continue? [y/N]")
     terminal.type(f"{answer}\n")
     assert terminal.end() == status
     assert filled("get", "new").out == value

@@ -91,7 +91,7 @@ def test_an_invalid_value_is_named_without_a_part_of_it(project: CommandLine) ->
     _store(project, "made", b"x")
     done = project("check")
     assert done.status == 14
-    assert "PORT in store (vault: p/port) must be a port number" in done.out.decode()
+    assert "PORT in the vault (p/port) must be a port number" in done.out.decode()
     assert "hunter2" not in done.out.decode() + done.err
     _store(project, "port", b"8080")
     done = project("check")
@@ -267,7 +267,7 @@ def test_setup_asks_for_what_is_missing(start: Start, project: CommandLine) -> N
     terminal.expect("Stored DB_PASSWORD.\n")
     terminal.expect("Value for PORT: ")
     terminal.type("8080\n")
-    terminal.expect("Generated a value and saved it to store (vault: p/made)")
+    terminal.expect("Generated a value and saved it to the vault (p/made)")
     assert terminal.end() == 0
     assert "typed" not in terminal.screen
     assert project("get", "db-password", "--service", "p").out == b"typed-made-up\n"
@@ -278,7 +278,7 @@ def test_setup_asks_for_what_is_missing(start: Start, project: CommandLine) -> N
 def test_set_stores_a_declared_value_where_the_project_looks(project: CommandLine) -> None:
     for name in ("PORT", "port"):
         done = project("set", name, stdin=b"8000")
-        assert done.err.splitlines()[-1] == "stored PORT in the vault store"
+        assert done.err.splitlines()[-1] == "stored PORT in the vault"
         assert "warning" not in done.err  # of the service, which the project's file chose
     assert "stored p/another" in project("set", "another", stdin=b"8000").err
 
@@ -347,7 +347,7 @@ def test_what_is_in_no_store_is_not_asked_for(project: CommandLine) -> None:
     (project.directory / "factorywager.toml").write_text('[project]\nname = "p"\n[secrets.FROM_ENV]\nchain = ["env"]\n')
     done = project("setup", "FROM_ENV", stdin=b"x")
     assert done.status == 3
-    assert "Set it in env ($FROM_ENV)" in done.err
+    assert "Set it in the environment ($FROM_ENV)" in done.err
     assert project("setup", env={"FROM_ENV": "made-up"}).status == 0
 
 
@@ -368,7 +368,7 @@ def test_explain_names_the_lines_that_decided(project: CommandLine) -> None:
     assert (document["status"], document["scopes"], document["commands"]) == ("invalid", ["web"], ["web", "all"])
     text = project("explain", "PORT").out.decode()
     assert "hunter2" not in text + done.out.decode()
-    assert "2. store (vault: p/port) has an invalid value" in text
+    assert "2. the vault (p/port) has an invalid value" in text
 
 
 def test_explain_says_when_a_value_was_changed_and_read(project: CommandLine) -> None:

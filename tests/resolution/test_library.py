@@ -191,7 +191,7 @@ def test_load_sets_all_or_nothing(project: Path, call: Call) -> None:
     with blocking.Secrets("vault") as vault:
         vault.delete("com.example.shop", "database-url")
     with pytest.raises(
-        NotFoundError, match=r"DATABASE_URL is missing: not found in store \(vault: com\.example\.shop/database-url\)"
+        NotFoundError, match=r"DATABASE_URL is missing: not found in the vault \(com\.example\.shop/database-url\)"
     ):
         call("load")
     assert "PORT" not in os.environ

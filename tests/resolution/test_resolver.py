@@ -164,7 +164,7 @@ def test_what_is_not_right_is_said_by_rule_and_never_by_value(said: str, stored:
     status, problem = _outcome(said, stored)
     assert (status, why in str(problem), "hunter2" in str(problem)) == ("invalid", True, False)
     shop = Shop(f"[secrets.A]\n{said}\n", {"a": stored})
-    with pytest.raises(CorruptError, match=r"^A in store ") as caught:
+    with pytest.raises(CorruptError, match=r"^A in the memory store ") as caught:
         shop.resolver.require(shop.outcomes())
     assert "hunter2" not in f"{caught.value} {caught.value.hint}"
 
@@ -323,8 +323,8 @@ def test_everything_that_is_wrong_is_in_one_error() -> None:
         shop.resolver.require(shop.outcomes())
     assert str(caught.value).splitlines() == [
         "1 variable is missing, 1 variable is invalid:",
-        "  A is missing: not found in store (memory: shop/a) or env ($A)",
-        "  B in store (memory: shop/b) must be an integer",
+        "  A is missing: not found in the memory store (shop/a) or the environment ($A)",
+        "  B in the memory store (shop/b) must be an integer",
     ]
     assert caught.value.exit_status == 3
     assert caught.value.hint == "run `fw setup A B` to enter the values"

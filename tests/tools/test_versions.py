@@ -54,7 +54,7 @@ def _here(name: str) -> str:
     return str(Path(sys.executable).with_name(name))
 
 
-_SERVED = ("the vault is locked", "not found in store", "")  # by `env-file`, which does not begin then
+_SERVED = ("the vault is locked", "not found in the vault", "")  # by `env-file`, which does not begin then
 
 
 def _npms() -> list[Copy]:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ..errors import StoreError
 from ..flow import Flow
+from ..model.ref import describe_store
 from . import anchors
 from .anchors import LogAnchor
 from .format.checking import CheckedSegment
@@ -58,7 +59,7 @@ class Fault(NamedTuple):
 def describe_witness(by: str) -> str:
     """`Remembered.by`, which is also a value in JSON, as a message shows it."""
     names = {"the kernel": "the kernel keyring", "the log's state": "its state file", "OpenBao": "OpenBao"}
-    return names.get(by, f"the {by} store")
+    return names.get(by, describe_store(by))
 
 
 class Remembered(NamedTuple):

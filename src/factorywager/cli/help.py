@@ -30,7 +30,7 @@ _FIRST: Final = {
 _DAILY: Final = {
     "set, get, list": "store, print and list secrets",
     "ui": "browse and manage secrets in a terminal UI",
-    "status": "show leaked, expiring and unused secrets",
+    "status": "show the secrets that need attention",
     "check, setup": "check a project's variables; enter missing values",
     "scan, rotate": "find plaintext copies; replace a secret",
     "doctor": "diagnose problems with your setup",

@@ -244,7 +244,7 @@ def describe_error(error: FactoryWagerError) -> str:
     details = []
     if error.store == "audit log":  # not a store, though it is in that attribute
         details += [] if "audit log" in first else ["audit log"]
-    elif error.store and not any(each in first for each in (f"the {error.store} ", f" {error.store} store")):
+    elif error.store and not any(each in f"{first} " for each in (f"the {error.store} ", f" {error.store} store")):
         details.append(f"store: {error.store}")
     if error.native is not None and f"(code: {error.native})" not in error.message:
         details.append(f"code: {error.native}")

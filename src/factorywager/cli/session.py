@@ -18,7 +18,7 @@ from ..errors import (
 )
 from ..flow import Deadline, blocking
 from ..model import Ref, Secret
-from ..model.ref import VAULT, checked_name, is_reserved
+from ..model.ref import VAULT, checked_name, describe_store, is_reserved
 from ..model.settings import SERVICE, Settings
 from .options import CommonOptions, ConfirmedOptions, InternalOptions, ProjectOptions, ReadingOptions, RehearsedOptions
 from .output import shown
@@ -266,7 +266,7 @@ class Session:
             from ..entries.labels import label_secret
 
             names = shown(", ".join(label_secret(self, ref) for ref in other))
-            self.confirm(other[0], f"{names} {have} in the {self.store} store. Replace?")
+            self.confirm(other[0], f"{names} {have} in {describe_store(self.store)}. Replace?")
 
     def _has_another(self, ref: Ref, value: Secret) -> bool:
         try:

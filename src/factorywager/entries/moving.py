@@ -14,6 +14,7 @@ from ..flow import Flow
 from ..ledger import leaks
 from ..model import Ref, Secret
 from ..model.operation import Verb
+from ..model.ref import describe_store
 from ..operations.checked import overwrite
 from ..stores.abilities import Former, TakesHistory
 from ..stores.provider import is_native
@@ -33,7 +34,7 @@ class EntryLocation(NamedTuple):
     ref: Ref
 
     def __str__(self) -> str:
-        return f"{self.ref} in the {self.operations.name} store"
+        return f"{self.ref} in {describe_store(self.operations.name)}"
 
 
 class Original(NamedTuple):

@@ -137,6 +137,13 @@ def typed(ref: Ref) -> str:
     )
 
 
+def describe_store(store: str) -> str:
+    """A store in a sentence: ``the vault``, ``the keyring`` or ``the aws store``."""
+    if store in ("secret-service", "keychain", "credential-manager"):
+        return "the keyring"
+    return "the vault" if store == "vault" else f"the {store} store"
+
+
 def listing(store: str, missing: Ref) -> str:
     """A hint for an entry that a store does not have."""
     from .shell import quote_argument

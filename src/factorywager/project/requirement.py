@@ -6,6 +6,7 @@ import os
 from collections.abc import Mapping, Sequence
 
 from ..errors import CorruptError, FactoryWagerError, NotFoundError, again
+from ..model.ref import describe_store
 from .location import here
 from .manifest.compiled import DEFAULT, Manifest
 from .outcome import ValueOutcome, ValueStatus
@@ -140,7 +141,7 @@ def describe_problem(outcome: ValueOutcome, *, with_places: bool = True) -> str:
 
 def describe_search(outcome: ValueOutcome, *, with_places: bool = True) -> str:
     """Why the search found no usable value; see `describe_problem`."""
-    places = [each.source for each in outcome.tried if each.why in _ABSENT] if with_places else []
+    places = [describe_place(each.source) for each in outcome.tried if each.why in _ABSENT] if with_places else []
     reasons = [str(each) for each in outcome.tried if each.why not in _ABSENT]
     return "; ".join(filter(None, [f"not found in {' or '.join(places)}" if places else "", *reasons, outcome.problem]))
 
@@ -158,7 +159,16 @@ def describe_invalid(name: str, place: str | None, complaint: str) -> str:
         place = "the environment"
     elif source.endswith(("dotenv", "dotenv-of-profile")) and detail:  # the file sources that `fw init` declares
         place = detail.removeprefix(here() + os.sep)
-    return f"{name} in {place} {complaint}"
+    return f"{name} in {place and describe_place(place)} {complaint}"
+
+
+def describe_place(place: str) -> str:
+    """`ValueOutcome.source`, which is also a value in JSON, for a sentence: ``the vault (shop/api-token)``."""
+    source, _, detail = place.removesuffix(")").partition(" (")
+    store, colon, ref = detail.partition(": ")
+    if source == "store" and colon and place.endswith(")"):
+        return f"{describe_store(store)} ({ref})"
+    return f"the environment ({detail})" if source == "env" and detail.startswith("$") else place
 
 
 def _like(cause: FactoryWagerError, text: str) -> FactoryWagerError:

@@ -8,6 +8,7 @@ from typing import Final
 from ..cli.output import shown
 from ..cli.spans import age, local
 from ..model import Ref
+from ..model.ref import describe_store
 from ..overview.details import Details
 from ..overview.overview import Overview
 from ..overview.usage import DAYS, Usage
@@ -47,7 +48,7 @@ def about(overview: Overview, ref: Ref, found: Details | None, width: int) -> It
     yield from _wrapped(f"{'stored as':<{_LABEL}}", str(ref), width, Tone.PLAIN)
     info = next((each for each in overview.entries if Ref(each.service, each.name) == ref), None)
     if info is None:
-        yield [(f"Not found in the {overview.store} store.", Tone.QUIET)]
+        yield [(f"Not found in {describe_store(overview.store)}.", Tone.QUIET)]
         return
     yield _fact("changed", f"{local(info.modified)}, {age(info.modified, overview.now)} ago" if info.modified else "-")
     yield [*_fact("expires", "")[:1], day(info.expires, overview.now)]

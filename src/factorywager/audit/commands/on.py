@@ -16,6 +16,7 @@ from ...cli.options import RehearsedOptions, flag
 from ...cli.output import shown
 from ...cli.results import Result
 from ...cli.session import Session
+from ...model.ref import describe_store
 from ..format.state import CLEAR, ON, REQUIRED, SYNCED, LogState
 
 if TYPE_CHECKING:
@@ -37,7 +38,8 @@ def run(session: Session, options: Options) -> Result[AuditState]:
     path = directory()
     done = options.done("turned on", "turn on")
     note = (
-        f"{done} audit logging in {shown(path)} (its key is in the {state.store} store); view it with `fw audit show`"
+        f"{done} audit logging in {shown(path)} (its key is in {describe_store(state.store)}); view it with "
+        "`fw audit show`"
     )
     return Result(lambda: document(state, path), note=note)
 

@@ -16,7 +16,7 @@ from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ArgumentValueError, CorruptError, NotFoundError, StoreError
 from ...ledger import signing
-from ...model.ref import AUDIT
+from ...model.ref import AUDIT, describe_store
 from .. import checkpoint_storage, checkpoints, pruning
 from ..switching import seed_of
 from ..verifying import accept, verify
@@ -80,7 +80,7 @@ def _check_never_begun(session: Session) -> None:
     """
     if session.run(session.operations.internally("the log that is missing").list(AUDIT)):
         raise CorruptError(
-            f"the whole audit log is missing, but its key is still in the {session.store} store",
+            f"the whole audit log is missing, but its key is still in {describe_store(session.store)}",
             hint="run `fw audit on` to start a new log",
             store="audit log",
         )

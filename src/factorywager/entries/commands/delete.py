@@ -20,6 +20,7 @@ from ...cli.output import shown
 from ...cli.results import Result
 from ...cli.session import Session
 from ...migration.reference_warnings import warn_of_files
+from ...model.ref import describe_store
 from ..labels import label_secret
 
 if TYPE_CHECKING:
@@ -43,7 +44,7 @@ def run(session: Session, options: Options) -> Result[Deleted]:
     warn_of_files(session, ref)
     label = label_secret(session, ref)
     if session.may_confirm(ref) and session.run(session.operations.exists(ref)):
-        session.confirm(ref, f"Delete {shown(label)} from the {session.store} store?")
+        session.confirm(ref, f"Delete {shown(label)} from {describe_store(session.store)}?")
     deleted = session.run(session.operations.delete(ref))
     if not deleted and not options.missing_ok:
         raise session.operations.missing(ref, "; nothing was deleted")
@@ -59,7 +60,7 @@ def run(session: Session, options: Options) -> Result[Deleted]:
             "deleted": deleted and not options.dry_run,
             "dry_run": options.dry_run,
         },
-        note=f"{options.done('deleted', 'delete')} {label} from the {session.store} store"
+        note=f"{options.done('deleted', 'delete')} {label} from {describe_store(session.store)}"
         if deleted
-        else f"{label} is not in the {session.store} store; nothing to delete",
+        else f"{label} is not in {describe_store(session.store)}; nothing to delete",
     )

@@ -21,6 +21,7 @@ from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import CanceledError, ConflictError, FactoryWagerError, InteractionNotAllowedError, PlatformError
 from ...model import Ref, Secret
+from ...model.ref import describe_store
 from ...model.storable import require_storable
 from ...project.current import team_manifest
 from ...project.demands import warn_of_rules
@@ -82,7 +83,7 @@ def run(session: Session, options: Options) -> Result[Edited]:
             "outcome": "unchanged" if options.dry_run else outcome,
             "dry_run": options.dry_run,
         },
-        note=f"{past[outcome]} {label_secret(session, ref)} in the {session.store} store"
+        note=f"{past[outcome]} {label_secret(session, ref)} in {describe_store(session.store)}"
         if outcome in past
         else f"{label_secret(session, ref)} is unchanged",
     )
@@ -101,7 +102,7 @@ def _store(session: Session, options: Options, ref: Ref, before: Secret | None, 
         return "unchanged"
     if not text and (session.at_terminal or options.yes):
         session.confirm(
-            ref, f"The file is empty. Delete {shown(label_secret(session, ref))} from the {session.store} store?"
+            ref, f"The file is empty. Delete {shown(label_secret(session, ref))} from {describe_store(session.store)}?"
         )
         session.run(operations.delete(ref))
         return "deleted"

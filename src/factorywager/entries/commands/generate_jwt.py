@@ -15,6 +15,7 @@ from ...errors import ConflictError
 from ...flow import Flow
 from ...model import Ref, Secret, standard_names
 from ...model.locked import LockedBuffer
+from ...model.ref import describe_store
 from ...project.other_names import standing
 from .shortcuts import service_of
 
@@ -54,8 +55,8 @@ def run(session: Session, options: Options) -> Result[SigningKey]:
     return Result(
         document,
         value=key,
-        note=f"{options.done('stored', 'store')} a new {8 * _KEY_BYTES}-bit key as {ref} in the {session.store} "
-        f"store{', replacing the existing key' if replaced else ''}",
+        note=f"{options.done('stored', 'store')} a new {8 * _KEY_BYTES}-bit key as {ref} in "
+        f"{describe_store(session.store)}{', replacing the existing key' if replaced else ''}",
     )
 
 

@@ -16,6 +16,7 @@ from ...cli.output import shown
 from ...cli.results import Result
 from ...cli.session import Session
 from ...migration.reference_warnings import warn_of_files
+from ...model.ref import describe_store
 from ...project.demands import warn_of_need
 from ...project.leftovers import warn_of_leftover
 from ...project.naming import to_change
@@ -54,5 +55,5 @@ def run(session: Session, options: Options) -> Result[Purged]:
             "dry_run": options.dry_run,
         },
         text="\n".join(["Not removed:", *(f"  {each}" for each in UNREACHED)]),
-        answer=f"{options.done('removed', 'remove')} {label} from the {session.store} store: {versions}{runs}",
+        answer=f"{options.done('removed', 'remove')} {label} from {describe_store(session.store)}: {versions}{runs}",
     )

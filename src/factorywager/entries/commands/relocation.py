@@ -10,7 +10,7 @@ from ...cli.results import Result
 from ...errors import ArgumentValueError, CanceledError, ConflictError
 from ...migration.reference_warnings import warn_of_files
 from ...model import Ref
-from ...model.ref import entry_name, is_reserved
+from ...model.ref import describe_store, entry_name, is_reserved
 from ...model.reference import Reference, is_reference, parse, written
 from ...operations.limits import PlannedEntry, require_fit
 from ...project.demands import declarations_of
@@ -90,7 +90,9 @@ def relocated(session: Session, options: RelocationOptions, source: Ref, *, remo
 def _describe_move(session: Session, old: EntryLocation, new: EntryLocation) -> str:
     if old.operations.name != new.operations.name:
         return f"{old} to {new}"
-    return f"{label_secret(session, old.ref)} to {label_secret(session, new.ref)} in the {new.operations.name} store"
+    return (
+        f"{label_secret(session, old.ref)} to {label_secret(session, new.ref)} in {describe_store(new.operations.name)}"
+    )
 
 
 def _target(session: Session, options: RelocationOptions, old: EntryLocation, *, removes: bool) -> EntryLocation:

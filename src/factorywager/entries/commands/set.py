@@ -30,6 +30,7 @@ from ...cli.session import Session
 from ...cli.spans import after_now
 from ...cli.terminal.secret_input import read_secret
 from ...model import Secret
+from ...model.ref import describe_store
 from ...stores.store import Options as StoreOptions
 from ..labels import find_variable, label_secret
 
@@ -116,5 +117,5 @@ def store(
             "stored": not options.dry_run,
             "dry_run": options.dry_run,
         },
-        note=f"{options.done('stored', 'store')} {label_secret(session, ref)} in the {session.store} store",
+        note=f"{options.done('stored', 'store')} {label_secret(session, ref)} in {describe_store(session.store)}",
     )

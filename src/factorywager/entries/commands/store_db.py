@@ -18,6 +18,7 @@ from ...cli.session import Session
 from ...cli.terminal.secret_input import read_secret
 from ...errors import ArgumentValueError
 from ...model import Ref, Secret, standard_names
+from ...model.ref import describe_store
 from .shortcuts import DATABASE_NAMES, service_of
 
 if TYPE_CHECKING:
@@ -71,5 +72,6 @@ def run(session: Session, options: Options) -> Result[StoredMany]:
             "stored": [] if options.dry_run else names,
             "dry_run": options.dry_run,
         },
-        note=f"{options.done('stored', 'store')} {', '.join(names)} for service {service} in the {session.store} store",
+        note=f"{options.done('stored', 'store')} {', '.join(names)} for service {service} in "
+        f"{describe_store(session.store)}",
     )

@@ -17,6 +17,7 @@ from ...cli.output import BOLD, GREEN, RED, STDOUT, YELLOW, fitted, in_options, 
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import CorruptError
+from ...model.ref import describe_store
 from .. import doctor
 
 if TYPE_CHECKING:
@@ -43,7 +44,8 @@ class Options(RehearsedOptions):
 
 
 def run(session: Session, options: Options) -> Result[Examination]:
-    report = session.run(doctor.examine(session.operations, session.settings, session.providers))
+    with session.output.showing_warnings(mark=False, fallback=""):  # the report says why the vault is used
+        report = session.run(doctor.examine(session.operations, session.settings, session.providers))
     status = CorruptError.exit_status if report.damaged else 0
     if report.failure is not None:
         status = report.failure.exit_status
@@ -66,7 +68,7 @@ def run(session: Session, options: Options) -> Result[Examination]:
                 for title, findings in report.sections.items()
             },
         },
-        answer=f"The {session.store} store {_state(report)}.",
+        answer=f"The {describe_store(session.store).removeprefix('the ')} {_state(report)}.",
         text="\n".join(lines) if lines else None,
         note=() if lines else "No problems found. Run `fw doctor --all` to see every check.",
         status=status,

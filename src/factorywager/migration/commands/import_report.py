@@ -15,6 +15,7 @@ from ...flow import Deadline
 from ...formats.document import OTHERS_STAY
 from ...formats.found import Found
 from ...ledger.fingerprints import SHOWN
+from ...model.ref import describe_store
 from ...model.shell import join_arguments, quote_argument
 from ..importing.cautions import join_names, list_cautions
 from ..importing.choosing import Candidate
@@ -41,7 +42,6 @@ _PLAIN: Final = {
     OTHERS_STAY: "its value is overridden and was not stored; delete that line",
     STRAY: "a comment or command there seems to contain a secret; remove it by hand",
 }
-_KEYRINGS: Final = ("secret-service", "keychain", "credential-manager")
 
 
 class ImportReport:
@@ -236,9 +236,7 @@ def _find_strays(plan: FolderPlan) -> Iterator[Candidate]:
 
 def name_store(session: Session) -> str:
     """The store in use, for a sentence."""
-    return (
-        "your keyring" if session.store in _KEYRINGS else f"the {session.store} store".replace("vault store", "vault")
-    )
+    return describe_store(session.store).replace("the keyring", "your keyring")
 
 
 def _count(number: int, noun: str) -> str:

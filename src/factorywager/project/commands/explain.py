@@ -17,6 +17,7 @@ from .. import current
 from ..manifest import writing
 from ..manifest.compiled import DELIVERIES
 from ..outcome import ValueOutcome, ValueStatus, wipe
+from ..requirement import describe_place
 from .check import due_dates
 
 if TYPE_CHECKING:
@@ -39,7 +40,12 @@ _SENTENCES = {
     "invalid": "is invalid",
     "failed": "could not be read",
 }
-_RECEIVERS = {"shell": "the shell hook", "run": "`fw run`", "broker": "the broker", "get": "`fw get`"}
+_MEANINGS = {
+    "deliver": "which commands get the value",
+    "chain": "the sources to search, until one has a value",
+    "name": "the secret's name in the store",
+}
+_RECEIVERS = {"shell": "the shell hook", "run": "`fw run`", "broker": "`fw run --broker`", "get": "`fw get`"}
 
 
 class Options(ReadingOptions):
@@ -157,7 +163,7 @@ def _lines(document: Explained) -> list[str]:
     name = document["name"]
     lines = []
     if (status := document["status"]) is not None:
-        source = f" {document['source']}" if status == "resolved" else ""
+        source = f" {describe_place(document['source'] or '')}" if status == "resolved" else ""
         problem = f": {document['problem']}" if document["problem"] else ""
         is_sentence = status == "invalid" and document["source"] is not None
         lines.append(f"{document['problem']}." if is_sentence else f"{name} {_SENTENCES[status]}{source}{problem}.")
@@ -169,11 +175,15 @@ def _lines(document: Explained) -> list[str]:
         lines.append(f"Last read on {document['read'][:10]} by {document['read_by']}.")
     if document["links"]:
         lines += ["", "Sources, in order:"]
-        lines += [f"  {number}. {each['place']} {each['state']}" for number, each in enumerate(document["links"], 1)]
+        lines += [
+            f"  {number}. {describe_place(each['place'])} {each['state']}"
+            for number, each in enumerate(document["links"], 1)
+        ]
     lines += ["", f"{name} is declared at {', '.join(document['declared'])}:"]
     for each in document["keys"]:
         over = f", overrides {', '.join(reversed(each['overrode']))}" if each["overrode"] else ""
-        lines.append(f"  {each['key']} = {writing.value(each['value'])}  ({each['place'] or 'default'}{over})")
+        meaning = f": {_MEANINGS[each['key']]}" if each["place"] is None and each["key"] in _MEANINGS else ""
+        lines.append(f"  {each['key']} = {writing.value(each['value'])}  ({each['place'] or 'default'}{meaning}{over})")
     receivers = ", ".join(_RECEIVERS[each] for each in DELIVERIES[document["delivery"]]) or "`compose` only"
     lines += ["", f"Profiles: {', '.join(document['profiles'])}"]
     lines.append(f'Available to: {receivers} (deliver = "{document["delivery"]}")')

@@ -28,7 +28,7 @@ from .. import current
 from ..demands import problem_of
 from ..kinds.registry import described
 from ..outcome import ValueOutcome, ValueStatus, wipe
-from ..requirement import spell_command
+from ..requirement import describe_place, spell_command
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -177,7 +177,7 @@ class _Setup:
         if destination is None:
             say(
                 f"  This variable is not read from a store. Set it in "
-                f"{' or '.join(self._resolver.places(declaration))}."
+                f"{' or '.join(map(describe_place, self._resolver.places(declaration)))}."
             )
             self.left.append(outcome.name)
             return
@@ -216,7 +216,9 @@ class _Setup:
         self._resolver.require(made)
         place = made[outcome.name].source or ""
         self.stored.append((outcome.name, place))
-        self._session.output.note(f"  Generated a value and saved it to {place.removesuffix(', generated')}.")
+        self._session.output.note(
+            f"  Generated a value and saved it to {describe_place(place.removesuffix(', generated'))}."
+        )
 
     def _asked(self, declaration: Declaration) -> Secret | None:
         """A valid value; ``None`` if the user skipped it."""

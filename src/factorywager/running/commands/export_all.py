@@ -11,6 +11,7 @@ from ...cli.spans import iso
 from ...cli.statuses import PERSON
 from ...errors import ArgumentValueError, ConflictError, CorruptError, NotFoundError
 from ...model import Ref, Secret
+from ...model.ref import describe_store
 from ...transports.files.private import create_whole
 from ...transports.files.writing import write_over
 from ..exports.managers import FORMS, MANAGERS, ExportedEntry, Manager
@@ -139,6 +140,6 @@ def _report(
     if output is not None:
         notes[0] += f" to {output}; the file is not encrypted, so delete it after importing"
     if left:
-        notes.append(f"not exported (still in the {session.store} store):")
+        notes.append(f"not exported (still in {describe_store(session.store)}):")
         notes += [f"{ref}: {why}" for ref, why in left]
     return Result(lambda: document, text=text, note=notes, status=PERSON if left else 0)

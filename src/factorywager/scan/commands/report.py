@@ -116,10 +116,10 @@ def count_gaps(report: Report) -> Iterator[str]:
         yield "some previous versions skipped"
 
 
-def notes_of(session: Session, report: Report, *, verbose: bool = False) -> Iterator[str]:
-    """What to do about the findings, and what was not searched."""
+def notes_of(session: Session, report: Report, *, verbose: bool = False, is_accepted: bool = False) -> Iterator[str]:
+    """What to do about the findings, unless they go into a baseline, and what was not searched."""
     advice = list(_advise(session, report))
-    if not advice and any(each.refs and each.target.place == "file" for each in report.findings):
+    if not (advice or is_accepted) and any(each.refs and each.target.place == "file" for each in report.findings):
         advice = ["remove the values from these files; for a .env file, run `fw import`"]
     yield from advice
     _warn_of_secrets(session, report)

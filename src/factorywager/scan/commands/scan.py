@@ -149,7 +149,7 @@ def run(session: Session, options: Options) -> Result[Scanned]:
     if not (options.sarif or options.json):
         if options.hook is None or options.verbose:
             answer = summarize_scan(session, report, is_partial=is_partial, verbose=options.verbose)
-            notes += notes_of(session, report, verbose=options.verbose)
+            notes += notes_of(session, report, verbose=options.verbose, is_accepted=options.write_baseline is not None)
         else:
             answer = scan_hooks.summary(session, report)
     if options.write_baseline is not None:
