@@ -28,4 +28,4 @@ def test_transcript_on_gnome_keyring(page: Path, keyring: GnomeKeyring, command:
     keyring.start()
     command.env["FACTORYWAGER_STORE"] = "secret-service"
     lines = [line for line in page.read_text().splitlines() if not line.startswith("! created a vault")]
-    replay("\n".join(lines).replace("vault", "secret-service"), command)
+    replay("\n".join(lines).replace("the vault", "the keyring").replace("vault", "secret-service"), command)

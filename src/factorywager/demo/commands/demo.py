@@ -53,8 +53,8 @@ _SCENES: Final = (
     Scene("The secret values are gone from .env", "cat .env"),
     Scene("Run the app with its secrets as environment variables", "fw run -- python3 app.py", "load()"),
     Scene(
-        "Read one secret",
-        "fw get API_TOKEN",
+        "Read one secret by its stored name, which ends its fw:// line in .env",
+        "fw get api-token",
         'await secrets.get(service, "api-token")',
     ),
     Scene("Changed your mind? Undo the import", "fw import --undo"),
