@@ -14,6 +14,8 @@ from factorywager.cli.main import main
 from harness.parts import require
 from harness.web_server import WebServer
 
+pytestmark = pytest.mark.external
+
 _AUTHORITY = """
 [tsa]
 default_tsa = one

@@ -30,6 +30,7 @@ def event(end: str = "ok", name: str = HARD) -> AuditEvent:
     return AuditEvent("7c1e55d09ab24f36", Record(17, 1_800_000_000_123_456, "get", members), who)
 
 
+@pytest.mark.external
 def test_rsyslog_reads_every_part(tmp_path: Path) -> None:
     (rsyslogd,) = require("rsyslogd")
     socket, out = tmp_path / "socket", tmp_path / "out"
@@ -74,6 +75,7 @@ def send(path: Path, message: bytes) -> None:
         out.sendto(message, str(path))
 
 
+@pytest.mark.external
 def test_the_journal_reads_every_field(tmp_path: Path) -> None:
     remote, journalctl = require("/lib/systemd/systemd-journal-remote", "journalctl")
     journal = tmp_path / "one.journal"

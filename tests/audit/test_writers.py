@@ -187,6 +187,7 @@ def test_what_could_not_be_recorded_is_counted(monkeypatch: pytest.MonkeyPatch) 
     assert (gap.op, gap.members["missed"]) == ("gap", 2)
 
 
+@pytest.mark.external
 def test_a_full_disk(small_disk: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("FACTORYWAGER_HOME", str(small_disk / "home"))
     turned_on()
@@ -217,6 +218,7 @@ def test_a_new_segment(monkeypatch: pytest.MonkeyPatch) -> None:
     assert any(fault.missing for fault in verdict().faults)
 
 
+@pytest.mark.filterwarnings("ignore::factorywager.errors.ObserverWarning")
 @pytest.mark.parametrize(("segment_bytes", "is_empty"), [(1_500, False), (1 << 24, False), (1 << 24, True)])
 def test_a_damaged_state_is_made_anew_from_the_records(
     monkeypatch: pytest.MonkeyPatch, segment_bytes: int, is_empty: bool

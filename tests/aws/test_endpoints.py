@@ -16,6 +16,8 @@ from factorywager.stores.aws.endpoints import of_users, standard
 from factorywager.stores.aws.identity import PARAMETERS, SECRETS, TOKENS, AwsIdentity, AwsService
 from factorywager.stores.store import Terms
 
+pytestmark = pytest.mark.external
+
 REGIONS = (
     "eu-central-1", "us-east-1", "us-gov-west-1", "cn-north-1", "eusc-de-east-1", "us-iso-east-1", "us-isob-east-1",
     "us-isof-south-1", "eu-isoe-west-1",

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import re
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from factorywager.model import Ref
 from factorywager.stores.aws.names import TOP, ref_of, secret_of
+
+pytestmark = pytest.mark.external
 
 TEXTS = st.text(st.characters(exclude_characters="\0", exclude_categories=["Cs"]), min_size=1, max_size=12)
 ODD = st.text("ab/=+4F ü.", min_size=1, max_size=8)

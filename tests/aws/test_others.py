@@ -14,6 +14,8 @@ from factorywager.stores.aws.store import AwsStore
 from harness.aws import Moto
 from sync.machines import SERVICE, Machine
 
+pytestmark = pytest.mark.external
+
 MANAGED = "rds!db-11111111-2222-3333-4444-555555555555"
 
 

@@ -10,6 +10,8 @@ import pytest
 from factorywager.stores.aws.store import AwsStore
 from harness.command_line import CommandLine, replay_guide
 
+pytestmark = pytest.mark.external
+
 PAGE = Path(__file__).parents[2] / "docs/stores/aws.md"
 
 

@@ -16,6 +16,8 @@ from factorywager.stores.aws.parameters import ParameterStore
 from factorywager.testing import StoreConformance
 from harness.aws import Moto
 
+pytestmark = pytest.mark.external
+
 SERVICE = "com.example/ssm"
 
 

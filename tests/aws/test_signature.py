@@ -11,6 +11,8 @@ from botocore.credentials import Credentials
 
 from factorywager.stores.aws.signature import AwsCredentials, signed
 
+pytestmark = pytest.mark.external
+
 NOW = datetime(2026, 12, 20, 14, 5, 9, tzinfo=UTC)
 
 

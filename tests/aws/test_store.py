@@ -27,6 +27,8 @@ from factorywager.stores.aws.store import AwsStore
 from harness.aws import REGION, Moto
 from harness.web_server import WebServer
 
+pytestmark = pytest.mark.external
+
 SERVICE = "com.example.aws"
 
 

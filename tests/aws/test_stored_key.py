@@ -10,6 +10,8 @@ from factorywager.errors import CorruptError
 from factorywager.model import Secret
 from factorywager.stores.aws.stored_key import StoredKey, members, stored_key
 
+pytestmark = pytest.mark.external
+
 KEY, SECRET, TOKEN = "AKIAMADEUPMADEUPMADE", "made/up+secret00000000000000000000000000", "made/up+token=="
 PRINTED = {"AccessKeyId": KEY, "SecretAccessKey": SECRET, "SessionToken": TOKEN}
 LINES = f"aws_access_key_id = {KEY}\naws_secret_access_key={SECRET}\n"

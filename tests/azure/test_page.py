@@ -6,8 +6,12 @@ import os
 import re
 from pathlib import Path
 
+import pytest
+
 from factorywager.stores.azure.store import AzureStore
 from harness.command_line import CommandLine, replay_guide
+
+pytestmark = pytest.mark.external
 
 PAGE = Path(__file__).parents[2] / "docs/stores/azure.md"
 

@@ -104,6 +104,7 @@ def test_a_login_that_is_refused(store: AzureStore, monkeypatch: pytest.MonkeyPa
         secrets.get(SERVICE, "token")
 
 
+@pytest.mark.external
 def test_whoever_has_logged_in_with_az(store: AzureStore, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     """Azure's own command is doubled by a script that prints what it prints."""
     monkeypatch.delenv("AZURE_CLIENT_SECRET")

@@ -72,6 +72,7 @@ def test_a_passphrase_may_be_typed_on_another_system(
     assert new("get", "token").out == b"made-up\n"
 
 
+@pytest.mark.external
 def test_age_opens_the_file_without_this_program(command: CommandLine, key: str) -> None:
     (age,) = require("age")
     assert command("set", "token", stdin="grün".encode()).status == 0
@@ -186,6 +187,7 @@ def test_a_file_that_is_there_is_replaced_only_on_demand(command: CommandLine, k
     assert command("vault", "restore", "file", "--key", "key").status == 0
 
 
+@pytest.mark.external
 def test_nothing_is_written_where_it_cannot_be_whole(command: CommandLine, key: str, small_disk: Path) -> None:
     assert command("set", "token", stdin=os.urandom(200_000).hex().encode()).status == 0
     fill(small_disk, 100_000)
@@ -196,6 +198,7 @@ def test_nothing_is_written_where_it_cannot_be_whole(command: CommandLine, key: 
     assert os.listdir(small_disk) == ["filler"]
 
 
+@pytest.mark.external
 def test_a_home_that_cannot_be_written_to_can_be_saved(command: CommandLine, key: str, small_disk: Path) -> None:
     command.env["FACTORYWAGER_HOME"] = f"{small_disk}/home"
     assert command("set", "token", stdin=b"one").status == 0
@@ -281,6 +284,7 @@ def test_a_recovery_sheet_opens_every_backup_that_is_made_for_it(command: Comman
     assert new("get", "token").out == b"one\n"
 
 
+@pytest.mark.external
 def test_the_words_of_a_sheet_are_typed_at_the_terminal(command: CommandLine, new: CommandLine, tmp_path: Path) -> None:
     assert command("set", "token", stdin=b"one").status == 0
     _, second, third = json.loads(command("vault", "backup", "file", "--split", "2/3", "--json").out)["sheets"]
@@ -333,6 +337,7 @@ def test_a_folder_of_backups_is_restored_one_by_one(command: CommandLine) -> Non
     assert (refused.status, "pass one of the backup files in it" in refused.err) == (2, True)
 
 
+@pytest.mark.external
 def test_an_ssh_key_opens_a_backup_unless_it_has_a_passphrase(command: CommandLine, new: CommandLine) -> None:
     (keygen,) = require("ssh-keygen")
     path = command.directory / "id"
@@ -347,6 +352,7 @@ def test_an_ssh_key_opens_a_backup_unless_it_has_a_passphrase(command: CommandLi
     assert new("vault", "restore", "file", "--key", "id").status == 0
 
 
+@pytest.mark.external
 def test_a_timer_makes_backups_without_a_person(command: CommandLine, key: str) -> None:
     folder = command.directory / 'it\'s "50 %" $HOME'
     folder.mkdir()

@@ -44,6 +44,7 @@ def pair(request: pytest.FixtureRequest, tmp_path: Path) -> tuple[Path, str]:
     return path, path.with_suffix(".pub").read_text()
 
 
+@pytest.mark.external
 def test_age_opens_what_is_encrypted_to_a_key_and_back(pair: tuple[Path, str], tmp_path: Path) -> None:
     (age,) = require("age")
     path, public = pair

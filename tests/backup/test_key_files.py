@@ -4,9 +4,13 @@ from __future__ import annotations
 
 import subprocess
 
+import pytest
+
 from harness.backups import KEY
 from harness.command_line import CommandLine
 from harness.parts import require
+
+pytestmark = pytest.mark.external
 
 
 def test_any_key_of_a_file_opens_a_backup(command: CommandLine) -> None:

@@ -99,6 +99,7 @@ def test_the_keys_of_this_program_come_along_where_something_needs_them(tmp_path
     assert found == [True, False, False]
 
 
+@pytest.mark.external
 def test_the_first_value_of_a_keyring_s_entry_is_not_the_newest(own_keyring: Daemon, tmp_path: Path) -> None:
     keyring, vault = Computer(tmp_path / "keyring", SecretServiceStore()), Computer(tmp_path / "vault")
     keyring.put("token", "one", "two")
@@ -109,6 +110,7 @@ def test_the_first_value_of_a_keyring_s_entry_is_not_the_newest(own_keyring: Dae
     assert first.written <= second.written
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("own_keyring", [GnomeKeyring, pytest.param(KWallet, marks=pytest.mark.long)], indirect=True)
 def test_from_the_vault_into_a_keyring_and_back(own_keyring: Daemon, tmp_path: Path) -> None:
     service = f"{SERVICE}.backup"
@@ -205,6 +207,7 @@ def _back_up_each_day(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, *values: 
     return files
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("own_keyring", [GnomeKeyring, pytest.param(KWallet, marks=pytest.mark.long)], indirect=True)
 def test_a_keyring_keeps_the_date_of_a_restored_value(
     own_keyring: Daemon, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

@@ -90,6 +90,7 @@ def test_a_picture_that_cannot_be_written_is_an_error(tmp_path: Path) -> None:
     assert done.stderr.splitlines()[-1] == f"error: {tmp_path}: is a directory (code: 21)"
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("rounds", ["0", "-1", "many", "10001"])
 def test_rounds_that_cannot_be(rounds: str) -> None:
     done = subprocess.run([*_BENCH, "--rounds", rounds], capture_output=True, text=True, timeout=60)

@@ -15,6 +15,8 @@ from factorywager.bench.measure import Absent, CaseError
 from factorywager.bench.worker import Answering, Worker
 from harness.parts import require
 
+pytestmark = pytest.mark.external
+
 _WORKER = """
 from factorywager.bench.measure import Absent, Case, CaseError
 from factorywager.bench.worker import serve

@@ -29,6 +29,8 @@ from harness.web_server import Authority
 from .running import API, Known, Running, credential
 from .upstream import Upstream
 
+pytestmark = pytest.mark.external
+
 KEY, SECRET, SESSION = "AKIAMADEUPMADEUPMADE", "made-up/secret+of-40-characters-00000000", "made-up/session+token=="
 MARKS: Final = ("AKIAPLACEHOLDER00000", "fw_secret_0123", "fw_session_0123")
 NAMES: Final = ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN")

@@ -23,6 +23,8 @@ from harness.process import eventually
 
 from .running import API, MARK, VALUE, Running, credential
 
+pytestmark = pytest.mark.external
+
 CALL = "/shop.Orders/List"
 WITHIN = 20  # seconds, for what takes milliseconds
 

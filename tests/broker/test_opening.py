@@ -32,6 +32,7 @@ print(*sys.modules)
 """
 
 
+@pytest.mark.external
 @pytest.mark.unmeasured
 def test_what_serves_the_command_is_not_loaded_before_it_starts(own_environment: None, tmp_path: Path) -> None:
     done = subprocess.run(

@@ -183,6 +183,7 @@ def test_the_list_has_each_rule_with_its_uses_and_what_none_allows(project: Comm
     assert (first["used"], first["refused"], first["rule"], first["last"][:2]) == (14, 0, True, "20")
 
 
+@pytest.mark.external
 def test_no_program_gets_a_value_that_is_for_requests_alone(project: CommandLine) -> None:
     file = project.directory / "factorywager.toml"
     file.write_text('[project]\nname = "com.example.p"\n[secrets.A]\ndeliver = "broker"\n[scopes]\nweb = ["A"]\n')
@@ -226,6 +227,7 @@ def test_a_use_is_noted_as_the_rule_that_allowed_it(tmp_path: Path) -> None:
     ]
 
 
+@pytest.mark.external
 def test_two_brokers_lose_no_use(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Although the file is summed up every few lines."""
     monkeypatch.setattr(uses, "_LONGEST", 2000)

@@ -302,6 +302,7 @@ def test_the_document_of_a_dry_run_claims_nothing(filled: CommandLine) -> None:
         assert b'"dry_run": true' in done.out
 
 
+@pytest.mark.external
 def test_a_dry_run_on_gnome_keyring_changes_nothing_and_needs_it_unlocked(
     keyring: GnomeKeyring, command: CommandLine
 ) -> None:
@@ -340,6 +341,7 @@ def searched(filled: CommandLine) -> CommandLine:
     return filled
 
 
+@pytest.mark.external
 @pytest.mark.parametrize(
     ("line", "status", "words"),
     [
@@ -378,6 +380,7 @@ _UNWRITABLE = [
 ]
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("line", _UNWRITABLE, ids=" ".join)
 def test_a_dry_run_refuses_a_file_that_cannot_be_written(line: tuple[str, ...], searched: CommandLine) -> None:
     if "--install-hook" in line:
@@ -390,6 +393,7 @@ def test_a_dry_run_refuses_a_file_that_cannot_be_written(line: tuple[str, ...], 
     assert not (searched.directory / "-").exists()
 
 
+@pytest.mark.external
 def test_a_baseline_is_written_through_a_link(searched: CommandLine) -> None:
     (searched.directory / "kept.json").write_text("{}")
     (searched.directory / "link.json").symlink_to("kept.json")
@@ -411,6 +415,7 @@ def test_a_dash_searches_standard_input(command_name: str, data: bytes, status: 
     assert {found["path"] for found in document["found"]} == ({"-"} if status else set())
 
 
+@pytest.mark.external
 def test_archives_on_standard_input(filled: CommandLine) -> None:
     packed = gzip.compress(b"made-up-two-7Qb2aZ93")
     (filled.directory / "packed").write_bytes(packed)

@@ -283,6 +283,7 @@ def _spied(command: CommandLine, tmp_path: Path, *line: str) -> dict[str, Any]:
     return dict(json.loads(report.read_text()))
 
 
+@pytest.mark.external
 def test_a_command_that_goes_round_the_chain_would_be_noticed(command: CommandLine, tmp_path: Path) -> None:
     _fill(command, passphrase=False)
     going_round = (

@@ -97,6 +97,7 @@ def test_another_folder_s_migration_is_listed_and_not_touched(verb: str, project
     assert project.shell(f"cd elsewhere && factorywager migrate {verb} --run {one['run'][-8:]}").status == 0
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("given", ["$PWD/app/.env", "--from-env --only API_TOKEN"])
 def test_a_migration_is_undone_where_it_was_begun(given: str, project: CommandLine) -> None:
     """If the file is not named from there, the folder has to be written down."""
@@ -134,6 +135,7 @@ def test_each_project_has_a_service_of_its_own(project: CommandLine) -> None:
     assert json.loads(done.out)["service"] == "com.github.acme.api"  # that of its earlier values
 
 
+@pytest.mark.external
 @pytest.mark.parametrize(("folder", "name"), [("config", "config"), (".streamlit", "streamlit")])
 def test_folders_of_the_same_name_in_two_repositories_are_apart(project: CommandLine, folder: str, name: str) -> None:
     require("git")

@@ -40,6 +40,7 @@ def test_options_that_contradict_each_other_are_refused(line: str, pair: str, co
     assert done.err.startswith(f"error: {pair.replace(' and ', ' cannot be used with ')}")
 
 
+@pytest.mark.external
 @pytest.mark.parametrize(
     ("line", "status", "idle"),
     [

@@ -20,6 +20,7 @@ from factorywager.stores.vault.store import VaultStore
 from harness.command_line import CommandLine
 
 
+@pytest.mark.external
 @pytest.mark.parametrize(
     "line",
     [("list",), ("get", "x"), ("list", "--json"), ("--help",), ("get", "--help"), ("doctor", "--all"), ("demo",)],
@@ -39,6 +40,7 @@ def test_a_closed_pipe_ends_it_quietly(line: tuple[str, ...], command: CommandLi
     assert (done.returncode, done.stderr) == (141, b"")
 
 
+@pytest.mark.external
 def test_what_the_demonstration_had_stored_is_gone_after_a_closed_pipe(command: CommandLine) -> None:
     test_a_closed_pipe_ends_it_quietly(("demo",), command)
     listed = command("list", "--all", "--quiet").out.decode().splitlines()
@@ -65,6 +67,7 @@ def test_large_values_survive_a_pipe(command: CommandLine) -> None:
     assert command("get", "x").out == value + b"\n"
 
 
+@pytest.mark.external
 @pytest.mark.unmeasured
 def test_nothing_slow_is_imported_on_the_way_to_a_secret(command: CommandLine) -> None:
     command("set", "x", "made-up")

@@ -398,6 +398,7 @@ def test_a_question_escapes_what_could_move_the_cursor(start: Start) -> None:
     assert "\x1b" not in terminal.screen
 
 
+@pytest.mark.external
 def test_a_tool_that_can_ask_the_store_gets_no_references(start: Start, command: CommandLine) -> None:
     require("git")
     kept = Path(command.env["HOME"], ".git-credentials")

@@ -22,6 +22,8 @@ from harness.timing import DEADLINE, GRACE, under
 
 from .conftest import SERVICE
 
+pytestmark = pytest.mark.external
+
 NAMES = [f"name{number}" for number in range(50)]
 
 

@@ -23,6 +23,8 @@ from harness.raw_service import RawService, bun_attributes
 
 from .conftest import SERVICE
 
+pytestmark = pytest.mark.external
+
 ENTRY = bun_attributes(SERVICE, "token")
 
 # What is promised is the delay of a signal, a millisecond or so; this is what a machine may lose on the way.

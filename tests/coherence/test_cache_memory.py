@@ -21,6 +21,8 @@ from harness.memory import occurrences
 from harness.process import Process, eventually
 from harness.stores import enter_bus
 
+pytestmark = pytest.mark.external
+
 SERVICE = "com.example.memory.cache"
 
 _PROLOGUE = f"""

@@ -19,6 +19,8 @@ from harness.timing import under
 
 from .conftest import SERVICE
 
+pytestmark = pytest.mark.external
+
 
 @pytest.fixture
 def home(tmp_path: Path) -> Path:

@@ -18,6 +18,8 @@ from factorywager.model import Secret
 from harness.parts import require
 from harness.timing import GRACE, under
 
+pytestmark = pytest.mark.external
+
 SERVICE = "com.example.sealed"
 
 

@@ -230,6 +230,7 @@ def test_memory_in_a_child_reports_what_stayed_behind(service: str) -> None:
     assert secrets.get_many(service) == {"token": "one"}
 
 
+@pytest.mark.external
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows cannot fork")
 @pytest.mark.parametrize("cache", [None, 60])
 def test_a_fork_of_which_python_is_not_told(tmp_path: Path, cache: int | None) -> None:

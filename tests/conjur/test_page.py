@@ -6,9 +6,13 @@ import os
 import re
 from pathlib import Path
 
+import pytest
+
 from factorywager.stores.conjur.store import ConjurStore
 from harness.command_line import CommandLine, replay_guide
 from harness.conjur import Conjur
+
+pytestmark = pytest.mark.external
 
 PAGE = Path(__file__).parents[2] / "docs/stores/conjur.md"
 

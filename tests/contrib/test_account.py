@@ -20,6 +20,8 @@ from factorywager.errors import LockedError
 from factorywager.testing import IsolatedSecrets
 from harness.terminal import Terminal
 
+pytestmark = pytest.mark.external
+
 TOKEN = "made-up-token-of-alice"
 
 PROGRAM = """

@@ -152,6 +152,7 @@ def test_what_is_missing_is_said_as_django_says_it(vault: Path, django: Run) -> 
     assert "com.example.mail/password not found" in done.stderr
 
 
+@pytest.mark.external
 def test_a_url_that_is_none_is_not_shown(vault: Path, django: Run) -> None:
     Secrets().set("com.example.shop", "database-url", "made-up://user:hidden@host:port/x")
     done = django("-c", "from django.db import connection; connection.ensure_connection()")

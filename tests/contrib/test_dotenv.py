@@ -58,6 +58,7 @@ def test_what_the_environment_has_is_not_looked_for(
         load_dotenv(file, override=True)
 
 
+@pytest.mark.external
 def test_a_reference_that_flask_has_set_is_followed(file: Path, run, isolated_secrets: IsolatedSecrets) -> None:
     """It reads the same file before it imports the application, as editors, Pipenv and uvicorn's --env-file do."""
     isolated_secrets.children().set("com.example.shop", "token", "made up")
@@ -69,6 +70,7 @@ def test_a_reference_that_flask_has_set_is_followed(file: Path, run, isolated_se
     assert run("flask", "show").stdout == "fw://com.example.shop/token one made up\n"
 
 
+@pytest.mark.external
 def test_the_file_beside_the_program_is_found(file: Path, tmp_path: Path, run) -> None:
     """As python-dotenv finds it: beside the file that calls, wherever the program was started."""
     (tmp_path / "elsewhere").mkdir()

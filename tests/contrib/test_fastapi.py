@@ -15,6 +15,8 @@ from factorywager import AsyncSecrets, Secret
 from factorywager.errors import NotFoundError
 from factorywager.testing import IsolatedSecrets
 
+pytestmark = pytest.mark.external
+
 PAGE = Path(__file__).parents[2] / "docs" / "guides" / "frameworks.md"
 
 

@@ -9,6 +9,8 @@ from pathlib import Path
 
 import pytest
 
+pytestmark = pytest.mark.external
+
 PROGRAM = """
 import asyncio, gc, logging, logging.config, multiprocessing, sys, threading, traceback, warnings
 from factorywager.contrib.logging import guard

@@ -11,6 +11,8 @@ from nbclient.exceptions import CellExecutionError
 
 from factorywager.blocking import Secrets
 
+pytestmark = pytest.mark.external
+
 VALUE = "made-up & long\n密码 of two lines"
 
 

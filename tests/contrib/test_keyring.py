@@ -18,6 +18,8 @@ from harness.gnome_keyring import GnomeKeyring
 from .conftest import PASSWORD, USER
 from .index import PACKAGE, WHEEL, Index, wheel
 
+pytestmark = pytest.mark.external
+
 Run = Callable[..., CompletedProcess[str]]
 
 CHOSEN = {"PYTHON_KEYRING_BACKEND": "factorywager.contrib.keyring.Keyring"}

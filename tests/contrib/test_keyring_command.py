@@ -17,6 +17,8 @@ from factorywager.contrib.keyring import Keyring
 from .conftest import PASSWORD, USER
 from .index import PACKAGE, WHEEL, Index
 
+pytestmark = pytest.mark.external
+
 Run = Callable[..., CompletedProcess[str]]
 
 CHOSEN = {"PYTHON_KEYRING_BACKEND": "factorywager.contrib.keyring.Keyring"}

@@ -11,6 +11,8 @@ from keyring.testing.backend import BackendBasicTests
 from factorywager.contrib.keyring import Keyring
 from harness.stores import KEEPASSXC, KWALLET, OS_STORE, enter_bus
 
+pytestmark = pytest.mark.external
+
 OTHER_DAEMONS = (KWALLET, KEEPASSXC) if sys.platform == "linux" else ()
 
 

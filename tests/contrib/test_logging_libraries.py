@@ -18,6 +18,8 @@ from factorywager.contrib.redaction import Redactor
 
 from .logs import PIN, TOKEN, VALUES, bare, both, fail, masked, streaming
 
+pytestmark = pytest.mark.external
+
 
 @pytest.mark.parametrize("use_colors", [False, True])
 def test_uvicorn(use_colors: bool) -> None:

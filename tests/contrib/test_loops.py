@@ -14,6 +14,8 @@ from factorywager import AsyncSecrets
 from factorywager.errors import UnavailableError
 from harness.stores import enter_bus
 
+pytestmark = pytest.mark.external
+
 
 async def _use(store: str) -> None:
     """Writes and reads side by side, and stops one call halfway."""

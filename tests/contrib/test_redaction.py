@@ -29,6 +29,8 @@ from factorywager.errors import ArgumentTypeError
 
 from .logs import PIN, TOKEN, VALUES, masked
 
+pytestmark = pytest.mark.external
+
 ID = "7d444840-9dc0-11d1-b245-5ffdce74fad2"
 
 Point = namedtuple("Point", "name at")

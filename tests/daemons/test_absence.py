@@ -19,6 +19,8 @@ from harness.timing import DEADLINE, GRACE, under
 
 from .verbs import SERVICE, VERBS
 
+pytestmark = pytest.mark.external
+
 
 @pytest.mark.parametrize("verb", VERBS)
 def test_no_daemon_from_the_start(bus: Bus, secrets: Caller, verb: str) -> None:

@@ -19,6 +19,8 @@ from harness.timing import DEADLINE, GRACE, under
 
 from .verbs import SERVICE
 
+pytestmark = pytest.mark.external
+
 
 def _vault_of(bus: Bus) -> Path:
     return Path(bus.variables["FACTORYWAGER_HOME"])

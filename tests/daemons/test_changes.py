@@ -11,6 +11,8 @@ from harness.raw_service import RawService, bun_attributes
 
 from .verbs import SERVICE
 
+pytestmark = pytest.mark.external
+
 ENTRY = bun_attributes(SERVICE, "token")
 
 

@@ -34,6 +34,8 @@ from harness.timing import DEADLINE, GRACE, under
 
 from .verbs import SERVICE
 
+pytestmark = pytest.mark.external
+
 FACADES = pytest.mark.parametrize("facade", ["blocking", "asyncio"])
 
 

@@ -23,6 +23,8 @@ from harness.timing import GRACE, under
 
 from .verbs import SERVICE, VERBS
 
+pytestmark = pytest.mark.external
+
 Prompts = Callable[..., Prompter]
 
 ENTRY = bun_attributes(SERVICE, "token")

@@ -17,6 +17,8 @@ from harness.timing import GRACE, under
 
 from .verbs import SERVICE
 
+pytestmark = pytest.mark.external
+
 # What every Flatpak may do, with `flatpak run`.
 _PORTALS = ("--call=org.freedesktop.portal.*=*", "--broadcast=org.freedesktop.portal.*=@/org/freedesktop/portal/*")
 

@@ -11,6 +11,8 @@ from harness.gnome_keyring import GnomeKeyring
 from harness.prompter import Prompter
 from harness.raw_service import NAME, bun_attributes
 
+pytestmark = pytest.mark.external
+
 
 def test_an_unlocked_keyring_keeps_items_over_a_restart(keyring: GnomeKeyring) -> None:
     keyring.start()

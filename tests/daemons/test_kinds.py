@@ -24,6 +24,8 @@ from harness.timing import GRACE, under
 
 from .verbs import SERVICE
 
+pytestmark = pytest.mark.external
+
 
 @pytest.mark.parametrize(
     ("program", "product"), [("kwalletd6", "KWallet"), ("ksecretd", "KWallet"), ("keepassxc", "KeePassXC")]

@@ -25,6 +25,8 @@ from harness.timing import DEADLINE, GRACE, under
 from .conftest import wait_until_unlocked
 from .verbs import SERVICE, VERBS
 
+pytestmark = pytest.mark.external
+
 Prompts = Callable[..., Prompter]
 
 PASSWORD_ANSWER = f"password:{PASSWORD}"

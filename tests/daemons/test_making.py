@@ -17,6 +17,7 @@ from harness.gnome_keyring import GnomeKeyring
 SERVICE = "com.example.making"
 
 
+@pytest.mark.external
 def test_threads_and_tasks_get_the_one_that_is_stored(keyring: GnomeKeyring) -> None:
     keyring.start()
     made: list[str] = []

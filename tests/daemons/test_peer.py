@@ -101,6 +101,7 @@ def test_a_socket_of_another_user_gets_nothing(
     assert received == [] or received == [b""]
 
 
+@pytest.mark.external
 def test_a_real_bus_is_still_accepted(bus: Bus, monkeypatch: pytest.MonkeyPatch) -> None:
     """dbus-daemon prints its GUID in the address."""
     assert "guid=" in bus.variables["DBUS_SESSION_BUS_ADDRESS"]
@@ -110,6 +111,7 @@ def test_a_real_bus_is_still_accepted(bus: Bus, monkeypatch: pytest.MonkeyPatch)
         pytest.fail(str(error))
 
 
+@pytest.mark.external
 def test_a_user_who_has_another_number_in_a_container_is_let_in(filled: GnomeKeyring) -> None:
     """As in one of rootless Podman, where root is the user outside."""
     (program,) = require("unshare")

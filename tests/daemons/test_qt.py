@@ -25,6 +25,8 @@ from harness.timing import DEADLINE, GRACE, under
 from .conftest import put
 from .verbs import SERVICE, VERBS
 
+pytestmark = pytest.mark.external
+
 
 @pytest.fixture(params=[KWallet, KeePassXC])
 def daemon(request: pytest.FixtureRequest, bus: Bus) -> Iterator[Daemon]:

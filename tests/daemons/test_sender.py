@@ -20,6 +20,8 @@ from factorywager.transports.bus.wire.message import MethodCall
 from harness.bus import Bus, call
 from harness.process import PATIENCE
 
+pytestmark = pytest.mark.external
+
 _BUS = DBusAddress("/org/freedesktop/DBus", "org.freedesktop.DBus", "org.freedesktop.DBus")
 _NAME_IS_OURS = 1
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable
 
+import pytest
+
 from factorywager import Secrets
 from factorywager.errors import StoreError
 from harness.caller import Caller
@@ -13,6 +15,8 @@ from harness.process import eventually
 from harness.raw_service import bun_attributes
 
 from .verbs import SERVICE
+
+pytestmark = pytest.mark.external
 
 NAMES = [f"several-{number:03}" for number in range(200)]
 

@@ -14,6 +14,8 @@ from harness.gnome_keyring import GnomeKeyring
 
 from .verbs import SERVICE
 
+pytestmark = pytest.mark.external
+
 _KEY = "-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n"
 _ODD = "a =[#;é\\\t\r\n\x0b\x0c"
 

@@ -22,6 +22,8 @@ from harness.kwallet import ADDRESS, WALLET, KWallet
 from .conftest import put
 from .verbs import SERVICE
 
+pytestmark = pytest.mark.external
+
 
 @pytest.fixture
 def wallet(request: pytest.FixtureRequest, bus: Bus) -> Iterator[KWallet]:

@@ -104,6 +104,7 @@ def test_every_command_and_call_that_it_shows_exists() -> None:
 # --- where it works -----------------------------------------------------------------------------
 
 
+@pytest.mark.external
 @pytest.mark.parametrize(
     ("store", "env"),
     [

@@ -25,6 +25,8 @@ from harness.parts import require
 from harness.process import eventually
 from harness.terminal import Terminal
 
+pytestmark = pytest.mark.external
+
 VALUE = "made up: 7Qb2aZ93 ü\n"
 LATER = "600"  # seconds, which no test lasts
 

@@ -71,6 +71,7 @@ def homes(token: CommandLine) -> CommandLine:
     return token
 
 
+@pytest.mark.external
 @pytest.mark.parametrize(
     ("program", "keys"),
     [("vim", "yycc{}\x1b:wq\r"), ("vi", "yycc{}\x1b:w\r:wq\r"), ("nano", "\x0b{}\x18y\r")],

@@ -39,6 +39,7 @@ def test_the_vectors_of_rfc_6238(moment: int) -> None:
     assert tuple(OneTimeCodes.read(_seeded(name)).at(moment) for name in SEEDS) == VECTORS[moment]
 
 
+@pytest.mark.external
 @pytest.mark.parametrize(
     ("query", "options"),
     [

@@ -54,6 +54,7 @@ def test_secrets_are_printed_only_where_they_are_asked_for(command: CommandLine,
     assert command("export", "--unset", "--format", "json").status == 2
 
 
+@pytest.mark.external
 def test_a_terminal_is_no_place_for_secrets(command: CommandLine, project: Path) -> None:
     ours, theirs = pty.openpty()
     for arguments in (("export", "--secrets"), ("inject", "template")):
@@ -90,6 +91,7 @@ def test_a_job_of_github_masks_before_it_sets(command: CommandLine, project: Pat
     assert command("export", "--secrets", "--format", "github").status == 2
 
 
+@pytest.mark.external
 def test_systemd_decrypts_its_credentials(command: CommandLine, project: Path) -> None:
     (program,) = require("systemd-creds")
     # in place of the machine's key, which is root's; systemd-creds itself chooses no key in a folder in memory
@@ -158,6 +160,7 @@ def test_a_place_that_cannot_be_filled(
     assert not (project / "out").exists()
 
 
+@pytest.mark.external
 def test_a_file_that_git_tracks_is_never_filled(command: CommandLine, project: Path) -> None:
     (git,) = require("git")
     (project / "t").write_text("{{ TOKEN }}")
@@ -183,6 +186,7 @@ def test_what_is_no_place_for_a_file_is_refused_by_a_dry_run_too(command: Comman
     assert sorted(each.name for each in project.iterdir() if each.name in ("-", "nowhere")) == []
 
 
+@pytest.mark.external
 def test_a_template_is_not_replaced_by_what_is_made_of_it(command: CommandLine, project: Path) -> None:
     (project / "t").write_text("{{ HOST }}")
     (project / "link").symlink_to("t")

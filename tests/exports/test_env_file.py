@@ -18,6 +18,8 @@ from harness.command_line import CommandLine
 from harness.parts import node_home, require
 from harness.process import PATIENCE, eventually, interruptible
 
+pytestmark = pytest.mark.external
+
 _VALUE = "made up: $x #1"
 # what is in `.env` as `init` declares it; while that is the pipe, nothing is looked for there
 _FILE = """[project]

@@ -78,6 +78,7 @@ def _in_shell(argv: list[str], script: str, names: list[str]) -> dict[str, str |
     return json.loads(done.stdout)  # type: ignore[no-any-return]
 
 
+@pytest.mark.external
 @pytest.mark.parametrize(("shell", "form"), list(_SHELLS.items()))
 def test_a_shell_exports_exactly_these_values(shell: str, form: str) -> None:
     argv = in_shell(shell)
@@ -104,6 +105,7 @@ def test_documents_hold_any_text(values: Mapping[str, str]) -> None:
     assert (yaml.safe_load(EXPORTS["yaml"].write(values)) or {}) == values
 
 
+@pytest.mark.external
 def test_kubectl_reads_an_env_file(tmp_path: Path) -> None:
     from base64 import b64decode
 

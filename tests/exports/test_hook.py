@@ -19,6 +19,8 @@ from harness.stores import enter_bus
 from harness.terminal import Terminal
 from harness.writers import nushell
 
+pytestmark = pytest.mark.external
+
 _VALUE = "it's made up: $x"
 _FILE = """[project]
 name = "com.example.p"

@@ -69,6 +69,7 @@ def allowed(command: CommandLine) -> CommandLine:
     return command
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("shell", ["bash", "zsh", "dash"])
 def test_a_script_goes_on_after_uid(shell: str, allowed: CommandLine) -> None:
     command = allowed

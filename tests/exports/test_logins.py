@@ -16,6 +16,8 @@ from harness.guarded_server import GuardedServer
 from harness.parts import require
 from harness.process import PATIENCE
 
+pytestmark = pytest.mark.external
+
 _PASSWORDS = ["plain", "two words", 'say "hi"', "back\\slash\\", "#hash", "it's $x", "p\u00e4ss"]
 
 

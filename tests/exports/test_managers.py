@@ -25,6 +25,8 @@ from factorywager.stores.vault.store import VaultStore
 from harness.command_line import CommandLine
 from harness.parts import require
 
+pytestmark = pytest.mark.external
+
 _ENTRIES = {
     Ref("com.example.a", "token"): "made-up <&> \"1\" 'x', ;=%",
     Ref("com.example.a", "git:https://alice@example.com"): "first\r\nsecond\n\n é\t😀",

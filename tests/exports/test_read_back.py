@@ -102,6 +102,7 @@ def test_a_remark_names_the_variable_and_what_helps(command: CommandLine) -> Non
     assert "DB: a .env file cannot contain ${…}, which python-dotenv would expand" in done.err
 
 
+@pytest.mark.external
 def test_terraform_reads_its_variables(tmp_path: Path) -> None:
     (terraform,) = require("terraform")
     values = {

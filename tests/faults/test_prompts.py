@@ -88,6 +88,7 @@ def test_an_entry_of_a_locked_store_is_searched_for_before_it_is_missing(
             call()
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("operation", OPERATIONS)
 @pytest.mark.parametrize("user", User, ids=lambda user: user.name)
 def test_a_prompt_for_everything(fake: FakeSecretService, open_secrets: Open, operation: str, user: User) -> None:

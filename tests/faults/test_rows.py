@@ -32,6 +32,7 @@ def secrets(fake: FakeSecretService, open_secrets: Open) -> Caller:
     return open_secrets("secret-service", interactive=True, timeout=10)
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("operation", OPERATIONS)
 @pytest.mark.parametrize("fault", REMEDIED, ids=lambda fault: fault.name)
 def test_once_is_remedied(fake: FakeSecretService, secrets: Caller, operation: str, fault: Fault) -> None:
@@ -41,6 +42,7 @@ def test_once_is_remedied(fake: FakeSecretService, secrets: Caller, operation: s
     assert not isinstance(result, StoreError), result
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("operation", OPERATIONS)
 @pytest.mark.parametrize(
     "fault",

@@ -79,6 +79,7 @@ def _goes_on(fake: FakeSecretService, wanted: Operation, secrets: Caller) -> Non
     assert wanted.call(secrets) == wanted.right
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("daemon", ["gnome-keyring"], indirect=True)
 @pytest.mark.parametrize("fault", [*LOUD, *SILENT], ids=lambda fault: fault.name)
 @pytest.mark.parametrize("operation", _ONCE)

@@ -311,6 +311,7 @@ def disk(tmp_path: Path) -> Iterator[Path]:
     subprocess.run(["umount", "--lazy", str(path)], check=True)
 
 
+@pytest.mark.external
 @needs_root
 def test_a_full_disk_leaves_the_old_file_and_nothing_else(disk: Path) -> None:
     data = b"x" * (60 << 10)
@@ -327,6 +328,7 @@ def test_a_full_disk_leaves_the_old_file_and_nothing_else(disk: Path) -> None:
     assert (disk / "old").read_bytes() == b"old"
 
 
+@pytest.mark.external
 @needs_root
 def test_a_disk_that_is_read_only(disk: Path) -> None:
     subprocess.run(["mount", "-o", "remount,ro", str(disk)], check=True)
@@ -339,6 +341,7 @@ def test_a_disk_that_is_read_only(disk: Path) -> None:
             write()
 
 
+@pytest.mark.external
 @needs_root
 def test_a_draft_on_another_file_system_changes_nothing(disk: Path, tmp_path: Path) -> None:
     (tmp_path / "file").write_bytes(b"old")

@@ -96,6 +96,7 @@ print(Path("/proc/self/status").read_text().partition("VmHWM:")[2].split()[0], f
 """
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("form", _GROWING)
 def test_a_file_whose_values_grow_is_refused_before_they_do(form: str, tmp_path: Path) -> None:
     name, text = _GROWING[form]

@@ -16,6 +16,8 @@ from harness.parts import require
 from harness.web_request import says
 from harness.web_server import WebServer
 
+pytestmark = pytest.mark.external
+
 Curl = Callable[[str], str | None]
 
 _ALPHABET = "ab \t\v\f\r\n\xa0\x85\u2028\"'`\\n#$="

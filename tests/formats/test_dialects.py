@@ -20,6 +20,8 @@ from harness.repeats import often
 from .compose import Compose
 from .node import node
 
+pytestmark = pytest.mark.external
+
 _VALUES = st.one_of(
     st.text("ab #$\\{}'\"`n", max_size=8),
     st.builds("'{}'".format, st.text('ab #$\\{}n"`', max_size=8)),

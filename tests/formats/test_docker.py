@@ -18,6 +18,8 @@ from factorywager.formats.registry import by_name
 from harness.parts import require
 from harness.web_server import Authority, WebServer
 
+pytestmark = pytest.mark.external
+
 REFERENCE = "fw://com.factorywager.cli/db-password"
 
 

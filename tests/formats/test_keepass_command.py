@@ -16,6 +16,8 @@ from harness.command_line import CommandLine
 
 from . import kdbx
 
+pytestmark = pytest.mark.external
+
 
 def _bomb() -> bytes:
     """2 GiB of zeros in 2 MB, as gzip (RFC 1952): a part that needs nothing before it, many times."""

@@ -21,6 +21,8 @@ from harness.repeats import often
 from . import kdbx
 from .damage import XML, check, mutated
 
+pytestmark = pytest.mark.external
+
 
 def unlock(raw: bytes, file: str) -> list[Found]:
     return keepass.unlock(raw, file, kdbx.PASSWORD)

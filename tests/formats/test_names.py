@@ -166,6 +166,7 @@ def test_a_value_that_stays_beside_the_stored_one_is_told(form: str, text: str) 
     assert OTHERS_STAY not in found.remarks
 
 
+@pytest.mark.external
 def test_git_reads_the_token_that_is_the_user(tmp_path: Path) -> None:
     """As a value it can go; git then reads the reference as the user, and the other lines as before."""
     (git,) = require("git")

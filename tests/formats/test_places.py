@@ -13,6 +13,8 @@ from harness.repeats import often
 
 from .tools import TOOLS, Tool
 
+pytestmark = pytest.mark.external
+
 REFERENCE = "fw://com.factorywager.cli/db-password"
 
 _CHARACTERS = st.characters(exclude_categories=["Cs"], exclude_characters="\0")

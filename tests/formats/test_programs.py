@@ -26,6 +26,7 @@ def place(tmp_path: Path, registry: RegistryDouble) -> Place:
     return Place(tmp_path, registry)
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("program", PROGRAMS.values(), ids=PROGRAMS)
 def test_the_program_reads_what_is_read_here(program: Program, place: Place) -> None:
     raw = program.sample.replace("{port}", str(place.registry.port)).encode()

@@ -179,6 +179,7 @@ def test_what_is_no_text_is_called_what_it_is(raw: bytes, what: str, file: str) 
     assert ("iconv" in (caught.value.hint or "")) == ("UTF" in what)
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le", "utf-16-be"])
 def test_the_hint_for_utf_16_works(encoding: str, tmp_path: Path) -> None:
     raw = "A=größer\n".encode(encoding)
@@ -189,6 +190,7 @@ def test_the_hint_for_utf_16_works(encoding: str, tmp_path: Path) -> None:
     assert done.stdout.decode() == "A=größer\n"
 
 
+@pytest.mark.external
 @pytest.mark.parametrize(
     ("file", "raw"),
     [
@@ -209,6 +211,7 @@ def test_line_ends_of_old_macs_are_refused_where_tools_see_one_line(file: str, r
     assert [found.value for found in recognized(converted, file).read(converted, file, {})][-1] == "made-up"
 
 
+@pytest.mark.external
 @pytest.mark.parametrize(
     ("file", "raw"),
     [

@@ -14,6 +14,8 @@ import pytest
 from factorywager.formats.recognition import recognized
 from harness.command_line import CommandLine
 
+pytestmark = pytest.mark.external
+
 SECRET = "blue horse"  # which nothing but the mark shows to be one
 
 # `terraform_data` is part of Terraform, so that no provider is needed.

@@ -58,6 +58,7 @@ def test_an_existing_setup_is_not_reported_as_working_and_can_be_undone(place: P
     assert not (place.home / ".mcp.json").exists()
 
 
+@pytest.mark.external
 @pytest.mark.parametrize(
     ("script", "said"),
     [

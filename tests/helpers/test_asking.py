@@ -29,6 +29,8 @@ from .conftest import Helpers
 from .integrating import done_by, integrate, prepared, texts_of
 from .programs import Place
 
+pytestmark = pytest.mark.external
+
 _LOGIN = b64encode(b"bob:made-up").decode()
 
 # What stands in a tool's file, and the command that gets it from the store; `None`: the store has it already.

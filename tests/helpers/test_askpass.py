@@ -14,6 +14,8 @@ from harness.parts import require
 
 from .conftest import Helpers
 
+pytestmark = pytest.mark.external
+
 
 @pytest.fixture
 def asking(helpers: Helpers) -> Helpers:

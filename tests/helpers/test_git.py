@@ -15,6 +15,8 @@ from harness.parts import require
 
 from .conftest import SERVICE, Helpers
 
+pytestmark = pytest.mark.external
+
 NEWEST_VALUE = "newer-value"
 
 NEWER_GIT = Path(__file__).parents[1] / "harness" / "peers" / "compose"

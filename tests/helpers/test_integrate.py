@@ -69,6 +69,7 @@ def test_another_arrangement_is_left_alone(place: Place, tool: str, file: str, t
     assert path.read_text() == text
 
 
+@pytest.mark.external
 def test_no_login_is_shown_of_a_file_that_has_all_on_one_line(place: Place) -> None:
     """Its members are written on lines of their own then, the logins of other registries among them."""
     moved, stays = (b64encode(f"me:made-up-{number}".encode()).decode() for number in (1, 2))
@@ -114,12 +115,14 @@ def test_a_service_that_would_be_ignored_is_refused(place: Place) -> None:
     assert texts_of(place) == before
 
 
+@pytest.mark.external
 def test_a_store_that_the_tool_would_not_ask_is_named(place: Place) -> None:
     assert "FACTORYWAGER_STORE" not in done_by(place, "git", "--store", "vault")  # it is the one in use
     place.helpers.env["FACTORYWAGER_STORE"] = "memory"
     assert "set FACTORYWAGER_STORE=vault in its environment" in done_by(place, "ansible", "--store", "vault")
 
 
+@pytest.mark.external
 def test_a_dry_run_changes_nothing(place: Place) -> None:
     place.write("gitconfig", "[user]\n")
     before = texts_of(place)
@@ -128,6 +131,7 @@ def test_a_dry_run_changes_nothing(place: Place) -> None:
     assert integrate(place, "git", "--undo").status == 3
 
 
+@pytest.mark.external
 def test_later_changes_stay_when_ours_is_taken_back(place: Place) -> None:
     file = place.write("gitconfig", "[user]\n\tname = a\n")
     done_by(place, "git")
@@ -136,6 +140,7 @@ def test_later_changes_stay_when_ours_is_taken_back(place: Place) -> None:
     assert file.read_text() == "[user]\n\tname = b\n[core]\n\tbare = true\n"
 
 
+@pytest.mark.external
 def test_a_file_that_cannot_be_removed_is_still_ours(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
     done_by(place, "git")
     file, unlink = place.home / "gitconfig", os.unlink
@@ -153,6 +158,7 @@ def test_a_file_that_cannot_be_removed_is_still_ours(place: Place, monkeypatch: 
     assert not file.exists()
 
 
+@pytest.mark.external
 def test_a_change_of_our_lines_is_not_overwritten(place: Place) -> None:
     file = place.write("gitconfig", "")
     done_by(place, "git")
@@ -178,6 +184,7 @@ def test_doctor_remarks_what_came_beside_ours_since(place: Place) -> None:
     assert "made-up" not in docker
 
 
+@pytest.mark.external
 def test_doctor_remarks_a_program_that_has_moved(place: Place) -> None:
     file = place.write("gitconfig", "")
     done_by(place, "git")
@@ -231,6 +238,7 @@ def test_npms_file_comes_back_although_npm_has_dropped_our_comment() -> None:
         taken_back(b"a=b\n//h/:_authToken=y\n", before, after, "f")
 
 
+@pytest.mark.external
 def test_kubectls_plug_in_of_an_earlier_version_is_renewed(place: Place) -> None:
     """kubectl before 1.22, such as Debian 12's, does not know `v1`."""
     place.helpers.set("kubectl:work", "made-up")
@@ -242,6 +250,7 @@ def test_kubectls_plug_in_of_an_earlier_version_is_renewed(place: Place) -> None
     assert file.read_text() == now
 
 
+@pytest.mark.external
 def test_a_program_that_was_installed_anew_elsewhere_is_found(place: Place) -> None:
     """As with another version of Python, or by pipx in place of pip."""
     done_by(place, "pip")

@@ -21,6 +21,8 @@ from .conftest import Helpers
 from .integrating import done_by, prepared, texts_of
 from .programs import BASIC, PROGRAMS, Place, kubectl_path, run_cargo, run_docker, run_google
 
+pytestmark = pytest.mark.external
+
 
 @pytest.fixture
 def place(helpers: Helpers, tmp_path: Path) -> Place:

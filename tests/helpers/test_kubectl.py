@@ -31,6 +31,7 @@ def test_kubectl_takes_both_versions(helpers: Helpers, server: GuardedServer, tm
         assert '"major"' in kubectl(Place(helpers, tmp_path / version), server, version)
 
 
+@pytest.mark.external
 def test_a_client_certificate_opens_the_cluster(helpers: Helpers, tmp_path: Path) -> None:
     authority = Authority(tmp_path)
     server = GuardedServer(lambda _: b"", authority.server(clients=True), challenge="X-Other: 1")

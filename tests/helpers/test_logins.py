@@ -77,6 +77,7 @@ def test_cargo_logs_in_and_out(place: Place, tmp_path: Path) -> None:
         server.stop()
 
 
+@pytest.mark.external
 def test_cargo_login_asks_for_the_token_at_a_terminal(place: Place, tmp_path: Path) -> None:
     require("cargo")
     server = PROGRAMS["cargo"].serve(tmp_path)

@@ -46,6 +46,7 @@ def _kept_by_git(place: Place, text: str) -> Path:
 # --- more than one ------------------------------------------------------------------------------
 
 
+@pytest.mark.external
 def test_git_takes_the_same_one_of_two_accounts_as_before(place: Place) -> None:
     place.write("gitconfig", "[credential]\n\thelper = store\n")
     _kept_by_git(place, "https://alice%40work:made-up-1@example.com\nhttps://bob:made-up-2@example.com\n")
@@ -56,6 +57,7 @@ def test_git_takes_the_same_one_of_two_accounts_as_before(place: Place) -> None:
     assert "git is already set up" in done_by(place, "git")
 
 
+@pytest.mark.external
 def test_git_s_token_in_the_place_of_a_user_is_shown_in_no_name(place: Place) -> None:
     first, second = (f"ghp_{text * 2}"[:40] for text in ("16C7e42F292c6912E771", "9aB3x51K7qLm2Zt80vRw"))
     place.write("gitconfig", "[credential]\n\thelper = store\n")
@@ -69,6 +71,7 @@ def test_git_s_token_in_the_place_of_a_user_is_shown_in_no_name(place: Place) ->
     assert kept.read_text() == f"https://{second}:@github.com\nhttps://carol:@github.com\n"  # git used the first one
 
 
+@pytest.mark.external
 def test_a_host_s_own_helper_goes_on_and_a_general_one_is_named(place: Place) -> None:
     """`gh auth setup-git` writes such a section."""
     place.helpers.install("gh", "program").write_text(
@@ -89,6 +92,7 @@ def test_a_host_s_own_helper_goes_on_and_a_general_one_is_named(place: Place) ->
     assert config.read_text() == text
 
 
+@pytest.mark.external
 @pytest.mark.parametrize(
     ("tool", "file", "text", "said"),
     [
@@ -107,6 +111,7 @@ def test_a_login_that_is_kept_elsewhere_is_not_left_behind(
     assert said in done.err
 
 
+@pytest.mark.external
 def test_docker_s_login_is_the_one_that_docker_would_send(place: Place) -> None:
     url, host = (b64encode(each.encode()).decode() for each in ("carol:made-up-1", "carol:made-up-2"))
     logins = {
@@ -217,6 +222,7 @@ def test_a_reference_in_the_place_of_a_key_has_an_end() -> None:
     assert references(change.values["kubectl:a"]) == [parse("fw://a/key")]
 
 
+@pytest.mark.external
 def test_an_entry_may_refer_to_another_one(place: Place) -> None:
     stored = place.helpers.command("set", "--service", "com.example.shared", "token", stdin=b"made-up")
     assert stored.status == 0, stored.err
@@ -230,6 +236,7 @@ def test_an_entry_may_refer_to_another_one(place: Place) -> None:
     assert place.helpers.versions("git:https://alice@example.com") == 1
 
 
+@pytest.mark.external
 def test_terraform_s_blocks_with_a_token_move_too(place: Place) -> None:
     file = place.write(
         "terraformrc", 'credentials "app.terraform.io" {\n  token = "made-up"\n}\ndisable_checkpoint = true\n'

@@ -18,6 +18,8 @@ from .conftest import Helpers
 from .integrating import done_by, integrate, prepared
 from .programs import Place
 
+pytestmark = pytest.mark.external
+
 KEYCHAIN = "[credential]\n\thelper = osxkeychain\n"
 GH = '[credential "https://github.com"]\n\thelper =\n\thelper = !gh auth git-credential\n'
 

@@ -15,6 +15,8 @@ from harness.helper_matrix import Matrix
 from .conftest import Helpers
 from .programs import PROGRAMS, Place, Program, required
 
+pytestmark = pytest.mark.external
+
 
 class Asking(NamedTuple):
     """A program, its server, and the entry that it asks for."""

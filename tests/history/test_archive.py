@@ -235,6 +235,7 @@ def test_a_read_opens_nothing_while_no_date_has_passed(
     assert program.get_many(["token"]) == {"token": "one"}
 
 
+@pytest.mark.filterwarnings("ignore::factorywager.errors.HistoryWarning")
 @pytest.mark.filterwarnings("ignore:former values")  # of the deletion that ends the test
 @pytest.mark.parametrize("harm", [_lose_the_key, _fill_the_place])
 def test_what_cannot_be_kept_is_replaced_with_a_warning(

@@ -141,6 +141,7 @@ def test_a_run_that_is_not_finished_keeps_what_it_needs(secrets: Secrets, begin:
     assert secrets.get("token") == "made-up-one"
 
 
+@pytest.mark.external
 def test_a_migration_that_replaced_the_value_cannot_bring_it_back(
     own_environment: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfdbinary: pytest.CaptureFixture[bytes]
 ) -> None:

@@ -27,10 +27,12 @@ def _run(*argv: str) -> None:
     assert done.returncode == 0, f"{argv}\n{done.stdout}\n{done.stderr}"
 
 
+@pytest.mark.external
 def test_ruff_finds_nothing() -> None:
     _run("ruff", "check", "--quiet", ".")
 
 
+@pytest.mark.external
 def test_ruff_would_format_nothing() -> None:
     _run("ruff", "format", "--check", "src", "tests")
 
@@ -41,6 +43,7 @@ def test_mypy_finds_nothing(platform: str) -> None:
     _run("mypy", "--platform", platform, "--cache-dir", f".mypy_cache/{platform}")
 
 
+@pytest.mark.external
 def test_dependencies_point_downwards() -> None:
     code = "import sys; from importlinter.cli import lint_imports_command as run; run()"
     done = subprocess.run(

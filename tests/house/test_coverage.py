@@ -8,6 +8,8 @@ import tomllib
 from itertools import pairwise
 from pathlib import Path
 
+import pytest
+
 from harness.parts import require
 
 ROOT = Path(__file__).parents[2]
@@ -18,6 +20,7 @@ def _floor(text: str) -> float:
     return float(found[1]) if found else 0.0
 
 
+@pytest.mark.external
 def test_the_floor_never_fell() -> None:
     git, *_ = require("git")
 

@@ -179,6 +179,7 @@ def test_every_extra_has_a_program() -> None:
     assert PROGRAMS.keys() == {"none", *EXTRAS}
 
 
+@pytest.mark.external
 @pytest.mark.parametrize(
     "extra", [pytest.param(each, marks=[pytest.mark.long] * (each != "none")) for each in PROGRAMS]
 )

@@ -14,6 +14,8 @@ from factorywager.cli.registry import FAMILIES, NAMES, load
 from harness import manual
 from harness.parts import require
 
+pytestmark = pytest.mark.external
+
 _PAGES = sorted(name for name in manual.pages() if name != "fw.1")  # it leads to another: `man` follows it below
 
 

@@ -67,6 +67,7 @@ def test_behind_the_broker_a_reference_has_the_placeholder(both: str, command: C
     assert OTHER not in str(got)
 
 
+@pytest.mark.external
 def test_export_gives_a_shell_what_run_gives(both: str, command: CommandLine) -> None:
     done = command.shell(f'eval "$(factorywager export --secrets)"; echo $API_KEY ${both} ${{DATABASE_URL-unset}}')
     assert done.out.decode() == f"{SECRET} {_URL} unset\n"
@@ -98,6 +99,7 @@ def test_get_prints_a_setting_that_stayed_in_the_file(command: CommandLine) -> N
     assert command("get", "DATABASE_HOST", "--service", "com.example.other").status == 3
 
 
+@pytest.mark.external
 def test_the_hook_loads_both_forms(both: str, command: CommandLine) -> None:
     require("bash")
     write(command, {"factorywager.toml": read(command, "factorywager.toml") + '[defaults]\ndeliver = "shell"\n'})

@@ -90,6 +90,7 @@ def test_a_later_local_file_takes_the_usual_entry_and_undo_returns_it(command: C
     assert (read(command, ".env"), command("get", "API_KEY").out.decode()) == (before, f"{SECRET}\n")
 
 
+@pytest.mark.external
 def test_a_committed_default_stays(command: CommandLine) -> None:
     default = "DATABASE_URL=postgresql://app:dev-only-77@localhost/app\n"
     write(command, {**NEXT, ".env": default})
@@ -98,6 +99,7 @@ def test_a_committed_default_stays(command: CommandLine) -> None:
     assert (read(command, ".env"), "warning" in said) == (default, False)
 
 
+@pytest.mark.external
 def test_a_tracked_file_is_named(command: CommandLine) -> None:
     write(command, {".env": f"API_KEY={SECRET}\n"})
     commit(command, ".env")
@@ -204,6 +206,7 @@ def test_the_document_has_what_moved_and_what_stayed(command: CommandLine) -> No
     assert (document["source"], document["files"][0]["outcome"], document["starts"]) == (".env", "replaced", [])
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("in_git", [True, False])
 def test_one_import_at_the_root_of_a_monorepo(in_git: bool, command: CommandLine) -> None:
     files = {"package.json": '{"workspaces": ["apps/*"]}', ".env": f"API_KEY=root{SECRET}\n", **NEXT}

@@ -15,7 +15,7 @@ from harness.samples import ODD_TEXTS
 
 SERVICE = "com.example.interop"
 
-pytestmark = pytest.mark.filterwarnings("ignore::factorywager.errors.BestPracticeWarning")
+pytestmark = [pytest.mark.external, pytest.mark.filterwarnings("ignore::factorywager.errors.BestPracticeWarning")]
 
 
 @pytest.fixture

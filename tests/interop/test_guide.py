@@ -15,6 +15,8 @@ from harness.bun import Bun
 from harness.gnome_keyring import GnomeKeyring
 from harness.parts import require
 
+pytestmark = pytest.mark.external
+
 SERVICE = "com.factorywager.cli"
 GUIDES = Path(__file__).parents[2] / "docs/guides"
 

@@ -11,6 +11,8 @@ from harness.gnome_keyring import GnomeKeyring
 from harness.parts import require
 from harness.raw_service import BUN_SCHEMA
 
+pytestmark = pytest.mark.external
+
 SERVICE = "com.example.libsecret"
 
 

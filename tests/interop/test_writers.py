@@ -19,6 +19,8 @@ from harness.reference import problems
 from harness.samples import ODD_TEXTS
 from harness.writers import GoKeyring, Peer
 
+pytestmark = pytest.mark.external
+
 SERVICE = "com.example.writers"
 PEERS = ("python-keyring", "keytar", "keyring-rs")
 WRITERS = (*PEERS, "go-keyring")

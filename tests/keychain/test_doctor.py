@@ -21,6 +21,8 @@ from factorywager.stores.registry import open_store
 from factorywager.stores.store import Terms
 from harness.keychain import KeychainDouble
 
+pytestmark = pytest.mark.external
+
 SERVICE = "com.example.keychain"
 
 

@@ -12,6 +12,8 @@ import pytest
 
 from harness.keychain import KeychainDouble
 
+pytestmark = pytest.mark.external
+
 _PROLOGUE = """
 import ctypes, sys
 from ctypes import byref, c_void_p

@@ -10,6 +10,8 @@ from factorywager.blocking import Secrets
 from factorywager.errors import AccessDeniedError, HistoryWarning
 from harness.keychain import KeychainDouble
 
+pytestmark = pytest.mark.external
+
 SERVICE = "com.example.keychain"
 
 # The search list, and the default keychain, to which `security default-keychain -s` does not add it.

@@ -25,6 +25,8 @@ from harness.keychain import OURSELVES, KeychainDouble
 from harness.process import eventually
 from harness.timing import DEADLINE, GRACE, under
 
+pytestmark = pytest.mark.external
+
 SERVICE = "com.example.keychain"
 
 

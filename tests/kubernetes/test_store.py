@@ -24,6 +24,8 @@ from factorywager.stores.kubernetes.store import KubernetesStore
 from factorywager.stores.store import Terms
 from harness.kubernetes import Cluster, refusal
 
+pytestmark = pytest.mark.external
+
 SERVICE = "com.example.kubernetes"
 
 

@@ -33,6 +33,8 @@ from harness.lender import STAYS
 from harness.process import PATIENCE, Process, eventually
 from harness.web_server import Authority, WebServer
 
+pytestmark = pytest.mark.external
+
 API = "api.example.test"
 ROLE = "arn:aws:iam::123456789012:role/"
 NAMES = ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN")

@@ -126,6 +126,7 @@ def test_without_a_login(shop: CommandLine) -> None:
     _is_refused(shop, "no Azure credentials found", "az login")
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("member", ["expires_on", "expiresOn"])
 def test_a_token_that_az_has_had_for_a_while_cannot_be_revoked(shop: CommandLine, member: str) -> None:
     """Its end counts, which older versions say in local time only: UTC here."""

@@ -27,6 +27,8 @@ from harness.web_server import Authority
 
 from .running import running
 
+pytestmark = pytest.mark.external
+
 LENT = """
 [project]
 name = "shop"

@@ -128,6 +128,7 @@ def test_without_a_login(deploying: CommandLine) -> None:
     _is_refused(deploying, "rejected your credentials", "gcloud auth application-default login")
 
 
+@pytest.mark.external
 def test_it_cannot_be_revoked_while_the_command_runs(deploying: CommandLine, server: ServiceAccounts) -> None:
     """What counts is the time that the answer has, not what was asked for."""
     server.lifetimes = [600]

@@ -27,6 +27,8 @@ from harness.process import PATIENCE
 
 from .running import running
 
+pytestmark = pytest.mark.external
+
 LENT = """
 [project]
 name = "shop"

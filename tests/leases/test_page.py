@@ -45,6 +45,7 @@ def redis(tmp_path: Path) -> Iterator[int]:
     process.stop()
 
 
+@pytest.mark.external
 def test_the_page_s_program(command: CommandLine, redis: int) -> None:
     """Its user ends with the run, even if that was killed."""
     client, *_ = require("redis-cli", "jq", "openssl")

@@ -154,6 +154,7 @@ def test_a_kill_at_any_line_loses_no_lease(shop: Shop) -> None:
     _loses_none(shop, random.sample(range(1, _LINES), often(_LINES - 1)))
 
 
+@pytest.mark.external
 def test_a_batch_token_cannot_begin_a_lease(lending: Lending) -> None:
     """The server refuses it with 400 and a reason, which many logins of machines meet."""
     policy = {"policy": 'path "auth/token/create" { capabilities = ["update"] }'}

@@ -14,6 +14,8 @@ from harness.lender import LENT, STAYS, Lending
 from harness.process import Process, eventually
 from harness.repeats import often
 
+pytestmark = pytest.mark.external
+
 # What the command does, and the exit status that its caller sees.  `$PPID` is `run`.  Its signals come from a third
 # process (the parentheses), because it does not send the command's own back to it.
 ENDS = {

@@ -10,6 +10,8 @@ import pytest
 from factorywager.blocking import Secrets
 from factorywager.cli.main import main
 
+pytestmark = pytest.mark.external
+
 
 @pytest.mark.parametrize(
     "line",

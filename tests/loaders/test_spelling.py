@@ -78,6 +78,7 @@ def test_common_spellings_are_read(syntax: str) -> None:
     assert {written: read_spelling(loader, written) for written in wanted} == wanted
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("name", _list_probes())
 def test_a_line_is_read_as_the_loader_reads_it(name: str, tmp_path: Path) -> None:
     """Each line is its start, the value as it is written, and the rest."""
@@ -99,6 +100,7 @@ def test_a_line_is_read_as_the_loader_reads_it(name: str, tmp_path: Path) -> Non
     assert {shape: (claims[shape], got[key]) for key, shape in lines.items() if got[key] != claims[shape]} == {}
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("name", _list_probes(expanding=True))
 def test_a_reference_delivers_a_protected_value_unchanged(name: str, tmp_path: Path) -> None:
     """As under `run`, the plain variable is set too if the value needs no escapes; here only for every other one."""

@@ -15,6 +15,8 @@ from factorywager.model import Secret
 from harness.pasteboard import TEXT, Pasteboard, compile_appkit
 from harness.process import eventually
 
+pytestmark = pytest.mark.external
+
 Mac = Callable[..., CompletedProcess[str]]
 
 VALUE = "made-up Paßwort €\nsecond line"

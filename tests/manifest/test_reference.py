@@ -15,6 +15,8 @@ from harness.command_line import CommandLine
 from harness.manifest_page import EXAMPLE, PATH, generated
 from harness.parts import require
 
+pytestmark = pytest.mark.external
+
 
 def test_the_tables_are_those_of_the_grammar(request: pytest.FixtureRequest) -> None:
     made = generated(PATH.read_text())

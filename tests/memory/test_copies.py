@@ -20,6 +20,8 @@ from harness.memory import locked_kib, occurrences
 from harness.process import Process
 from harness.stores import KEYCHAIN, STORES_OF_ANY_NAME, VAULTS, open_store
 
+pytestmark = pytest.mark.external
+
 SERVICE = "com.example.memory"
 
 # Each step is announced, and ends when a line arrives on stdin.

@@ -30,6 +30,7 @@ def listed(workshop: Workshop) -> list[str]:
         return [journal.identity for journal in run(migrations.journals())]
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("moment", MOMENTS)
 def test_it_is_undone_byte_for_byte(workshop: Workshop, moment: Moment) -> None:
     before, _ = leave(workshop, moment, values=VALUES, former=FORMER)

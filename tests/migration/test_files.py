@@ -110,6 +110,7 @@ def test_a_file_with_two_names_is_refused(on_vault: Workshop, file: Path) -> Non
     assert on_vault.held() == VALUES
 
 
+@pytest.mark.external
 def test_a_full_disk(on_vault: Workshop, small_disk: Callable[[str], None]) -> None:
     raw = text(400, "long").encode()[:30_000].rpartition(b"\n# K")[0] + b"\n"
     on_vault.file.write_bytes(raw)
@@ -120,6 +121,7 @@ def test_a_full_disk(on_vault: Workshop, small_disk: Callable[[str], None]) -> N
     untouched(on_vault, raw)
 
 
+@pytest.mark.external
 def test_a_file_system_that_is_read_only(on_vault: Workshop, small_disk: Callable[[str], None]) -> None:
     on_vault.file.write_bytes(FILE)
     small_disk("ro")

@@ -96,6 +96,7 @@ def test_killed_at_each_named_step(workshop: Workshop) -> None:
     assert number == 11  # recorded, drafted, five stored, verified, changed, done: ten, and the one that lived
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("workshop", ["secret service"], indirect=True)
 def test_an_entry_that_the_daemon_left_without_a_value_is_written_again(
     workshop: Workshop, keyring: GnomeKeyring

@@ -236,6 +236,7 @@ def test_a_value_around_a_secret_that_cannot_go_is_named(command: CommandLine) -
     assert "check" in [one["variable"] for one in json.loads(done.out)["left"] if one["looks_like"]]
 
 
+@pytest.mark.external
 def test_git_still_has_the_values_of_a_committed_file(command: CommandLine) -> None:
     require("git")
     (command.directory / ".env").write_text("API_TOKEN=Kq9vT2xLw8Zr01\n")

@@ -110,6 +110,7 @@ def test_undo_takes_the_project_file_back_unless_it_has_changed(shop: CommandLin
     assert (shop.directory / ".env").read_text() == _ENV
 
 
+@pytest.mark.external
 def test_a_folder_without_a_project_file_has_its_own_entries_too(shop: CommandLine) -> None:
     _occupy(shop, "database-url")
     assert shop("migrate", "--secrets").status == 0
@@ -185,6 +186,7 @@ def test_two_projects_with_one_name_have_entries_of_their_own(command: CommandLi
     assert {each["service"] for each in listed} == {"local.app", "local.blog", "local.blog-2"}
 
 
+@pytest.mark.external
 def test_the_work_trees_of_a_repository_share_its_entries(command: CommandLine) -> None:
     require("git")
     command.shell(

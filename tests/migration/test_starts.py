@@ -109,6 +109,7 @@ def test_the_whole_line_is_shown_as_its_file_has_it(tmp_path: Path, file: str) -
     assert [each.line for each in find_edits(str(tmp_path / ".env"), ["API_TOKEN"], RUN)] == lines
 
 
+@pytest.mark.external
 @pytest.mark.parametrize(
     ("text", "loads"),
     [("dotenv\n", True), ("layout go\ndotenv_if_exists .env # c\n", True), (". ./.env", True), ("dotenv a.env", False)],
@@ -290,6 +291,7 @@ def test_the_named_command_serves_chained_scripts_without_an_edit(command: Comma
     assert done.out.decode() == f"{TOKEN}\n" * 2, done.err
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("line", ["include .env", "-include config.mk ./.env # variables"])
 def test_a_makefile_that_includes_the_file_gets_its_variables_from_run(line: str, command: CommandLine) -> None:
     if shutil.which("make") is None:

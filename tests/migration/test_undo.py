@@ -48,6 +48,7 @@ def undo(workshop: Workshop, *, force: bool = False) -> list[tuple[str, str]]:
 # --- entries ------------------------------------------------------------------------------------
 
 
+@pytest.mark.external
 def test_a_former_value_comes_back_although_a_file_refers_to_the_entry(workshop: Workshop) -> None:
     first, second = beside(workshop, "a", "DB_PASSWORD=of-a\n"), beside(workshop, "b", "DB_PASSWORD=of-b\n")
     first.migrate(Treatment.REPLACE)
@@ -59,6 +60,7 @@ def test_a_former_value_comes_back_although_a_file_refers_to_the_entry(workshop:
     assert workshop.held() == {}
 
 
+@pytest.mark.external
 def test_what_a_third_file_relies_on_stays_and_is_its_to_give_back(workshop: Workshop) -> None:
     first, second = beside(workshop, "a", "KEY=of-a\n"), beside(workshop, "b", "KEY=of-b\n")
     third = beside(workshop, "c", "KEY=of-b\n")
@@ -72,6 +74,7 @@ def test_what_a_third_file_relies_on_stays_and_is_its_to_give_back(workshop: Wor
     assert [one.file.read_text() for one in (second, third)] == ["KEY=of-b\n"] * 2
 
 
+@pytest.mark.external
 def test_the_last_file_that_relies_on_an_entry_removes_it(workshop: Workshop) -> None:
     first, second = beside(workshop, "a", "KEY=same\n"), beside(workshop, "b", "KEY=same\n")
     first.migrate(Treatment.REPLACE)
@@ -81,6 +84,7 @@ def test_the_last_file_that_relies_on_an_entry_removes_it(workshop: Workshop) ->
     assert workshop.held() == {}
 
 
+@pytest.mark.external
 def test_every_entry_that_a_file_relies_on_is_handed_on(workshop: Workshop) -> None:
     first, second = beside(workshop, "a", "KEY=same\nTWO=too\n"), beside(workshop, "b", "KEY=same\nTWO=too\n")
     first.migrate(Treatment.REPLACE)
@@ -170,6 +174,7 @@ def change(path: Path, text: str, when: Phase) -> Callable[[Progress], None]:
     return meddle
 
 
+@pytest.mark.external
 def test_a_change_before_the_swap_survives_undo_and_force(workshop: Workshop) -> None:
     workshop.file.write_text("KEY=old\n")
     with pytest.raises(ConflictError) as caught:
@@ -180,6 +185,7 @@ def test_a_change_before_the_swap_survives_undo_and_force(workshop: Workshop) ->
     assert workshop.held() == {"KEY": "old"}, "the file does not hold it any more, so it is the only copy"
 
 
+@pytest.mark.external
 def test_the_same_command_again_takes_the_changed_file(workshop: Workshop) -> None:
     workshop.file.write_text("KEY=old\n")
     with pytest.raises(ConflictError):
@@ -189,6 +195,7 @@ def test_the_same_command_again_takes_the_changed_file(workshop: Workshop) -> No
     assert workshop.held() == {"KEY": "old", "TWO": "2"}
 
 
+@pytest.mark.external
 def test_of_two_files_only_the_changed_one_is_put_back(workshop: Workshop) -> None:
     one, two = beside(workshop, "a", "ONE=1\n"), beside(workshop, "b", "TWO=2\n")
     with pytest.raises(ConflictError):
@@ -226,6 +233,7 @@ def test_a_kept_file_that_changes_while_values_are_stored_is_noticed(on_vault: W
     assert on_vault.file.read_text() == "KEY=newer\n"
 
 
+@pytest.mark.external
 def test_a_link_that_has_taken_the_file_s_place_stays_a_link(workshop: Workshop, tmp_path: Path) -> None:
     workshop.file.write_text("KEY=1\n")
     workshop.migrate(Treatment.REPLACE)
@@ -280,6 +288,7 @@ def test_a_second_name_of_a_changed_file_is_refused(on_vault: Workshop) -> None:
 # --- which --------------------------------------------------------------------------------------
 
 
+@pytest.mark.external
 def test_another_folder_s_migration_is_not_touched(workshop: Workshop) -> None:
     mine, theirs = beside(workshop, "mine", "ONE=1\n"), beside(workshop, "theirs", "TWO=2\n")
     mine.migrate()
@@ -334,6 +343,7 @@ def _die(progress: Progress, when: Phase) -> None:
 # --- what a kill leaves -------------------------------------------------------------------------
 
 
+@pytest.mark.external
 def test_plain_text_left_between_exchange_and_unlink_is_noticed(workshop: Workshop) -> None:
     workshop.file.write_text("KEY=made-up\n")
 

@@ -15,6 +15,8 @@ from harness.openbao import TOKEN, Api, Development
 from harness.ports import free_ports
 from harness.process import Process, eventually
 
+pytestmark = pytest.mark.external
+
 SERVICE = "com.example.agent"
 
 

@@ -20,6 +20,8 @@ from factorywager.stores.openbao.store import OpenBaoStore
 from harness.openbao import Api, Development
 from harness.web_server import WebServer
 
+pytestmark = pytest.mark.external
+
 SERVICE = "com.example.login"
 PASSWORD = "made-up-password"
 

@@ -154,6 +154,7 @@ def test_a_server_that_asks_to_be_left_alone(monkeypatch: pytest.MonkeyPatch) ->
     assert len(server.requests) == 1
 
 
+@pytest.mark.external
 def test_a_value_that_was_stored_without_an_answer_is_not_denied(
     server: Development, store: OpenBaoStore, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -76,7 +76,7 @@ def secrets(store: OpenBaoStore, line: Line) -> Secrets:
     return Secrets(store, timeout=120, interactive=False, offline=3600)
 
 
-pytestmark = pytest.mark.filterwarnings("ignore::factorywager.errors.FallbackWarning")
+pytestmark = [pytest.mark.external, pytest.mark.filterwarnings("ignore::factorywager.errors.FallbackWarning")]
 
 
 def test_what_was_read_can_be_read_again(secrets: Secrets, line: Line, tmp_path: Path) -> None:
@@ -134,6 +134,7 @@ def _purged(server: Development, secrets: Secrets, line: Line) -> None:
     run(purge(Secrets(secrets.operations.store, timeout=120, interactive=False).operations, Ref(SERVICE, "db")))
 
 
+@pytest.mark.filterwarnings("ignore::factorywager.errors.OfflineWarning")
 @pytest.mark.parametrize("taken_back", [_deleted, _forbidden, _revoked, _written, _purged])
 def test_nothing_serves_that_the_server_has_taken_back(
     secrets: Secrets, line: Line, server: Development, taken_back: Callable[..., None]

@@ -32,6 +32,8 @@ from factorywager.stores.store import Terms
 from harness.openbao import TOKEN, Development
 from harness.web_server import WebServer
 
+pytestmark = pytest.mark.external
+
 SERVICE = "com.example.team"
 
 

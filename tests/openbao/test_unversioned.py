@@ -16,6 +16,8 @@ from factorywager.stores.registry import open_store
 from factorywager.testing import StoreConformance
 from harness.openbao import TOKEN, Development
 
+pytestmark = pytest.mark.external
+
 NAME = "openbao:///old/kv?version=1"
 SERVICE = "com.example.old"
 

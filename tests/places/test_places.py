@@ -125,6 +125,7 @@ def test_without_proc(box: Path, env_file: Path) -> None:
             assert done.status == 0, (line, done)
 
 
+@pytest.mark.external
 def test_a_requested_secret_service_is_not_replaced_by_the_vault(box: Path) -> None:
     sandbox = Sandbox(box, _TMPFS.format("size=4m"), {"HOME": str(box), "FACTORYWAGER_STORE": "secret-service"})
     for line, done in zip((["set", "x"], ["get", "x"]), sandbox.run(["set", "x"], ["get", "x"]), strict=True):

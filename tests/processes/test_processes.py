@@ -22,6 +22,8 @@ from factorywager.transports.detached import leave_running
 from factorywager.transports.processes import Command, Run, find, python
 from harness.process import eventually
 
+pytestmark = pytest.mark.external
+
 ENVIRONMENT = {"PATH": os.environ["PATH"]}
 
 

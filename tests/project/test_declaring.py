@@ -225,6 +225,7 @@ def test_what_another_program_puts_into_a_file_is_not_demanded(command: CommandL
     assert command("run", "--", "true").err == ""
 
 
+@pytest.mark.external
 def test_another_work_tree_is_led_to_the_ignored_file(command: CommandLine) -> None:
     require("git")
     git = ["git", "-c", "user.name=a", "-c", "user.email=a@example.com"]

@@ -17,6 +17,8 @@ from factorywager.project.project import Project, load
 from factorywager.project.trust import Trust
 from harness.parts import require
 
+pytestmark = pytest.mark.external
+
 _HEAD = '[project]\nname = "p"\n'
 
 

@@ -57,6 +57,7 @@ def test_an_installation_ends_the_server(fresh: Ready) -> None:
     assert fresh.start() != server
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("place", ["/dev/null", "{}/missing", "missing", "{}/long" + "/a" * 50, ""])
 def test_a_place_where_no_socket_can_be(fresh: Ready, place: str) -> None:
     directory = place.format(fresh.runtime)

@@ -11,6 +11,8 @@ from harness.terminal import Terminal
 
 from .conftest import Ready
 
+pytestmark = pytest.mark.external
+
 SERVICE = "com.example.shop"
 MANIFEST = f"""
 [project]

@@ -12,6 +12,8 @@ from harness.parts import require
 
 from .conftest import Ready
 
+pytestmark = pytest.mark.external
+
 # prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER) with one instruction, which allows everything
 _FILTER = (
     "import ctypes as c; code = (c.c_uint64 * 1)(0x7FFF000000000006); "

@@ -64,6 +64,7 @@ def _differences(rows: Sequence[tuple[str, str]], expected: Mapping[str, int], c
     return different
 
 
+@pytest.mark.external
 def test_the_script_of_the_first_commit_ends_as_it_did(command: CommandLine) -> None:
     rows = _rows("6cf2ae4")
     assert CORRECTED.keys() <= {line for _, line in rows}

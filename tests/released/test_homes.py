@@ -17,6 +17,8 @@ from harness.command_line import Done
 from .checks import Line, answers, differences, read_check
 from .place import Place, desktop
 
+pytestmark = pytest.mark.external
+
 _EXPECTED = sorted(Path(__file__).parent.glob("*/expected.json"))
 _RELEASES = {path.parent.name: json.loads(path.read_text()) for path in _EXPECTED}
 

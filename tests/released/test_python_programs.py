@@ -40,6 +40,7 @@ def own_objects(own_environment: None, monkeypatch: pytest.MonkeyPatch, tmp_path
         vars(module).pop("secrets", None)
 
 
+@pytest.mark.external
 @pytest.mark.parametrize(
     "example", sorted(HERE.glob("*/examples/*.txt")), ids=lambda path: f"{path.parts[-3]}-{path.stem}"
 )

@@ -27,6 +27,7 @@ def _write(clone: CommandLine, text: str, name: str = "factorywager.toml") -> No
     (clone.directory / name).write_text(text)
 
 
+@pytest.mark.external
 def test_a_clone_sets_no_variable_from_which_programs_take_code(clone: CommandLine, tmp_path: Path) -> None:
     canary, script = tmp_path / "canary", tmp_path / "script"
     script.write_text(f": > {canary}\n")
@@ -47,6 +48,7 @@ def test_nor_one_that_leads_logins_elsewhere(name: str) -> None:
     assert Shop(text, allowed=True).values() == {name: "made-up"}
 
 
+@pytest.mark.external
 def test_a_clone_has_kubectl_run_no_program(clone: CommandLine, tmp_path: Path) -> None:
     """Its configuration says which program has the login."""
     canary = tmp_path / "canary"
@@ -117,6 +119,7 @@ def test_values_that_are_made_of_each_other_do_not_grow_without_end() -> None:
     assert resource.getrusage(resource.RUSAGE_SELF).ru_maxrss - before < 300 * 1024
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("length", ["9999999999", "0", "-1"])
 def test_a_length_that_nobody_means_is_a_mistake(length: str, clone: CommandLine) -> None:
     _write(clone, f'{HEAD}[secrets.A]\ngenerate = {{ kind = "hex", length = {length} }}\n')
@@ -124,6 +127,7 @@ def test_a_length_that_nobody_means_is_a_mistake(length: str, clone: CommandLine
     assert (done.status, "A: generate.length must be between 1 and 4,096" in done.err) == (2, True), done.err
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("rest", ["[[[", "#" * (2 << 20)])
 def test_a_pyproject_that_cannot_be_read_is_not_passed_over(rest: str, clone: CommandLine) -> None:
     """The command would run without the values that the file declares."""

@@ -33,6 +33,8 @@ from factorywager.errors import (
     NotFoundError,
 )
 
+pytestmark = pytest.mark.external
+
 _PROJECT = """
 [project]
 name = "com.example.shop"

@@ -12,6 +12,8 @@ import pytest
 
 from factorywager.blocking import Secrets
 
+pytestmark = pytest.mark.external
+
 Program = Callable[..., str]
 
 _PROJECT = '[project]\nname = "com.example.shop"\n[secrets.TOKEN]\n'

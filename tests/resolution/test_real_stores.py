@@ -96,6 +96,7 @@ def test_makers_at_the_same_time_agree(project: Path, monkeypatch: pytest.Monkey
     assert len(made.pop().strip()) == 24
 
 
+@pytest.mark.external
 def test_a_locked_keyring_is_no_missing_value(keyring: Any, tmp_path: Path) -> None:
     keyring.start()
     (tmp_path / "factorywager.toml").write_text(_PROJECT)

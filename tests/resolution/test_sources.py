@@ -149,6 +149,7 @@ def sealed(tmp_path: Path) -> str:
 _SEALED = _FILE.replace("team.env", "team.env.age")
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("world", ["blocking", "asyncio"])
 def test_a_sealed_file_is_opened_with_the_identity_in_the_store(tmp_path: Path, sealed: str, world: str) -> None:
     there = {"PATH": os.environ["PATH"]}
@@ -158,6 +159,7 @@ def test_a_sealed_file_is_opened_with_the_identity_in_the_store(tmp_path: Path, 
     assert found["A"].value == Secret("v 1")
 
 
+@pytest.mark.external
 def test_the_source_says_where_the_identity_is(tmp_path: Path, sealed: str) -> None:
     there = {"PATH": os.environ["PATH"], "KEY": (tmp_path / "ssh").read_text()}
     for where in ("env:KEY", "store:key", "fw://shop/key"):
@@ -165,6 +167,7 @@ def test_the_source_says_where_the_identity_is(tmp_path: Path, sealed: str) -> N
         assert Shop(text, {"key": sealed}, there, root=str(tmp_path)).values() == {"A": "v 1"}
 
 
+@pytest.mark.external
 def test_a_sealed_file_that_stays_shut_has_failed(tmp_path: Path, sealed: str) -> None:
     there = {"PATH": os.environ["PATH"], "A": "env"}
     error = _failure(Shop(_SEALED, {}, there, root=str(tmp_path)))
@@ -185,6 +188,7 @@ def _program(code: str, *arguments: str) -> str:
     return _COMMAND.format(argv=[sys.executable, "-c", code, *arguments])
 
 
+@pytest.mark.external
 def test_a_program_runs_only_if_the_project_is_allowed(tmp_path: Path) -> None:
     code = "import os, sys; open('ran', 'w'); print(sys.argv[1] + '|' + os.environ['B'])"
     text = _program(code, "{name}; $B")
@@ -195,6 +199,7 @@ def test_a_program_runs_only_if_the_project_is_allowed(tmp_path: Path) -> None:
     assert (tmp_path / "ran").exists()
 
 
+@pytest.mark.external
 def test_a_program_is_not_asked_again_while_its_answer_is_young(tmp_path: Path) -> None:
     counts = "import os; n = len(os.listdir('.')); open(str(n), 'w'); print(f'{n} times\\nbefore')"
     text = _program(counts).replace("[secrets.A]", 'max_age = "1h"\n[secrets.A]')
@@ -207,6 +212,7 @@ def test_a_program_is_not_asked_again_while_its_answer_is_young(tmp_path: Path) 
     assert shop.values() == {"A": "2 times\nbefore"}
 
 
+@pytest.mark.external
 def test_a_program_that_fails_is_not_quoted(tmp_path: Path) -> None:
     text = _program("import sys; sys.exit('hunter2')")
     error = _failure(Shop(text, {}, {"A": "env"}, root=str(tmp_path), allowed=True))
@@ -215,15 +221,18 @@ def test_a_program_that_fails_is_not_quoted(tmp_path: Path) -> None:
     assert "hunter2" not in f"{error} {error.hint}"
 
 
+@pytest.mark.external
 def test_a_program_that_prints_nothing_has_nothing(tmp_path: Path) -> None:
     assert Shop(_program("print()"), {}, {"A": "env"}, root=str(tmp_path), allowed=True).values() == {"A": "env"}
 
 
+@pytest.mark.external
 def test_a_program_that_does_not_end_is_ended(tmp_path: Path) -> None:
     text = _program("import select; select.select([], [], [])")
     assert isinstance(_failure(Shop(text, {}, {}, root=str(tmp_path), allowed=True, timeout=0.3)), DeadlineError)
 
 
+@pytest.mark.external
 def test_a_value_is_generated_by_a_program_only_if_allowed(tmp_path: Path) -> None:
     argv = [sys.executable, "-c", "print('made')"]
     text = f"[secrets.A]\ngenerate = {{ kind = 'command', command = {argv} }}\n"

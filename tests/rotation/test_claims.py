@@ -24,6 +24,8 @@ from harness.process import eventually
 from rotation.campaign import NOW
 from rotation.test_machine import Door
 
+pytestmark = pytest.mark.external
+
 REF = Ref("com.example.shared", "login")
 
 

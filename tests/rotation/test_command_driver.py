@@ -14,6 +14,8 @@ from factorywager.rotation.rotations import Task
 from factorywager.testing import DriverConformance
 from rotation.campaign import campaign, drawn, rotations, store, stored
 
+pytestmark = pytest.mark.external
+
 _GUIDE = Path(__file__).parents[2] / "docs" / "guides" / "rotate.md"
 
 

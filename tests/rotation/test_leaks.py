@@ -23,6 +23,8 @@ from factorywager.stores.vault.store import VaultStore
 from harness.parts import require
 from rotation.campaign import operations, store, stored
 
+pytestmark = pytest.mark.external
+
 SERVICE = "com.example.rotated"  # of `store`
 LEAKED = "made-up-7Qb2aZ93"
 

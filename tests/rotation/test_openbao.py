@@ -17,6 +17,8 @@ from factorywager.testing import DriverConformance
 from harness.openbao import TOKEN, Api, Development
 from rotation.campaign import SERVICE, STEPS, campaign, drawn, held_off, rotations, store, stored
 
+pytestmark = pytest.mark.external
+
 _POLICY = 'path "auth/token/create-orphan" { capabilities = ["update"] }'
 
 

@@ -258,6 +258,7 @@ def test_one_who_may_not_change_the_password(server: Postgres) -> None:
     assert (role.accepts(first), run(mine.journals())) == (True, [])
 
 
+@pytest.mark.external
 def test_a_role_that_may_not_change_its_password_back(server: Postgres) -> None:
     """No login is left that could: the rotation stays, and names what it needs."""
     role = Role(server, {})

@@ -26,7 +26,7 @@ from harness.ports import free_ports
 from harness.process import PATIENCE, Process, eventually
 from rotation.campaign import SERVICE, campaign, drawn, held_off, rotations, store, stored
 
-pytestmark = pytest.mark.xdist_group("redis")
+pytestmark = [pytest.mark.external, pytest.mark.xdist_group("redis")]
 
 ADMIN = Login("default", "made-up-admin-password")
 

@@ -25,7 +25,7 @@ from harness.ports import free_ports
 from harness.process import Process, eventually
 from rotation.campaign import campaign, drawn, held_off, rotations, store, stored
 
-pytestmark = pytest.mark.xdist_group("sshd")
+pytestmark = [pytest.mark.external, pytest.mark.xdist_group("sshd")]
 
 _CONFIG = """
 Port {port}

@@ -14,6 +14,8 @@ import pytest
 from harness.command_line import CommandLine
 from harness.parts import require
 
+pytestmark = pytest.mark.external
+
 
 @pytest.fixture
 def project(command: CommandLine) -> CommandLine:

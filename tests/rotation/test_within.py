@@ -139,6 +139,7 @@ def test_which_of_several_passwords(server: Postgres, capfd: pytest.CaptureFixtu
     assert now == {**json.loads(text), "app_password": now["app_password"]}
 
 
+@pytest.mark.external
 @pytest.mark.parametrize(
     ("text", "options", "message"),
     [

@@ -23,6 +23,7 @@ _WAYS = {
 }
 
 
+@pytest.mark.external
 @pytest.mark.parametrize(
     "way", ["replaced", "masked", *(pytest.param(way, marks=pytest.mark.long) for way in [*_WAYS][2:])]
 )
@@ -81,6 +82,7 @@ def test_what_cannot_be_started_is_reported_under_a_mask_too(command: CommandLin
     assert command("run", "--mask", "./data").status == 126
 
 
+@pytest.mark.external
 def test_without_the_engine_values_are_masked_too_and_the_cost_is_said(command: CommandLine) -> None:
     lines = []
     for number in range(6):

@@ -12,6 +12,8 @@ from harness.behaviours import line
 from harness.command_line import ON_A_MAC, CommandLine
 from harness.process import PATIENCE, eventually
 
+pytestmark = pytest.mark.external
+
 KEY = "made_up_key_\nof_two_lines_4Xd"
 _PROJECT = '[project]\nname = "com.example.shop"\n[secrets.TLS_KEY]\nas = { file = "tls.key" }\n'
 

@@ -17,6 +17,8 @@ from harness.parts import require
 from harness.process import PATIENCE, eventually
 from harness.repeats import often
 
+pytestmark = pytest.mark.external
+
 TOKEN, KEY = "made_up_7Qb2aZ93kQ", "made_up_key_\nof_two_lines_4Xd"
 
 _FILE = """

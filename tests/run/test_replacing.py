@@ -128,6 +128,7 @@ def test_what_makes_an_environment_too_large_is_named(command: CommandLine) -> N
     assert "xxx" not in one.err + many.err
 
 
+@pytest.mark.external
 def test_an_environment_that_is_not_text_arrives_as_it_is(command: CommandLine) -> None:
     code = "import os, sys; os.write(1, os.environb[b'RAW'])"
     env = {os.fsencode(name): os.fsencode(value) for name, value in command.env.items()}
@@ -144,6 +145,7 @@ def test_a_file_that_cannot_be_one_is_refused(command: CommandLine, given: str) 
     assert done.status == 2
 
 
+@pytest.mark.external
 def test_a_file_can_come_from_a_program(stored: CommandLine) -> None:
     line = '"$0" -m factorywager run --env-file <(echo "A=fw://com.example.a/token") -- printenv A'
     bash = subprocess.run(
@@ -163,6 +165,7 @@ def _session_keyring() -> int:
     return keyctl.keyctl(0, keyctl.SESSION, 0)
 
 
+@pytest.mark.external
 @pytest.mark.skipif(sys.platform != "linux", reason="the kernel's keyrings are Linux's")
 def test_the_command_has_a_session_keyring_of_its_own(command: CommandLine) -> None:
     keyring = _session_keyring()

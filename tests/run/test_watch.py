@@ -15,6 +15,8 @@ from harness.behaviours import line, lives
 from harness.command_line import CommandLine
 from harness.process import PATIENCE, eventually, interruptible
 
+pytestmark = pytest.mark.external
+
 _FILE = """
 [project]
 name = "com.example.shop"

@@ -13,7 +13,8 @@ from harness.guarded_server import GuardedServer
 from harness.parts import node_home, require
 from harness.process import PATIENCE
 
-pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has files in memory")
+pytestmark = [pytest.mark.external]
+pytestmark += [pytest.mark.skipif(sys.platform != "linux", reason="only Linux has files in memory")]
 
 _VALUE = "made_up_7Qb2aZ93kQ"
 _PROJECT = '[project]\nname = "com.example.shop"\n[secrets.KEY]\n'

@@ -143,6 +143,7 @@ def test_sarif_has_the_shape_that_its_standard_gives_it(command: CommandLine) ->
     assert place == {"artifactLocation": {"uri": "./with%20space%20%C3%BC"}, "region": {"startLine": 2}}
 
 
+@pytest.mark.external
 @pytest.mark.parametrize(
     "words",
     [
@@ -167,6 +168,7 @@ def test_what_cannot_be_done_is_an_error_of_usage(words: tuple[str, ...], comman
     assert done.err.startswith("error:")
 
 
+@pytest.mark.external
 def test_without_paths_the_other_places_are_searched_too(command: CommandLine) -> None:
     home = Path(os.environ["HOME"])
     (home / ".bash_history").write_text(f"export A=1\nexport TOKEN={_VALUE}\n")

@@ -9,6 +9,8 @@ import pytest
 
 from .hooked_repository import VALUE, Repository
 
+pytestmark = pytest.mark.external
+
 
 @pytest.fixture
 def remote(hooked: Repository, tmp_path: Path) -> None:

@@ -81,6 +81,7 @@ _MAKERS: dict[str, Callable[[Path], object]] = {
 }
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("name", _MAKERS)
 def test_it_is_unpacked(name: str, keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
     keep(entry=_VALUE)

@@ -120,6 +120,7 @@ def test_a_kubernetes_secret_is_read_whatever_its_names_are(found: Found) -> Non
         assert not found(manifest("Secret", value))
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("algorithm", ["rsa", "ed25519"])
 def test_a_private_key_needs_no_header(algorithm: str, found: Found, tmp_path: Path) -> None:
     require("openssl")

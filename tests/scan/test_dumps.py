@@ -43,6 +43,7 @@ def test_a_dump_of_postgresql_is_unpacked(keep: Callable[..., None], search: Sea
     assert report.skipped == []
 
 
+@pytest.mark.external
 def test_a_dump_of_redis_is_unpacked(keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
     keep(entry=_VALUE)
     server, client = require("redis-server", "redis-cli")

@@ -26,6 +26,8 @@ from harness.web_server import WebServer
 
 from .hooked_repository import VALUE, Repository
 
+pytestmark = pytest.mark.external
+
 Search = Callable[..., Report]
 _TEXT = json.dumps({"chart": {"name": "shop"}, "config": {"token": VALUE}, "manifest": "kind: Pod\n" * 50}).encode()
 

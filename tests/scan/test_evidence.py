@@ -143,6 +143,7 @@ def test_a_third_party_needs_the_public_key_and_no_store(
 _GUIDE = (Path(__file__).parents[2] / "docs/guides/scan.md").read_text()
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("form", ["text", "html"])
 def test_openssl_accepts_the_signature_as_the_guide_says(form: str, command: CommandLine) -> None:
     """With nothing of this program."""
@@ -157,6 +158,7 @@ def test_openssl_accepts_the_signature_as_the_guide_says(form: str, command: Com
         assert done.returncode == status
 
 
+@pytest.mark.external
 def test_openssl_accepts_the_signature_in_json(command: CommandLine) -> None:
     require("openssl")
     _key(command)

@@ -17,6 +17,8 @@ from factorywager.scan.files import Limits
 from factorywager.scan.scan import Report
 from harness.parts import require
 
+pytestmark = pytest.mark.external
+
 Search = Callable[..., Report]
 _VALUE = "madeup_0123456789abcdefghijklmnop"
 _MOST = 300 << 10  # KiB of memory of this program; git has its own bound

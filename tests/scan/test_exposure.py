@@ -48,6 +48,7 @@ def _found(place: str, path: str) -> Finding:
     return Finding(ScanTarget(place, path), "plain", 1, 0, (), "f", "i")
 
 
+@pytest.mark.external
 def test_a_commit_that_a_remote_has_is_pushed(command: CommandLine) -> None:
     (git,) = require("git")
     assert command("set", "entry", stdin=_VALUE.encode()).status == 0

@@ -65,6 +65,7 @@ def test_both_worlds_find_the_same(operations: Operations, keep: Callable[..., N
     assert _without_times(one) == _without_times(other)
 
 
+@pytest.mark.external
 def test_the_loop_turns_while_git_keeps_the_scan_waiting(
     operations: Operations, keep: Callable[..., None], repository: Path, git: Callable[[str], None], tmp_path: Path
 ) -> None:

@@ -18,6 +18,8 @@ from harness.command_line import CommandLine
 from .hooked_repository import VALUE as _VALUE
 from .hooked_repository import Repository
 
+pytestmark = pytest.mark.external
+
 
 @pytest.mark.long
 def test_a_commit_with_a_value_is_refused_and_another_one_takes_one_line(hooked: Repository) -> None:

@@ -117,6 +117,7 @@ def test_what_is_around_a_copy_still_decides_what_it_is_called() -> None:
     assert [hit.kind for hit in found] == ["plain", "url", "plain", "plain", "url"] * 3
 
 
+@pytest.mark.external
 def test_lines_of_an_object_in_git_are_counted_once(
     keep: Callable[..., None], search: Callable[..., Report], tmp_path: Path, counted: list[int]
 ) -> None:

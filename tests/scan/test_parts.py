@@ -40,6 +40,7 @@ def test_white_space_at_the_ends_of_a_value(
     assert _found(search(tmp_path)) == [("a.json", "plain", ())]
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("algorithm", ["rsa", "ed25519"])
 def test_a_private_key_in_other_forms(
     algorithm: str, keep: Callable[..., None], search: Callable[..., Report], tmp_path: Path

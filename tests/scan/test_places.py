@@ -154,6 +154,7 @@ def test_a_baseline_holds_however_a_path_is_typed(command: CommandLine, tree: Pa
     assert command("scan", "--baseline", baseline, "base").status == 20
 
 
+@pytest.mark.external
 def test_a_baseline_of_a_repository_holds_in_every_clone(command: CommandLine, tree: Path) -> None:
     require("git")
     subprocess.run(["git", "init", "--quiet", tree], check=True, timeout=60)

@@ -92,6 +92,7 @@ def test_what_is_no_report_is_an_error_that_names_the_file(text: str, command: C
     assert command("prove", "--verify", "report", "work").status == 2
 
 
+@pytest.mark.external
 def test_the_page_says_what_is_left_and_what_to_do(command: CommandLine) -> None:
     require("git")
     work = command.directory / "work"

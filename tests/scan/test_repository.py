@@ -18,6 +18,8 @@ from factorywager.scan.locator import Window
 from factorywager.scan.scan import Report
 from harness.parts import require
 
+pytestmark = pytest.mark.external
+
 Search = Callable[..., Report]
 _VALUE = "madeup_0123456789abcdefghijklmnop"
 

@@ -244,6 +244,7 @@ def test_a_passphrase_file_of_another_user_is_refused(shared: Path, monkeypatch:
     assert _as(OWNER, use) == 0
 
 
+@pytest.mark.external
 def test_the_bus_lets_no_other_user_in(bus: Bus, monkeypatch: pytest.MonkeyPatch) -> None:
     """dbus-daemon itself refuses him; `tests/daemons/test_peer.py` has the other way round."""
     bus.enter(monkeypatch)

@@ -25,6 +25,7 @@ def _assert_short(text: str, line: str) -> None:
     assert questions <= 1
 
 
+@pytest.mark.external
 def test_a_python_tool_keeps_its_user_s_token(machine: Machine, tmp_path: Path) -> None:
     text = parts("tool.md")[""]
     program = tmp_path / "ada" / "shipit.py"

@@ -52,6 +52,7 @@ def test_undoing_after_a_run_that_was_killed_in_vain_leaves_the_one_before(machi
     assert held(other) == {}
 
 
+@pytest.mark.external
 def test_nothing_is_read_if_nothing_has_changed(
     tmp_path: Path, company: OpenBaoStore, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -77,6 +78,7 @@ def test_nothing_is_read_if_nothing_has_changed(
     assert SERVICE in read
 
 
+@pytest.mark.external
 def test_an_entry_that_somebody_else_looks_after_is_left_alone(tmp_path: Path, company: OpenBaoStore) -> None:
     machine = Machine(tmp_path / "home", company)
     fill(company, {"theirs": "1", "gone": "1"})

@@ -126,6 +126,7 @@ def test_the_other_store_may_be_the_older_copy_too(copies: Copies, whats: tuple[
     assert copies.machine.entries() == held(copies.other) == {"a": "2", "new": "2"}
 
 
+@pytest.mark.external
 def test_a_keyring_s_file_goes_back_with_its_mark(keyring: GnomeKeyring, other: VaultStore, tmp_path: Path) -> None:
     keyring.start()
     machine = Machine(tmp_path / "home", other, SecretServiceStore())

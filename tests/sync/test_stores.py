@@ -32,7 +32,7 @@ from harness.repeats import often
 
 from .machines import SERVICE, Machine, fill, held, rounds
 
-pytestmark = pytest.mark.xdist_group("the stores of sync")  # some take long to start
+pytestmark = [pytest.mark.external, pytest.mark.xdist_group("the stores of sync")]
 
 
 class Place(NamedTuple):

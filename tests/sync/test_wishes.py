@@ -104,6 +104,7 @@ def test_what_a_token_may_not_do_is_said_beforehand(
     assert held(company) == {"a": "1", "b": "1", "mine": "1"}
 
 
+@pytest.mark.external
 def test_an_empty_value_there_deletes_nothing_here(
     machine: Machine, server: Development, company: OpenBaoStore
 ) -> None:

@@ -62,6 +62,7 @@ def alice(command: CommandLine) -> Person:
     return person
 
 
+@pytest.mark.external
 def test_a_new_member_s_program_runs_after_a_pull(command: CommandLine, alice: Person) -> None:
     _git(alice.directory, "init", "-q", "-b", "main")
     _git(alice.directory, "add", ".")

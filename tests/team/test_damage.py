@@ -78,6 +78,7 @@ def test_nobody_loses_access_because_his_line_is_damaged(alice: Member, member: 
         alice.add("carol", team.SOMEBODY)
 
 
+@pytest.mark.external
 def test_the_command_takes_damaged_lines_from_git(command: CommandLine) -> None:
     team.begin(command)
     path = command.directory / FILE
@@ -99,6 +100,7 @@ def test_the_command_takes_damaged_lines_from_git(command: CommandLine) -> None:
     assert command("doctor").status == 0
 
 
+@pytest.mark.external
 def test_a_file_that_was_lost_comes_back_and_no_team_takes_its_place(command: CommandLine) -> None:
     team.begin(command)
     path = command.directory / FILE
@@ -115,6 +117,7 @@ def test_a_file_that_was_lost_comes_back_and_no_team_takes_its_place(command: Co
     assert command("get", "token", "--store", "team").out == b"made-up\n"
 
 
+@pytest.mark.external
 def test_a_file_that_a_crash_has_emptied_comes_back(command: CommandLine) -> None:
     team.begin(command)
     path = command.directory / FILE

@@ -269,6 +269,7 @@ def test_a_damaged_file_is_an_error_and_not_an_empty_one(alice: Member) -> None:
 # --- other programs' keys -----------------------------------------------------------------------
 
 
+@pytest.mark.external
 def test_the_age_program_opens_the_envelope(alice: Member, tmp_path: Path) -> None:
     """So the team's keys can be had without this program."""
     identity = tmp_path / "identity"
@@ -282,6 +283,7 @@ def test_the_age_program_opens_the_envelope(alice: Member, tmp_path: Path) -> No
     assert len(bytes.fromhex(done.stdout.decode())) == 32
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("kind", ["ed25519", "rsa"])
 def test_a_member_with_an_ssh_key(alice: Member, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, kind: str) -> None:
     file = tmp_path / "id"
@@ -296,6 +298,7 @@ def test_a_member_with_an_ssh_key(alice: Member, tmp_path: Path, monkeypatch: py
     bob.close()
 
 
+@pytest.mark.external
 def test_an_ssh_key_with_a_passphrase_is_refused_by_name(
     alice: Member, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

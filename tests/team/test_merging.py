@@ -17,6 +17,8 @@ from factorywager.stores.team.file import FILE, decode
 
 from .conftest import Member
 
+pytestmark = pytest.mark.external
+
 SERVICE = "com.example.shop"
 Make = Callable[..., Member]
 

@@ -92,6 +92,7 @@ def test_a_key_runs_what_it_shows(action: Action, monkeypatch: pytest.MonkeyPatc
     checked(words)  # a command line of this program
 
 
+@pytest.mark.external
 def test_a_rotation_by_hand_asks_for_the_value(command: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
     assert command("set", "token", stdin=b"made-up-1").status == 0
     with _inside(command, monkeypatch) as app:
@@ -156,6 +157,7 @@ def _get(command: CommandLine, name: str) -> Callable[[], bytes]:
     return lambda: command("get", name, "--no-newline").out
 
 
+@pytest.mark.external
 def test_a_vault_is_shown_and_changed(command: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
     assert command("set", "token", stdin=b"made-up-1").status == 0
     with _inside(command, monkeypatch) as app:
@@ -194,6 +196,7 @@ def test_a_project_with_a_mistake_hides_no_entry(command: CommandLine, monkeypat
         driven(app, test, (160, 40))
 
 
+@pytest.mark.external
 def test_a_command_can_be_stopped(command: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
     assert command("audit", "on").status == 0
     said: list[str] = []

@@ -262,6 +262,7 @@ def test_its_own_reads_are_no_change(command: CommandLine, monkeypatch: pytest.M
     driven(app, test, (160, 40))
 
 
+@pytest.mark.external
 def test_a_store_that_goes_away_and_comes_back(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("FACTORYWAGER_STORE", "secret-service")

@@ -92,6 +92,7 @@ def test_a_forked_child_sees_nothing_and_takes_nothing_away(make) -> None:
     assert where.reader(place)() == "needle"
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("kind", ["hidden", "locked"])
 def test_it_is_zeroed_at_exit_and_when_it_is_collected(kind: str) -> None:
     """At exit seen by a function that was registered before any arena, and so runs after all of theirs."""
@@ -115,6 +116,7 @@ def test_it_is_zeroed_at_exit_and_when_it_is_collected(kind: str) -> None:
     assert out.splitlines() == ["[True, True]", "[False, True]", "at exit False"]
 
 
+@pytest.mark.external
 @needs_linux
 @pytest.mark.parametrize("before", [0, 3])
 def test_a_cache_goes_on_where_the_kernel_refuses_further_hidden_pages(before: int) -> None:

@@ -106,6 +106,7 @@ def bun_says() -> dict[str, dict[str, Any]]:
     return {_id(row): result for row, result in zip(TABLE, results, strict=True)}
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("row", TABLE, ids=_id)
 @pytest.mark.parametrize("facade", [Secrets, AsyncSecrets], ids=["blocking", "asyncio"])
 def test_a_wrong_call_is_answered_as_bun_answers_it(

@@ -18,6 +18,8 @@ from harness.bus import Bus
 from harness.forks import fork, status_of
 from harness.process import PATIENCE
 
+pytestmark = pytest.mark.external
+
 
 def test_nobody_waits_for_the_next_file_with_its_number(bus: Bus, monkeypatch: pytest.MonkeyPatch) -> None:
     connection = BlockingBus.connect(Deadline(PATIENCE))

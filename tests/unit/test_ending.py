@@ -19,7 +19,8 @@ from factorywager.stores.vault.store import VaultStore
 from factorywager.testing import FakeSecretService
 from harness.stores import enter_bus
 
-pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="limits are set by the resource module")
+pytestmark = [pytest.mark.external]
+pytestmark += [pytest.mark.skipif(sys.platform == "win32", reason="limits are set by the resource module")]
 
 SERVICE = "com.example.ending"
 

@@ -230,11 +230,13 @@ def _modules_after(code: str) -> set[str]:
     return set(done.stdout.split())
 
 
+@pytest.mark.external
 def test_importing_the_package_imports_nothing_else_of_it() -> None:
     ours = {name for name in _modules_after("import factorywager") if name.startswith("factorywager")}
     assert ours == {"factorywager"}
 
 
+@pytest.mark.external
 @pytest.mark.unmeasured
 def test_the_blocking_facade_never_imports_asyncio() -> None:
     code = (

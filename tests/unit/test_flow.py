@@ -180,6 +180,7 @@ def test_workers_serve_a_forked_child() -> None:
     assert os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]) == 7
 
 
+@pytest.mark.external
 def test_a_stuck_worker_does_not_hold_up_the_interpreter_s_exit() -> None:
     code = """
 import asyncio, threading

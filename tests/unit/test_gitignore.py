@@ -13,6 +13,8 @@ from hypothesis import strategies as st
 from factorywager.scan.gitignore import IgnoreRules
 from harness.parts import require
 
+pytestmark = pytest.mark.external
+
 _ENVIRONMENT = {"GIT_CONFIG_GLOBAL": "/dev/null", "GIT_CONFIG_SYSTEM": "/dev/null", "PATH": os.environ["PATH"]}
 
 

@@ -15,7 +15,7 @@ import pytest
 from factorywager.cli.registry import module_of
 from harness.stores import enter_bus
 
-pytestmark = pytest.mark.unmeasured
+pytestmark = [pytest.mark.external, pytest.mark.unmeasured]
 
 SERVICE = "com.example.imports"
 

@@ -248,6 +248,7 @@ def test_the_guide_s_examples_without_pytest(pytester: pytest.Pytester) -> None:
     done.stderr.fnmatch_lines(["Ran 3 tests*"])
 
 
+@pytest.mark.external
 def test_a_command_does_not_claim_to_have_stored_what_ends_with_it(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("FACTORYWAGER_STORE", "memory")
     command = [sys.executable, "-m", "factorywager"]

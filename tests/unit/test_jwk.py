@@ -50,6 +50,7 @@ console.log(JSON.stringify(keys.map((pem) => require("crypto").createPublicKey(p
 """
 
 
+@pytest.mark.external
 def test_node_makes_the_same_public_keys() -> None:
     keys = {algorithm: new_signing_key(_pem(make())) for algorithm, make in _KEYS.items()}
     given = json.dumps([pem.decode() for pem in keys.values()])

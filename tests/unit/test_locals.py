@@ -23,6 +23,8 @@ from factorywager.formats.found import Found
 from factorywager.formats.registry import by_name
 from factorywager.stores.memory import MemoryStore
 
+pytestmark = pytest.mark.external
+
 VALUE = "made-up-needle-0123456789"
 SERVICE = "com.example.locals"
 PACKAGE = Path(factorywager.__file__).parent

@@ -73,6 +73,7 @@ def test_any_stream_may_stand_in_place_of_the_standard_ones(
     assert main(["get", "nothing", "--store", "memory"]) == 3
 
 
+@pytest.mark.external
 @pytest.mark.skipif(os.name == "nt", reason="descriptors are inherited in another way there")
 @pytest.mark.parametrize("closed", ["<&-", ">&-", "2>&-", "<&- >&-", "<&- >&- 2>&-"])
 def test_a_value_never_goes_into_a_file_that_got_a_standard_descriptor(closed: str, tmp_path: Path) -> None:
@@ -139,6 +140,7 @@ def test_a_working_directory_that_is_gone(tmp_path: Path, monkeypatch: pytest.Mo
 # --- times --------------------------------------------------------------------------------------------
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("timeout", [float("inf"), 1e300, 10**400, 1e10, 2_500_000])
 def test_any_long_timeout_is_a_timeout(
     timeout: float, fake_secret_service: Callable[..., FakeSecretService], tmp_path: Path
@@ -187,6 +189,7 @@ def test_a_coroutine_that_asyncio_does_not_drive_says_so() -> None:
     assert "factorywager.blocking" in (caught.value.hint or "")
 
 
+@pytest.mark.external
 def test_eventlet_removes_poll(
     fake_secret_service: Callable[..., FakeSecretService], monkeypatch: pytest.MonkeyPatch
 ) -> None:

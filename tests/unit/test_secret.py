@@ -18,6 +18,8 @@ from factorywager import Secret
 from factorywager.errors import ArgumentTypeError, ArgumentValueError, CorruptError, SecretReleasedError
 from factorywager.model.locked import LockedBuffer
 
+pytestmark = pytest.mark.external
+
 VALUE = "hunter2-but-longer"
 
 

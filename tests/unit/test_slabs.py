@@ -25,6 +25,8 @@ from harness.child import run_python
 from harness.forks import fork, status_of
 from harness.repeats import often
 
+pytestmark = pytest.mark.external
+
 PATH = {"PATH": os.environ["PATH"]}
 SIZES = [0, 1, 16, 63, 64, 65, 100, 4095, 4096, 4097, 10_000, 16_384, 16_385, 70_000]
 needs_linux = pytest.mark.skipif(not sys.platform.startswith("linux"), reason="needs /proc, and Linux's mmap(2)")

@@ -105,6 +105,7 @@ def test_an_engine_is_closed_where_it_is_collected_and_never_in_a_child(tmp_path
         connection.execute("select 1")
 
 
+@pytest.mark.external
 def test_a_child_can_import_what_another_thread_was_importing(tmp_path: Path) -> None:
     """Without the wait, the child waits for ever for a thread that it does not have."""
     (tmp_path / "zoneinfo.py").write_text("import builtins\nbuiltins.begun.set()\nbuiltins.go_on.wait(60)\nvalue = 1\n")
@@ -221,6 +222,7 @@ def test_a_fork_that_was_never_ended_holds_nobody_up_for_ever(monkeypatch: pytes
     assert not own._inside
 
 
+@pytest.mark.external
 def test_ctrl_c_during_a_fork_lets_the_threads_go_on() -> None:
     """Python calls the signal handler as the first function after the fork begins, and drops that function."""
     out = run_python(

@@ -17,6 +17,8 @@ from factorywager.blocking import Secrets
 from factorywager.testing import FakeSecretService
 from harness.work import counted
 
+pytestmark = pytest.mark.external
+
 SERVICE = "com.example.work"
 NAMES = [f"name-{number}" for number in range(50)]
 

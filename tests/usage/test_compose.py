@@ -83,6 +83,7 @@ _OTHERS = [
 ]
 
 
+@pytest.mark.external
 def test_what_compose_takes_from_its_environment_is_found(tmp_path: Path) -> None:
     if not PROGRAM.exists():
         pytest.skip(f"needs docker compose: run `{INSTALL}`")

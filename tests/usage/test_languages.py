@@ -320,6 +320,7 @@ def test_javascript() -> None:
     assert _uses("x.js", JAVASCRIPT) == JAVASCRIPT_USES
 
 
+@pytest.mark.external
 def test_node_reads_the_same_names(tmp_path: Path) -> None:
     node = require("node")
     spy = (
@@ -403,6 +404,7 @@ _GIVEN = {
 }  # fmt: skip
 
 
+@pytest.mark.external
 def test_names_that_pydantic_composes(tmp_path: Path) -> None:
     uses = _uses("x.py", _NESTED)
     assert uses.keys() == _GIVEN.keys()

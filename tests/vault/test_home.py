@@ -192,6 +192,7 @@ def test_a_vault_being_made_is_not_taken_for_one_that_lost_its_header(tmp_path: 
     assert all(seen.values()), seen
 
 
+@pytest.mark.external
 def test_one_command_corrects_the_modes_of_a_copied_home(command: CommandLine) -> None:
     assert command("set", "token", stdin=b"made-up").status == 0
     assert command("rotate", "token", "--driver", "generated").status == 0

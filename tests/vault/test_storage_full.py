@@ -15,6 +15,8 @@ from harness.disk import fill
 from harness.forks import fork, status_of
 from vault.workshop import SERVICE, VaultStore, admin, problems, put, read, run, terms
 
+pytestmark = pytest.mark.external
+
 
 @pytest.mark.parametrize("leave", [0, 4096, 8192, 16384])
 def test_a_full_disk_keeps_what_was_stored(small_disk: Path, leave: int) -> None:

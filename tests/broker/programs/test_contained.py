@@ -102,6 +102,7 @@ def outside(shop: Shop, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Ou
     made.stop()
 
 
+@pytest.mark.external
 def test_a_contained_command_reaches_its_project_and_the_broker(outside: Outside, shop: Shop) -> None:
     more = f"{_GET}curl -sS https://{OTHER}/user 2>&1\necho made > new; ls -A ~"
     assert outside.reached("none", more) == {

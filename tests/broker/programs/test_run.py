@@ -13,6 +13,8 @@ from harness.brokered import API, DATABASE, OTHER, PACKAGES, TOKEN, Shop
 from harness.parts import require
 from harness.proxy import Proxy
 
+pytestmark = pytest.mark.external
+
 _PROGRAM = os.path.basename(sys.executable)
 _SHOW = ("sh", "-c", 'echo "$GITHUB_TOKEN,$STRIPE_KEY,$DATABASE_URL,$LOG_LEVEL"')
 _ASK = """\
