@@ -106,7 +106,7 @@ def test_a_token_typed_as_a_name_is_not_repeated(command: CommandLine) -> None:
     assert (done.status, "looks like a secret value" in done.err, TOKEN in done.err) == (3, True, False)
 
 
-def test_an_invalid_manifest_does_not_change_the_status_of_a_missing_reference(command: CommandLine) -> None:
+def test_a_missing_reference_keeps_its_status_with_a_bad_manifest(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text("[project")
     assert command("get", "fw://com.example.tool/nothing").status == 3
 

@@ -109,7 +109,7 @@ def test_writing_leaves_the_default_service_as_it_is_and_says_so() -> None:
         warnings.simplefilter("error")  # once is enough
         manager.store_securely("api-key", "made-up-3")
         assert manager.retrieve_securely("api-key") == "made-up-3"
-    with pytest.warns(FutureWarning, match=f"{SERVICE}/api-key was deleted; {DEFAULT_SERVICE}/api-key"):
+    with pytest.warns(FutureWarning, match=f"{SERVICE}/api-key was deleted, but {DEFAULT_SERVICE}/api-key"):
         manager.store_securely("api-key", "")
     assert secrets.get(DEFAULT_SERVICE, "api-key") == "made-up-1"
 

@@ -13,9 +13,9 @@ from ..model import Ref
 from ..model.ref import entry_name, listing
 from ..model.shell import quote_argument
 from ..model.suggestions import suggest_name
-from ..project.commands.whereabouts import advise
 from ..project.naming import QUICK, words
 from .labels import find_manifest, find_variable, label_secret
+from .whereabouts import advise
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -31,7 +31,7 @@ def run(session: Session, options: Options) -> Result[Database | DatabaseUrl]:
             database.load(session.operations, service, lambda name: _read_setting(session, service, name))
         )
     except NotFoundError as error:
-        from ...project.commands.whereabouts import advise
+        from ..whereabouts import advise
 
         advise(session, error)
         raise

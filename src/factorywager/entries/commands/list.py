@@ -88,7 +88,7 @@ def run(session: Session, options: Options) -> Result[list[Listed]]:
     whose = "any service" if options.all else f"service {' or '.join(filter(None, services))}"
     notes = [] if rows else [f"no secrets{like} in {whose} (store: {session.store})"]
     if not (rows or options.all):
-        from ...project.commands.whereabouts import elsewhere, others, own_service, said_of
+        from ..whereabouts import elsewhere, others, own_service, said_of
 
         if (own := own_service(session)) is not None:
             notes.append(said_of(own))

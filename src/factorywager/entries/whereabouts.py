@@ -6,20 +6,20 @@ import os
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ...errors import FactoryWagerError
-from ...model import Ref
-from ...model.home import records_home
-from ...model.ref import entry_name, typed
-from ...model.settings import DEFAULT_SERVICE
-from ..location import here
-from ..naming import QUICK
+from ..errors import FactoryWagerError
+from ..model import Ref
+from ..model.home import records_home
+from ..model.ref import entry_name, typed
+from ..model.settings import DEFAULT_SERVICE
+from ..project.location import here
+from ..project.naming import QUICK
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ...cli.session import Session
-    from ...errors import NotFoundError
-    from ...model import Foreign
+    from ..cli.session import Session
+    from ..errors import NotFoundError
+    from ..model import Foreign
 
 
 def advise(session: Session, error: NotFoundError) -> None:
@@ -80,8 +80,8 @@ def said_of(own: str) -> str:
 def _migrated(session: Session) -> str | None:
     import time
 
-    from ...migration.migrations import Migrations
-    from ...migration.project import ProjectServices
+    from ..migration.migrations import Migrations
+    from ..migration.project import ProjectServices
 
     operations = session.operations.internally("migrations")
     operations.interactive = False
@@ -110,7 +110,7 @@ def _similar(session: Session, service: str, name: str) -> str | None:
     """An entry that `migrate` would have made of the variable ``name``, or one whose name is nearly the same."""
     from difflib import get_close_matches
 
-    from ...model.standard_names import name_of
+    from ..model.standard_names import name_of
 
     operations = session.operations.internally("hint")
     operations.interactive = False
