@@ -13,27 +13,13 @@ from pathlib import Path
 
 import pytest
 
-from .parts import require
+from .conda import install_programs
 from .ports import free_ports
 from .process import PATIENCE, Process, eventually
 from .web_server import Authority
-from .windows_python import kept, run
-
-PACKAGES = ["kubernetes-server=1.34.3", "kubernetes-client=1.34.3", "etcd=3.4.16"]
+from .windows_python import run
 
 _ADMIN_TOKEN = "made-up-admin-token"
-
-
-def install_kubernetes() -> Path:
-    """Return the directory of kube-apiserver, kubectl and etcd, which are installed at the first call."""
-    require("micromamba")
-    return kept("kubernetes", PACKAGES, _install) / "conda/bin"
-
-
-def _install(directory: Path, recipe: list[str]) -> None:
-    run(
-        ["micromamba", "create", "-qy", "-p", f"{directory}/conda", "--override-channels", "-c", "conda-forge", *recipe]
-    )
 
 
 class ApiServer:
@@ -44,7 +30,7 @@ class ApiServer:
     """
 
     def __init__(self, directory: Path) -> None:
-        self.programs = install_kubernetes()
+        self.programs = install_programs("kubernetes")
         self._directory = directory
         self._authority = Authority(directory)
         self.port, clients, peers = free_ports(3)
