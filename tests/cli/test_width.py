@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import subprocess
 import sys
 
 import pytest
@@ -193,3 +194,17 @@ def test_colours_follow_the_option_and_then_the_environment(
     command("set", "x", stdin=b"made up")
     assert (b"\x1b[1m" in command("list", *options, env=variables).out) == coloured
     assert ("\x1b[1;31m" in command("get", "nothing", *options, env=variables).err) == coloured
+
+
+@pytest.mark.external
+@pytest.mark.parametrize("text", ["médico", "me\u0301dico", "日本語", "ที่นี่", "कुछ", "a\u200bb", "\u1112\u1161\u11ab"])
+def test_width_is_what_the_c_library_counts(text: str) -> None:
+    counted = subprocess.run(
+        ["wc", "-L"], input=text.encode(), env={"LC_ALL": "C.UTF-8"}, capture_output=True, check=True
+    )
+    assert width(text) == int(counted.stdout)
+
+
+@pytest.mark.parametrize("text", ["👨\u200d👩\u200d👧", "❤\ufe0f", "é\x1bé"])
+def test_joined_emoji_and_control_characters(text: str) -> None:
+    assert width(text) == 2

@@ -113,7 +113,6 @@ CONFIG = "require('dotenv').config"
         ("compose.yaml", "services:\n  a:\n    image: b", "compose"),
         ("compose.example.yml", "services:\n  a:\n    env_file: .env", ""),
         ("compose.yaml", "x-a: &a\n  env_file: [.env]\nservices:\n  b:\n    <<: *a", "compose compose-env-file"),
-        ("compose.yaml", "services:\n  a:\n    image: {{name}}\n    env_file: .env", "compose compose-env-file"),
         ("ops/stack.yml", "services:\n  a:\n    env_file:\n      - path: ../.env", "compose-env-file"),
         ("supabase/config.toml", 'secret = "env(API_TOKEN)"', "godotenv"),
         ("supabase/config.toml", 'secret = "env(OTHER)"', ""),
@@ -124,6 +123,12 @@ def test_one_file_shows_the_loader(tmp_path: Path, name: str, text: str, loaders
     readers = find_readers(tmp_path, {name: text})
     assert " ".join(sorted(reader.loader for reader in readers)) == loaders
     assert not any(reader.caveat for reader in readers)
+
+
+def test_an_invalid_compose_file_is_reported_and_still_counts_as_a_reader(tmp_path: Path) -> None:
+    readers = find_readers(tmp_path, {"compose.yaml": "services:\n  a:\n    image: {{name}}\n    env_file: .env"})
+    assert sorted(reader.loader for reader in readers) == ["compose", "compose-env-file"]
+    assert all("compose.yaml, line 3: invalid YAML" in reader.caveat for reader in readers)
 
 
 @pytest.mark.parametrize(

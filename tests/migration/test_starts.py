@@ -238,7 +238,7 @@ services:
 
 def test_a_compose_file_is_read_as_yaml() -> None:
     said = yaml.safe_load(COMPOSE_FILE)["services"]
-    found = {each.name: each for each in composed(COMPOSE_FILE)}
+    found = {each.name: each for each in composed(COMPOSE_FILE, "compose.yaml")}
     assert list(found) == ["web", "worker", "db"]
     assert found["web"].environment == set(said["web"]["environment"])
     assert found["worker"].environment == set(said["worker"]["environment"])
@@ -253,7 +253,7 @@ def test_what_a_service_has_is_not_asked_for_again(tmp_path: Path) -> None:
         ("web", "under environment: API_TOKEN:"),
         ("db", "under environment: - API_TOKEN"),
     ]
-    (tmp_path / "compose.yaml").write_text("services:\n  ? web\n  : env_file: .env\n")
+    (tmp_path / "compose.yaml").write_text("services:\n  web: [\n    env_file: .env\n")
     assert find_edits(str(tmp_path / ".env"), ["A"], RUN) == [
         Edit(
             os.path.relpath(tmp_path / "compose.yaml"),

@@ -196,7 +196,7 @@ def test_the_search_of_programs_reports_each_file(tmp_path: Path) -> None:
     for name in ("a.py", "b.sh", "c.txt"):
         (tmp_path / name).write_text("import os\nos.environ['TOKEN']\n")
     said: list[Progress] = []
-    assert [each.place for each in used(str(tmp_path), said.append)] == ["a.py:2"]
+    assert [each.place for each in used(str(tmp_path), print, said.append)] == ["a.py:2"]
     assert [one.done for one in said] == [1, 2, 3]
 
 

@@ -9,7 +9,9 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.errors import CorruptError
 from factorywager.project.needs.env_reads.compose import uses
+from factorywager.project.needs.usage import uses_in
 from formats.compose import INSTALL, PROGRAM
 from harness.command_line import CommandLine
 
@@ -109,3 +111,112 @@ def test_files_that_a_compose_file_includes_are_read(command: CommandLine) -> No
     (command.directory / "common.yml").write_text("services:\n  web:\n    image: ${IMAGE}\n")
     found = {each["name"]: each["found"] for each in json.loads(command("init", "--json").out)["variables"]}
     assert found == {"DB_PASSWORD": ["infra/db.yml:4"], "IMAGE": ["common.yml:3"]}
+
+
+_WEB = "services:\n  web:\n    image: x\n"
+_NAMES = ("ONE", "TWO", "THREE")
+_BOMB = "x-0: &a0 [a, a]\n" + "".join(f"x-{n + 1}: &a{n + 1} [*a{n}, *a{n}]\n" for n in range(40))
+
+_VALID = {
+    "a folded scalar in brackets": _WEB + "    command: [sh, -c, echo\n      hi]\n    environment: [ONE]\n",
+    "an explicit key": _WEB + "    ? environment\n    : [ONE]\n",
+    "a merge in braces": "x-a: &a {ONE: }\n" + _WEB + "    environment: {<<: *a, TWO: }\n",
+    "the first merge wins": "x-a: &a {ONE: 1, TWO: }\nx-b: &b {ONE: , TWO: 2, THREE: }\n"
+    + _WEB
+    + "    environment:\n      THREE: 3\n      <<: [*a, *b]\n",
+    "an anchor defined twice": "x-a: &a [ONE]\nx-b: &a [TWO]\n" + _WEB + "    environment: *a\n",
+    "an alias as a key": "x-a: &a ONE\n" + _WEB + "    environment:\n      *a :\n",
+    "an unused fragment": "x-a: {environment: [ONE]}\n" + _WEB,
+    "a label named environment": _WEB + "    labels: {environment: ONE}\n",
+    "reset": _WEB + "    environment: !reset [ONE]\n",
+    "reset of one variable": _WEB + "    environment:\n      ONE: !reset null\n      TWO: !!null ''\n",
+    "override": _WEB + "    environment: !override [ONE]\n",
+    "override of one variable": _WEB + "    environment:\n      ONE: !override null\n      TWO:\n",
+    "a hash in a block": _WEB + "    command: |\n      echo # ${ONE}\n    # ${TWO}\n",
+    "a dollar in a key": _WEB + "    labels:\n      ${ONE}: $TWO $$THREE\n",
+    "escapes": _WEB + '    environment: ["\\x4fNE", "T\\\n      WO"]\n',
+    "two documents": _WEB + "    environment: [ONE]\n--- {services: {db: {image: y, environment: [TWO]}}}\n",
+    "tabs": _WEB + "    environment:\t[ONE]\t# é\n",
+}
+_INVALID = {
+    "an unclosed bracket": _WEB + "    environment: [ONE\n",
+    "indentation": _WEB + "   environment: [ONE]\n",
+    "a tab as indentation": _WEB + "\tenvironment: [ONE]\n",
+    "a duplicate key": _WEB + "    environment: [ONE]\n    environment: [TWO]\n",
+    "two merges": "x-a: &a {ONE: }\n" + _WEB + "    environment:\n      <<: *a\n      <<: *a\n",
+    "a merge of a string": _WEB + "    environment:\n      <<: ONE\n",
+    "an undefined alias": _WEB + "    environment: *a\n",
+    "an alias in its own anchor": _WEB + "    environment: &a [ONE, *a]\n",
+    "a template": _WEB + "    user: {{name}}\n",
+    "deep nesting": _WEB + "    environment: " + "[" * 20_000 + "]" * 20_000,
+}
+
+
+def _configure(directory: Path) -> subprocess.CompletedProcess[str]:
+    if not PROGRAM.exists():
+        pytest.skip(f"needs docker compose: run `{INSTALL}`")
+    given = {name: f"from-{name}" for name in _NAMES}
+    return subprocess.run(
+        [PROGRAM, "-p", "shop", "config"], cwd=directory, capture_output=True, text=True, timeout=60, check=False,
+        env={"PATH": os.environ["PATH"], "HOME": str(directory), **given},
+    )  # fmt: skip
+
+
+def _compare(directory: Path) -> None:
+    done = _configure(directory)
+    assert done.returncode == 0, done.stderr
+    taken = {name for name in _NAMES if f"from-{name}" in done.stdout}
+    assert {use.name for use in uses_in(str(directory / "compose.yaml"))} == taken
+
+
+@pytest.mark.external
+@pytest.mark.parametrize("case", _VALID)
+def test_yaml_means_what_it_means_to_compose(tmp_path: Path, case: str) -> None:
+    (tmp_path / "compose.yaml").write_text(_VALID[case])
+    _compare(tmp_path)
+
+
+@pytest.mark.external
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+def test_a_file_saved_on_windows_is_read(tmp_path: Path, encoding: str) -> None:
+    (tmp_path / "compose.yaml").write_text(_VALID["tabs"], encoding, newline="\r\n")
+    _compare(tmp_path)
+
+
+@pytest.mark.external
+@pytest.mark.parametrize("case", _INVALID)
+def test_yaml_that_compose_rejects_is_rejected(tmp_path: Path, case: str) -> None:
+    (tmp_path / "compose.yaml").write_text(_INVALID[case])
+    assert _configure(tmp_path).returncode != 0
+    with pytest.raises(CorruptError, match=r"compose\.yaml, line \d"):
+        list(uses_in(str(tmp_path / "compose.yaml")))
+
+
+@pytest.mark.parametrize(
+    "text",
+    [_BOMB, "x-0: &a0 {}\n" + "".join(f"x-{n + 1}: &a{n + 1} {{<<: *a{n}, k{n}: }}\n" for n in range(5000))],
+    ids=["lists", "merges"],
+)
+def test_an_alias_bomb_is_rejected(text: str) -> None:
+    """Compose is not asked: it follows every alias while it looks for `!reset`."""
+    with pytest.raises(CorruptError, match="aliases expand"):
+        list(uses(text + _WEB))
+
+
+def test_places_count_characters() -> None:
+    text = f'# é😀\n{_WEB}    user: "é $ONE\n      $ONE"\n    environment: [&a "TWO"]\n'
+    assert [use[:3] for use in uses(text)] == [("ONE", 5, 15), ("ONE", 6, 8), ("TWO", 7, 23)]
+
+
+def test_an_invalid_file_is_reported(command: CommandLine) -> None:
+    (command.directory / "compose.yaml").write_text(_WEB + "   environment: [made-up-Token-123]\n")
+    (command.directory / "app.py").write_text("import os\nos.environ['ONE']\n")
+    named = command("init", "--from", "compose.yaml")
+    assert named.status != 0
+    made, checked = command("init"), command("check", "--code", "--offline")
+    assert (made.status, checked.status) == (0, 0)
+    assert "[secrets.ONE]" in (command.directory / "factorywager.toml").read_text()
+    assert "1 variable, 1 warning" in checked.err
+    for done in (named, made, checked):
+        assert done.err.count("compose.yaml, line 4: invalid YAML") == 1
+        assert "made-up" not in done.err

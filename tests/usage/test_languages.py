@@ -351,9 +351,7 @@ def test_a_notebooks_cells_have_the_lines_of_the_file() -> None:
     assert _uses("x.ipynb", text) == {"CELL": (line, False)}
 
 
-@pytest.mark.parametrize(
-    "file", ["x.py", "x.js", "x.go", "x.rb", "x.sh", "x.ipynb", "x.erb", "compose.yml", "x.prisma", "x.yml"]
-)
+@pytest.mark.parametrize("file", ["x.py", "x.js", "x.go", "x.rb", "x.sh", "x.ipynb", "x.erb", "x.prisma", "x.yml"])
 @pytest.mark.parametrize(
     "text", ["", '"', "'", "`${", "/*", "<%= ", "\\", "{" * 3000, "(" * 3000, "`${" * 2000, "<<'E'\n" * 100_000, "\0"]
 )

@@ -257,7 +257,7 @@ def has_surrogate(text: str) -> bool:
     return _SURROGATE.search(text) is not None
 
 
-def needed(module: str, package: str, extra: str = "migrate") -> Any:
+def needed(module: str, package: str, extra: str) -> Any:
     """A parser from an optional dependency.
 
     Args:

@@ -27,7 +27,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
     A reference in such a place is base64 too, because kubectl refuses the whole file for anything else there.
 
     Raises:
-        CorruptError, UnavailableError: as `yaml.read`.
+        CorruptError: as `yaml.read`.
     """
     document = Document(raw, file)
     founds = [_embedded(found) for found in manifests.read(yaml.found(document, _leaves(document)))]

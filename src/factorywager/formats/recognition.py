@@ -11,7 +11,7 @@ import re
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, Final
 
-from ..errors import ArgumentValueError, CorruptError, UnavailableError
+from ..errors import ArgumentValueError, CorruptError
 from ..model.shell import redirect_input
 from . import csv, keepass, registry
 from .document import Document
@@ -225,7 +225,7 @@ def _of_yaml(document: Document) -> str | None:
 
     try:
         paths = {leaf.path: leaf.value for leaf in leaves(document)}
-    except (CorruptError, UnavailableError):
+    except CorruptError:
         return None
     members = {path[0] for path in paths if path}
     if not members:

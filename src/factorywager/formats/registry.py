@@ -31,7 +31,6 @@ if TYPE_CHECKING:
         onepassword,
         pg_service,
         pgpass,
-        plain_yaml,
         rawconfig,
         rclone,
         shell,

@@ -7,11 +7,13 @@ cannot expand.
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
+import yaml
+
 from . import manifests
-from .document import DEEPEST, Document, Path, bounded, by_key, joined, needed, repeated, verified
+from .document import DEEPEST, Document, Path, bounded, by_key, joined, repeated, verified
 from .found import Found, ValueOrigin
 from .nested import UNKNOWN, assigning, assignment, described
 
@@ -61,7 +63,6 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
     Raises:
         CorruptError: the file is not YAML, has a name that is not text, or is nested deeper or larger than any file of
             credentials.
-        UnavailableError: PyYAML is not installed.
     """
     document = Document(raw, file)
     founds = manifests.read(found(document, *parsed(document)))
@@ -121,7 +122,6 @@ def _found(document: Document, key: str, every: list[YamlLeaf]) -> Found:
 
 
 def _write(text: str) -> bytes:
-    yaml = needed("yaml", "PyYAML")
     written: str = yaml.dump(text, Dumper=yaml.SafeDumper, default_style='"', allow_unicode=True, width=float("inf"))
     return written.rstrip("\n").encode()
 
@@ -135,16 +135,25 @@ def parsed(document: Document) -> tuple[list[YamlLeaf], list[Path]]:
     """The same, and the paths of ``true``.
 
     Raises:
-        CorruptError, UnavailableError: see `read`.
+        CorruptError: see `read`.
     """
-    yaml = needed("yaml", "PyYAML")
-    walk = _Walk(yaml, document)
-    loader = getattr(
-        yaml, "CSafeLoader", yaml.SafeLoader
-    )  # libyaml, if PyYAML was built with it, is twenty times faster
+    walk = _Walk(document)
+    for event in parse_events(document):
+        walk.take(event)
+    if walk.documents > 1:
+        return walk.leaves, walk.switches
+    return [leaf._replace(path=leaf.path[1:]) for leaf in walk.leaves], [path[1:] for path in walk.switches]
+
+
+def parse_events(document: Document) -> Iterator[Any]:
+    """PyYAML's events for a file.
+
+    Raises:
+        CorruptError: the file is invalid YAML.  The message has the line number and quotes nothing.
+    """
+    loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)  # libyaml, if PyYAML has it, is twenty times faster
     try:
-        for event in yaml.parse(document.text, Loader=loader):
-            walk.take(event)
+        yield from yaml.parse(document.text, Loader=loader)
     except yaml.MarkedYAMLError as error:
         mark = error.problem_mark or error.context_mark
         # at the file's end the parser names the line after it
@@ -153,9 +162,6 @@ def parsed(document: Document) -> tuple[list[YamlLeaf], list[Path]]:
     except yaml.YAMLError as error:  # ReaderError: a character that YAML does not allow
         at = min(getattr(error, "position", 0), len(document.text))
         document.refuse(at, "invalid YAML: unexpected control character", "remove the character")
-    if walk.documents > 1:
-        return walk.leaves, walk.switches
-    return [leaf._replace(path=leaf.path[1:]) for leaf in walk.leaves], [path[1:] for path in walk.switches]
 
 
 def _cause(document: Document, line: int, problem: str) -> str:
@@ -182,8 +188,7 @@ class _Collection:
 class _Walk:
     """Takes one event after the other, and keeps the scalars that are not keys."""
 
-    def __init__(self, yaml: Any, document: Document) -> None:
-        self._yaml = yaml
+    def __init__(self, document: Document) -> None:
         self._document = document
         self._resolver = yaml.resolver.Resolver()
         self._anchored: dict[str, YamlLeaf] = {}
@@ -194,7 +199,6 @@ class _Walk:
 
     def take(self, event: Any) -> None:
         """Take the next event; raise a `CorruptError` if a name is not text, or the file exceeds a limit."""
-        yaml = self._yaml
         if isinstance(event, yaml.DocumentStartEvent):
             self._anchored.clear()
             self.documents += 1
@@ -224,7 +228,7 @@ class _Walk:
             parent.count += 1
             return (*parent.path, parent.count - 1)
         if parent.key is None:
-            if not isinstance(event, self._yaml.ScalarEvent):
+            if not isinstance(event, yaml.ScalarEvent):
                 self._document.refuse(event.start_mark.index, "keys must be strings")
             parent.key = event.value
             return None
@@ -233,7 +237,7 @@ class _Walk:
         return path
 
     def _scalar(self, event: Any, path: Path) -> None:
-        tag = event.tag or self._resolver.resolve(self._yaml.ScalarNode, event.value, event.implicit)
+        tag = event.tag or self._resolver.resolve(yaml.ScalarNode, event.value, event.implicit)
         if tag in _NO_TEXT:
             if event.value.lower() in _TRUE:
                 self.switches.append(path)

@@ -10,6 +10,7 @@ _NARROWEST, _WIDEST, _USUAL = 40, 200, 80  # columns
 _READABLE: Final = 16  # columns that a text needs beside others if it is more than twice as long
 
 _GAP: Final = 2
+_NO_CONTROLS: Final = dict.fromkeys((*range(0x20), *range(0x7F, 0xA0)))  # `wcswidth` returns -1 for them
 
 
 def columns(descriptor: int = 1) -> int:
@@ -22,12 +23,12 @@ def columns(descriptor: int = 1) -> int:
 
 
 def width(text: str) -> int:
-    """Columns on a terminal: ideographs and emoji take two."""
+    """Columns on a terminal: ideographs and emoji take two, combining marks and control characters none."""
     if text.isascii():
         return len(text)
-    from unicodedata import combining, east_asian_width
+    from wcwidth import wcswidth  # importing it costs more than a whole `get`
 
-    return sum(0 if combining(c) else 2 if east_asian_width(c) in "WF" else 1 for c in text)
+    return wcswidth(text.translate(_NO_CONTROLS))
 
 
 def wrapped(text: str, available: int, indent: int = 0) -> list[str]:

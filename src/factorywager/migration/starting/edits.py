@@ -14,6 +14,7 @@ from itertools import zip_longest
 from shlex import split
 from typing import Final, NamedTuple
 
+from ...errors import CorruptError
 from ...project.needs.env_reads.languages import is_compose
 from ..unparsed import without_secrets
 from . import files, passing
@@ -69,11 +70,11 @@ def _edit_compose(folder: ProjectFolder, file: str, variables: Sequence[str]) ->
         text = folder.read_text(name)
         services: dict[tuple[tuple[str, ...], bool | None], list[str]] = {}
         try:
-            for service in files.composed(text):
+            for service in files.composed(text, name):
                 if any(os.path.normpath(each) == file for each in service.files):
                     missing = tuple(each for each in variables if each not in service.environment)
                     services.setdefault((missing, service.is_list), []).append(service.name)
-        except (ValueError, RecursionError):
+        except CorruptError:  # the import warns about this file
             if "env_file" in text and file in text:
                 yield Edit(
                     name, None, f"list {', '.join(variables)} under environment: of each service that reads {file}"

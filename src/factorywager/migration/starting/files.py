@@ -17,7 +17,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise
 from typing import Any, Final, NamedTuple
 
-from ...formats.plain_yaml import read
+from ...formats.yaml_tree import read_documents
 
 SERVED: Final = ".env.served"  # the file that `env-file` is to serve
 
@@ -90,13 +90,13 @@ class ComposeService(NamedTuple):
     is_list: bool | None
 
 
-def composed(text: str) -> list[ComposeService]:
+def composed(text: str, file: str) -> list[ComposeService]:
     """The services of a compose file that read files of variables.
 
     Raises:
-        ValueError, RecursionError: `plain_yaml` cannot read the file.
+        CorruptError: the file is invalid YAML.
     """
-    every = [document.get("services") for document in read(text) if isinstance(document, dict)]
+    every = [each.get("services") for each in read_documents(text, file) if isinstance(each, dict)]
     said = [(str(name), each) for found in every if isinstance(found, dict) for name, each in found.items()]
     made = [_service(name, each) for name, each in said if isinstance(each, dict)]
     return [each for each in made if each.files]
@@ -106,6 +106,6 @@ def _service(name: str, said: Mapping[str, Any]) -> ComposeService:
     files, environment = said.get("env_file"), said.get("environment")
     several = files if isinstance(files, list) else [files]
     paths = [each.get("path") if isinstance(each, dict) else each for each in several]
-    names = [str(each).partition("=")[0] for each in environment or ()]
+    names = [str(each).partition("=")[0] for each in environment or () if isinstance(each, str)]
     is_list = None if not environment else isinstance(environment, list)
     return ComposeService(name, [str(each) for each in paths if isinstance(each, str)], frozenset(names), is_list)

@@ -7,6 +7,7 @@ import os
 from typing import Any, Final
 
 from ...formats.json_text import without_comments
+from ...formats.yaml_tree import decode_yaml
 from ...transports.files.reading import read_found
 
 _MAX_BYTES: Final = 1 << 20  # no file written by hand is larger
@@ -44,7 +45,7 @@ class ProjectFolder:
             raw = read_found(os.path.join(self.path, name), _MAX_BYTES + 1)
         except (OSError, ValueError):  # ValueError: a null character in its name
             return ""
-        return "" if len(raw) > _MAX_BYTES else raw.decode("utf-8", "replace").removeprefix("\ufeff")
+        return "" if len(raw) > _MAX_BYTES else decode_yaml(raw)
 
     def read_json(self, name: str) -> dict[str, Any]:
         """A file's JSON object, which may have comments; empty if it has none."""

@@ -157,6 +157,8 @@ def _usage(session: Session) -> Comparison:
     file = nearest(os.path.realpath(os.curdir), project.root)
     with of_a_scan(session.output) as progress:
         usage = compared(project.manifest, file.directory, progress)
+    for path, error in usage.skipped.items():
+        session.output.warning(f"skipped {path}: {error}")
     if not project.manifest.dotenvs:
         return usage
     return usage._replace(undeclared=_drop_settings(usage, project.manifest, project.root))
@@ -220,6 +222,7 @@ class _Report:
         self._groups = groups
         self._undeclared = None if usage is None else {each.name: _places(each.uses, base) for each in usage.undeclared}
         self._unused = None if usage is None else usage.unused
+        self._skipped = 0 if usage is None else len(usage.skipped)
 
     def table(self) -> Table | None:
         rows = [(name, _said(each), _why(each)) for name, each in (self._outcomes or {}).items()]
@@ -231,7 +234,7 @@ class _Report:
         if failed:
             problems = len(self._find_problems()) + len(self._groups) + len(self._undeclared or ())
             return f"{head}, {_count(problems, 'problem')} found"
-        warnings = len(self._find_overdue()) + len(self._unused or ()) + len(self._differing)
+        warnings = len(self._find_overdue()) + len(self._unused or ()) + len(self._differing) + self._skipped
         found = _count(warnings, "warning") if warnings else "no problems found"
         return f"{head}, {found}{' (values not checked)' if self._outcomes is None else ''}"
 

@@ -67,7 +67,7 @@ def collect(
                 raise
             passed_over(path, error)
     if not files:
-        for each in used(directory, progress):
+        for each in used(directory, passed_over, progress):
             if not each.project:
                 drafts.use(each.place, each.use)
     return drafts

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Final
 
+from ...errors import CorruptError, FactoryWagerError
 from ...flow.progress import OnProgress, Progress, ignore
+from ...formats.yaml_tree import decode_yaml
 from ...model.named_tuple import NamedTuple
 from ...model.settings import PREFIX
 from ...scan.exclusions import GITS, OURS, ScanRules
@@ -17,7 +19,7 @@ from ...transports.files.reading import read_found
 from ..location import LOCAL, NAME, PYPROJECT
 from ..manifest.compiled import Manifest
 from ..manifest.composing import inputs
-from .env_reads.compose import included
+from .env_reads import compose
 from .env_reads.languages import is_compose, reader
 from .env_reads.use import Use, is_surrounding
 
@@ -56,9 +58,16 @@ class Used(NamedTuple):
         return f"{self.file}:{self.use.line}"
 
 
-def used(directory: str, progress: OnProgress = ignore) -> Iterator[Used]:
-    """Every read in the files below a directory, in their order, without hidden directories and git's ignored files."""
+def used(
+    directory: str, skip: Callable[[str, FactoryWagerError], None], progress: OnProgress = ignore
+) -> Iterator[Used]:
+    """Every read in the files below a directory, in their order, without hidden directories and git's ignored files.
+
+    Args:
+        skip: is called with each file that cannot be parsed, as a path from the directory, and the reason.
+    """
     count = 0
+    skipped: set[str] = set()  # several Compose files may include the same one
     rules = ScanRules((), (GITS, OURS), Findings())
     rules.starts(directory)
     waiting = [(directory, "")]
@@ -87,30 +96,42 @@ def used(directory: str, progress: OnProgress = ignore) -> Iterator[Used]:
                 progress(Progress("scanning source code", count))
                 for path in [entry.path, *(_included(entry.path) if is_compose(entry.name) else ())]:
                     shown = os.path.relpath(path, directory)
-                    yield from (Used(shown, use, project) for use in uses_in(path, compose=path != entry.path))
+                    try:
+                        yield from (Used(shown, use, project) for use in uses_in(path, is_included=path != entry.path))
+                    except CorruptError as error:
+                        if path not in skipped:
+                            skip(shown, error)
+                        skipped.add(path)
         waiting += reversed(below)
 
 
 def _included(path: str) -> Iterator[str]:
     """The files that a compose file names, except those whose own name shows that they are compose files."""
-    with suppress(OSError):
-        text = read_found(path, _LARGEST).decode("utf-8", "replace")
-        for each in included(text):
+    with suppress(OSError, CorruptError):  # `uses_in` reports invalid YAML
+        for each in compose.included(decode_yaml(read_found(path, _LARGEST)), path):
             other = os.path.normpath(os.path.join(os.path.dirname(path), each))
             if os.path.isfile(other) and not is_compose(os.path.basename(other)):
                 yield other
 
 
-def uses_in(path: str, *, compose: bool = False) -> Iterator[Use]:
+def uses_in(path: str, *, is_included: bool = False) -> Iterator[Use]:
     """Every read in one file; none in a file without a reader.
 
     Args:
-        compose: whether it is a compose file, whatever its name.
+        is_included: whether a Compose file includes it, which makes it one whatever its name.
+
+    Raises:
+        CorruptError: it is a Compose file with invalid YAML.
     """
-    name = "compose.yaml" if compose else os.path.basename(path)
+    name = os.path.basename(path)
     try:
         raw = read_found(path, _LARGEST + 1)
     except OSError:
+        return
+    if is_included or is_compose(name):
+        if len(raw) > _LARGEST:
+            raise CorruptError(f"{name} is larger than {_LARGEST:,} bytes")
+        yield from compose.uses(decode_yaml(raw), name)
         return
     if len(raw) > _LARGEST or b"\0" in raw[:1024]:
         return
@@ -154,10 +175,12 @@ class Comparison(NamedTuple):
 
     Attributes:
         unused: the variables that this directory's own manifests declare and no program below reads, with their places.
+        skipped: the files that could not be parsed, with the reasons.
     """
 
     undeclared: Sequence[Undeclared]
     unused: Mapping[str, str]
+    skipped: Mapping[str, FactoryWagerError]
 
 
 def compared(manifest: Manifest, directory: str, progress: OnProgress = ignore) -> Comparison:
@@ -168,7 +191,8 @@ def compared(manifest: Manifest, directory: str, progress: OnProgress = ignore) 
             readers here, but need no declarations.
     """
     by_name: dict[str, list[Used]] = {}
-    for each in used(directory, progress):
+    skipped: dict[str, FactoryWagerError] = {}
+    for each in used(directory, skipped.__setitem__, progress):
         by_name.setdefault(each.use.name, []).append(each)
     known = _known(manifest)
     undeclared = [
@@ -183,7 +207,7 @@ def compared(manifest: Manifest, directory: str, progress: OnProgress = ignore) 
         if name not in by_name and not is_surrounding(name) and not _is_used_otherwise(manifest, name, by_name)
         if (place := _own_place(manifest.declared_at(name), directory)) is not None
     }
-    return Comparison(undeclared, unused)
+    return Comparison(undeclared, unused, skipped)
 
 
 def _known(manifest: Manifest) -> set[str]:

@@ -8,7 +8,8 @@ from collections.abc import Iterator, Mapping
 from fnmatch import fnmatchcase
 from typing import Any, Final
 
-from ....formats.plain_yaml import read, without_comments
+from ....errors import CorruptError
+from ....formats.yaml_tree import decode_yaml, read_documents, without_comments
 from ....project.dotenv.loaders import UNKNOWN
 from .paths import clean_path
 from .tree import Tree, Use, is_template, join_paths
@@ -18,6 +19,7 @@ _DEFAULT: Final = re.compile(r"(?:docker-)?compose(?:\.override)?\.ya?ml")
 
 _MOUNTED: Final = "{evidence} mounts {file} into a container, which will not get the moved secrets from it."
 _COPIED: Final = "{evidence} copies {file} into an image, which will not get the moved secrets from it."
+_UNREADABLE: Final = "; check that its containers still get the secrets from {file}."
 _RAW: Final = "{evidence} reads {file} with `format: raw`, so that container will not get the moved secrets."
 
 
@@ -27,14 +29,17 @@ def find_compose_uses(tree: Tree, path: str) -> Iterator[Use]:
     raw = b"" if is_template(name) or "lock" in name else tree.read_bytes(path)
     if not raw or not (_COMPOSE.fullmatch(name) or (b"env_file" in raw and b"services:" in raw)):
         return
-    text = raw.decode("utf-8-sig", "replace")
-    yield Use("compose", path, join_paths(folder, [".env"]))
+    text = decode_yaml(raw)
     try:
-        documents = [each for each in read(text) if isinstance(each, dict)]
-    except (ValueError, TypeError, RecursionError):
+        documents = [each for each in read_documents(text, os.path.relpath(path, tree.top)) if isinstance(each, dict)]
+    except CorruptError as error:
+        caveat = error.message.replace("{", "{{").replace("}", "}}") + _UNREADABLE
         blocks = re.findall(r"env_file:(.*(?:\n *(?:- |path:|required:).*)*)", without_comments(text))
-        yield Use("compose-env-file", path, _locate(folder, re.findall(r"""[^\s"',\[\]]+""", " ".join(blocks))))
+        paths = _locate(folder, re.findall(r"""[^\s"',\[\]]+""", " ".join(blocks)))
+        yield Use("compose", path, join_paths(folder, [".env"]), caveat)
+        yield Use("compose-env-file", path, paths, caveat)
         return
+    yield Use("compose", path, join_paths(folder, [".env"]))
     for document in documents:
         for included in _as_list(document.get("include")):
             if isinstance(included, dict):

@@ -4,60 +4,83 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from contextlib import suppress
 from typing import Any, Final
 
-from ....formats.plain_yaml import YamlText, read, without_comments
+from ....formats.yaml_tree import YamlText, read_documents
 from .quoting import LinePositions
 from .use import NAME, Use
 
 _READ: Final = re.compile(  # ``$$`` is a dollar sign
     r"\$\$|\$(?:(?P<bare>[A-Za-z_][A-Za-z0-9_]*)|\{(?P<name>[A-Za-z_][A-Za-z0-9_]*)(?P<how>:?[-?+])?)"
 )
-_BY_NAME: Final = ("environment", "args")  # of a service, and of its build
+_BY_NAME: Final = ("environment", "args")  # of a service, its hooks and its build
 
 
-def uses(text: str) -> Iterator[Use]:
-    """Every variable that compose takes from its own environment."""
-    places = LinePositions(text)
-    for found in _READ.finditer(without_comments(text)):
-        group = "bare" if found["bare"] is not None else "name"
-        if found[group] is not None:
-            how = (found["how"] or "").removeprefix(":")
-            yield Use(found[group], *places.place(found.start(group)), optional=how in ("-", "+"))
-    taken = {name.at: name for key, value in _members(text) if key in _BY_NAME for name in _by_name(value)}
+def uses(text: str, file: str = "compose.yaml") -> Iterator[Use]:
+    """Every variable that Compose takes from its own environment.
+
+    Raises:
+        CorruptError: the file is invalid YAML.
+    """
+    places, documents = LinePositions(text), read_documents(text, file)
+    values = {each.at: each for each in _walk_values(documents) if isinstance(each, YamlText)}
+    for at, value in sorted(values.items()):
+        after = at
+        for found in _READ.finditer(value):
+            group = "bare" if found["bare"] is not None else "name"
+            written = text.find(found[0], after, value.end)  # not there if it is written with escapes
+            after = after if written < 0 else written + len(found[0])
+            if found[group] is not None:
+                place = places.place(at if written < 0 else written + found.start(group) - found.start())
+                yield Use(found[group], *place, optional=(found["how"] or "").removeprefix(":") in ("-", "+"))
+    taken = {name.at: name for name in _find_names(documents) if isinstance(name, YamlText) and NAME.fullmatch(name)}
     for at, name in sorted(taken.items()):
         yield Use(str(name), *places.place(at))
 
 
-def included(text: str) -> Iterator[str]:
-    """The other compose files that this one names: to ``include``, and in ``extends`` of its services."""
-    for key, value in _members(text):
-        if key in ("include", "extends"):
-            for each in value if isinstance(value, list) else [value]:
-                named = [each.get("path"), each.get("file")] if isinstance(each, dict) else [each] * (key == "include")
-                for path in named:
-                    yield from (str(one) for one in (path if isinstance(path, list) else [path]) if one)
+def included(text: str, file: str) -> Iterator[str]:
+    """The other Compose files that this one lists under ``include``, and under ``extends`` of its services.
+
+    Raises:
+        CorruptError: the file is invalid YAML.
+    """
+    documents = [each for each in read_documents(text, file) if isinstance(each, dict)]
+    entries = [each for document in documents for each in _as_list(document.get("include"))]
+    paths = [path for each in entries for path in _as_list(each.get("path") if isinstance(each, dict) else each)]
+    extended = (service.get("extends") for service in _list_section(documents, "services"))
+    paths += [each.get("file") for each in extended if isinstance(each, dict)]
+    return (str(path) for path in paths if isinstance(path, str))
 
 
-def _by_name(value: Any) -> Iterator[YamlText]:
-    """The names without a value; of a secret or a config, ``environment`` is the name itself."""
-    names = [name for name, said in value.items() if said is None] if isinstance(value, dict) else value
-    for name in names if isinstance(names, list) else [names]:
-        if isinstance(name, YamlText) and NAME.fullmatch(name):
-            yield name
+def _find_names(documents: list[Any]) -> Iterator[Any]:
+    """The entries that have a name and no value.  A secret's or a config's ``environment`` is itself a name."""
+    for node in _walk_values(_list_section(documents, "services")):
+        for entries in map(node.get, _BY_NAME) if isinstance(node, dict) else ():
+            if isinstance(entries, dict):
+                yield from (name for name, value in entries.items() if value is None)
+            elif isinstance(entries, list):
+                yield from entries
+    for section in ("secrets", "configs"):
+        yield from (each.get("environment") for each in _list_section(documents, section))
 
 
-def _members(text: str) -> Iterator[tuple[str, Any]]:
-    """Each member of each mapping; none in a file that `plain_yaml` cannot read."""
-    with suppress(ValueError, RecursionError):
-        waiting: list[Any] = read(text)
-        seen: set[int] = set()  # an alias stands for the same object
-        while waiting:
-            node = waiting.pop()
-            if id(node) in seen or not isinstance(node, (dict, list)):
-                continue
+def _list_section(documents: list[Any], name: str) -> list[dict[str, Any]]:
+    """The definitions under a top-level key."""
+    sections = (document.get(name) for document in documents if isinstance(document, dict))
+    every = (each for section in sections if isinstance(section, dict) for each in section.values())
+    return [each for each in every if isinstance(each, dict)]
+
+
+def _walk_values(nodes: list[Any]) -> Iterator[Any]:
+    """These nodes and all below them, each once however many aliases it has."""
+    waiting, seen = list(nodes), set()
+    while waiting:
+        node = waiting.pop()
+        if id(node) not in seen:
             seen.add(id(node))
-            if isinstance(node, dict):
-                yield from node.items()
-            waiting += node.values() if isinstance(node, dict) else node
+            yield node
+            waiting += node.values() if isinstance(node, dict) else node if isinstance(node, list) else ()
+
+
+def _as_list(value: Any) -> list[Any]:
+    return value if isinstance(value, list) else [value]

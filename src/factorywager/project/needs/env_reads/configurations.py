@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from ....formats.plain_yaml import without_comments
+from ....formats.yaml_tree import without_comments
 from .quoting import LinePositions
 from .ruby import in_template
 from .use import Use
