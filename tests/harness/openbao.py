@@ -1,4 +1,4 @@
-"""`Development` and `Cluster`: real OpenBao servers on loopback, one in memory, or three that agree by Raft."""
+"""Real servers on loopback: `Development` is one OpenBao or HashiCorp Vault in memory, `Cluster` three OpenBaos."""
 
 from __future__ import annotations
 
@@ -17,6 +17,7 @@ import pytest
 
 from factorywager.testing.waiting import eventually
 
+from .conda import install_programs
 from .ports import free_ports
 from .process import Process
 from .web_server import Authority
@@ -65,13 +66,18 @@ class Api:
 class Development:
     """A server in memory, unsealed, with a KV engine (version 2) at ``secret``.
 
+    Args:
+        product: ``bao`` for OpenBao, ``vault`` for HashiCorp Vault.
+
     Attributes:
+        prefix: of the product's environment variables: ``BAO`` or ``VAULT``.
         environment: what a program has that asks it as the root.
         authority: signed the certificate of a second address, which has TLS, and those of clients that it knows there.
     """
 
-    def __init__(self, home: Path) -> None:
-        self.program = program()
+    def __init__(self, home: Path, product: str = "bao") -> None:
+        self.program = program() if product == "bao" else str(install_programs("vault") / "vault")
+        self.prefix = product.upper()
         self.authority = Authority(home, "signer")
         certificate, key = self.authority.issue("127.0.0.1")
         for _ in range(5):  # somebody may take the port before it does
@@ -84,7 +90,11 @@ class Development:
             )
             self.address = f"http://127.0.0.1:{self.port}"
             self.api = Api(self.port, TOKEN)
-            self.environment = {**_environment(home), "BAO_ADDR": self.address, "BAO_TOKEN": TOKEN}
+            self.environment = {
+                **_environment(home),
+                f"{self.prefix}_ADDR": self.address,
+                f"{self.prefix}_TOKEN": TOKEN,
+            }
             argv = [
                 self.program,
                 "server",
@@ -104,8 +114,8 @@ class Development:
         raise AssertionError("\n".join(self.process.errors))
 
     def cli(self, *arguments: str, token: str = TOKEN) -> str:
-        """What OpenBao's own command prints."""
-        env = {**self.environment, "BAO_TOKEN": token}
+        """What the product's own command prints."""
+        env = {**self.environment, f"{self.prefix}_TOKEN": token}
         argv = [self.program, *arguments]
         done = subprocess.run(argv, env=env, capture_output=True, text=True, timeout=60, check=False)
         assert done.returncode == 0, done.stderr

@@ -1,4 +1,4 @@
-"""One OpenBao server for the tests of a module; each uses a service of its own."""
+"""One OpenBao or HashiCorp Vault server for the tests of a module; each uses a service of its own."""
 
 from __future__ import annotations
 
@@ -13,6 +13,13 @@ from harness.openbao import TOKEN, Development
 @pytest.fixture(scope="module")
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Development]:
     server = Development(tmp_path_factory.mktemp("openbao"))
+    yield server
+    server.stop()
+
+
+@pytest.fixture(scope="module")
+def hashicorp(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Development]:
+    server = Development(tmp_path_factory.mktemp("hashicorp"), "vault")
     yield server
     server.stop()
 
