@@ -11,9 +11,10 @@ from ..detection.tokens import known
 from ..errors import FactoryWagerError, NotFoundError
 from ..model import Ref
 from ..model.ref import entry_name, listing
+from ..model.reference import written
 from ..model.shell import quote_argument
 from ..model.suggestions import suggest_name
-from ..project.naming import QUICK, words
+from ..project.naming import QUICK, select_service, words
 from .labels import find_manifest, find_variable, label_secret
 from .whereabouts import advise
 
@@ -83,10 +84,20 @@ def _improve_hint(session: Session, error: NotFoundError, ref: Ref, stored: Sequ
     if error.hint == listing(session.store, ref):  # and not a command's own hint
         error.hint = _advise_listing(session, own)
     is_elsewhere = any(each.name in (ref.name, entry_name(ref.name)) for each in stored or ())
-    if not is_elsewhere and (variable := _suggest_variable(session, ref, own or ())) is not None:
+    if (inherited := _find_inherited(session, ref, own or ())) is not None:
+        error.hint = f"its value is inherited from another profile; to use that one, specify {written(inherited, None)}"
+    elif not is_elsewhere and (variable := _suggest_variable(session, ref, own or ())) is not None:
         error.hint = f"did you mean {variable}?"
     else:
         advise(session, error)
+
+
+def _find_inherited(session: Session, ref: Ref, own: Sequence[Ref]) -> Ref | None:
+    """The secret that the selected profile inherits in place of a missing one."""
+    candidates = (Ref(service, ref.name) for service in session.own if service != ref.service)
+    return next(
+        (each for each in candidates if each in own and select_service(session, each.service) == ref.service), None
+    )
 
 
 def _may_be_backup(name: str) -> bool:

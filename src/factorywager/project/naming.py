@@ -1,7 +1,7 @@
 """The entry that a name means in a project: the project's own, else the one that all projects share.
 
 Reading finds both.  Changing stops at the project's own entries, so that no project changes another one's value: the
-shared entry needs ``--service``.
+shared entry needs ``--service``.  Likewise it stops at the selected profile, and leaves inherited values alone.
 """
 
 from __future__ import annotations
@@ -33,9 +33,10 @@ def to_read(session: Session, name: str) -> Ref:
 
 
 def to_change(session: Session, name: str) -> Ref:
-    """The entry of that name, but never the shared one in a project."""
+    """The entry of that name, but in a project never the shared one, or that of an inherited profile."""
     new = session.ref_to_write(name)
-    return (existing(session, name) if session.in_project else None) or new
+    found = existing(session, name) if session.in_project else None
+    return new if found is None else _select_entry(session, name, found)
 
 
 def to_store(session: Session, name: str) -> Ref:
@@ -49,7 +50,7 @@ def to_store(session: Session, name: str) -> Ref:
         if keeper is not None and keeper.operations.name == session.store:
             ref = session.run(keeper.other(declaration))
     elif (there := _find_own(session, name)) is not None:
-        ref = there
+        ref = _select_entry(session, name, there)
     elif is_variable(name):
         ref = Ref(ref.service, entry_name(name))
     if (other := _find_shared_twin(session, ref)) is not None:
@@ -58,6 +59,16 @@ def to_store(session: Session, name: str) -> Ref:
             f"change it instead)"
         )
     return ref
+
+
+def select_service(session: Session, service: str) -> str:
+    """The service to change in place of one that is read: the selected profile's, if this one is inherited."""
+    manifest = current.manifest(session) if session.in_project else None
+    return service if manifest is None else manifest.select_service(service)
+
+
+def _select_entry(session: Session, name: str, found: Ref) -> Ref:
+    return found if name.startswith("fw://") else Ref(select_service(session, found.service), found.name)
 
 
 def existing(session: Session, name: str) -> Ref | None:

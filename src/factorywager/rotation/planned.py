@@ -10,6 +10,7 @@ from ..errors import AccessDeniedError, NotFoundError
 from ..flow import Flow
 from ..formats.document import joined
 from ..model import Ref
+from ..model.reference import written
 from ..project.manifest.policy import Due, has_policy, is_within, seconds
 from ..project.outcome import ValueStatus, wipe
 from .drivers import DRIVERS
@@ -25,6 +26,7 @@ _HARMLESS: Final = frozenset({"generated"})  # the value goes nowhere but into t
 _WHOLE: Final = frozenset({"ssh", "jwks"})  # whose drivers replace a key that is all of an entry
 
 _NOT_ALLOWED: Final = "the project is not trusted yet; review factorywager.toml, then run `fw allow`"
+_INHERITED: Final = "the value is inherited from another profile"
 
 
 class Planned(NamedTuple):
@@ -51,7 +53,14 @@ class Planned(NamedTuple):
 
         Raises:
             AccessDeniedError: the project has to be allowed first.
+            NotFoundError: the selected profile has no value of its own.
         """
+        if self.person == _INHERITED:
+            raise NotFoundError(
+                f"{self.variable} was not rotated: {_INHERITED}",
+                hint=f"select the profile that owns {written(self.ref, None)}, or run `fw set {self.variable}` to "
+                "give this profile its own value",
+            )
         if self.person == _NOT_ALLOWED:
             raise AccessDeniedError(
                 "this project is not trusted yet, and its manifest decides which server receives the new value",
@@ -100,7 +109,9 @@ def plan(
         if ref is None:
             continue
         task = _task(resolver, declaration, ref)
-        planned = Planned(name, ref, task, dates.get(name), _person(declaration, task, allowed), declaration.window)
+        is_inherited = resolver.manifest.select_service(ref.service) != ref.service
+        person = _INHERITED if is_inherited else _person(declaration, task, allowed)
+        planned = Planned(name, ref, task, dates.get(name), person, declaration.window)
         if declaration.on_leak == "due" and ref in leaked:
             due = Due("on_leak", leaked[ref].found, f"the value may have leaked ({leaked[ref].where})")
             planned = planned._replace(due=due, task=task and task._replace(leaked=True), window=None)

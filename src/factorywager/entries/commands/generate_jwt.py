@@ -17,7 +17,7 @@ from ...model import Ref, Secret, standard_names
 from ...model.locked import LockedBuffer
 from ...model.ref import describe_store
 from ...project.other_names import standing
-from .shortcuts import service_of
+from .shortcuts import choose_service_to_write
 
 if TYPE_CHECKING:
     from ...operations import Operations
@@ -36,7 +36,7 @@ class Options(RehearsedOptions):
 
 def run(session: Session, options: Options) -> Result[SigningKey]:
     name = standard_names.JWT_KEY
-    ref = session.run(standing(session.operations, Ref(service_of(session, (name,)), name)))
+    ref = session.run(standing(session.operations, Ref(choose_service_to_write(session, (name,)), name)))
     replaced = session.run(_generate(session.operations, ref, force=options.force))
     key = session.run(session.operations.require(ref)) if options.show else None
 

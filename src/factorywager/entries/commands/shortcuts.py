@@ -28,3 +28,13 @@ def service_of(session: Session, names: Sequence[str]) -> str:
         if found or found.unreadable:
             return service
     return session.shared
+
+
+def choose_service_to_write(session: Session, names: Sequence[str]) -> str:
+    """`service_of`, but never that of an inherited profile."""
+    service = service_of(session, names)
+    if not session.in_project:
+        return service
+    from ...project.naming import select_service
+
+    return select_service(session, service)

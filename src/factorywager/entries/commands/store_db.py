@@ -19,7 +19,7 @@ from ...cli.terminal.secret_input import read_secret
 from ...errors import ArgumentValueError
 from ...model import Ref, Secret, standard_names
 from ...model.ref import describe_store
-from .shortcuts import DATABASE_NAMES, service_of
+from .shortcuts import DATABASE_NAMES, choose_service_to_write
 
 if TYPE_CHECKING:
     from .documents import StoredMany
@@ -61,7 +61,7 @@ def _given(session: Session, options: Options) -> database.Database:
 
 def run(session: Session, options: Options) -> Result[StoredMany]:
     given = _given(session, options)
-    service = service_of(session, DATABASE_NAMES)
+    service = choose_service_to_write(session, DATABASE_NAMES)
     session.confirm_replacing({Ref(service, key): value for key, value in given.values().items()})
     session.run(database.store(session.operations, service, given))
     names = list(standard_names.DATABASE)

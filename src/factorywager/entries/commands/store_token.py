@@ -13,7 +13,7 @@ from ...cli.results import Result
 from ...cli.session import Session
 from ...model import standard_names
 from .set import store
-from .shortcuts import service_of
+from .shortcuts import choose_service_to_write
 
 if TYPE_CHECKING:
     from .documents import Stored
@@ -24,6 +24,6 @@ class Options(ConfirmedOptions):
 
 
 def run(session: Session, options: Options) -> Result[Stored]:
-    service = service_of(session, (standard_names.API_TOKEN,))
+    service = choose_service_to_write(session, (standard_names.API_TOKEN,))
     ref = session.ref_to_write(standard_names.API_TOKEN)._replace(service=service)
     return store(session, options, ref, options.token)

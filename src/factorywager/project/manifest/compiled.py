@@ -221,6 +221,14 @@ class Manifest:
         """The service to which a new entry of a declaration goes: that of the project that declares it."""
         return self.services_of(variable)[-len(self.profiles)]
 
+    def select_service(self, service: str) -> str:
+        """The selected profile's service in place of an inherited profile's; any other service as it is."""
+        services = self.services
+        if service not in services:
+            return service
+        at = services.index(service)
+        return services[at - at % len(self.profiles)]
+
     def _profiled(self, services: Sequence[str]) -> list[str]:
         """Each service of each profile, strongest first."""
         return [

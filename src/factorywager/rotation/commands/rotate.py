@@ -31,7 +31,7 @@ from ...errors import ArgumentValueError, NotFoundError
 from ...model import standard_names
 from ...project import current
 from ...project.demands import warn_of_rules
-from ...project.naming import to_change, words
+from ...project.naming import select_service, to_change, words
 from ...project.team_changes import choose_session, find_other_copies
 from ...project.trust import Trust
 from ...transports.timers import AUTO, KINDS
@@ -252,7 +252,8 @@ def _gathered(given: Sequence[tuple[str, str]]) -> dict[str, Any]:
 
 def _earlier(session: Session, options: Options, rotations: Rotations) -> Result[RotationsShown]:
     """Show, resume or undo rotations: those of the services in use, or of the named entry."""
-    services = {*session.own, session.shared}
+    own = [select_service(session, each) for each in session.own] if options.undo else session.own
+    services = {*own, session.shared}
     names = None if options.name is None else {options.name, to_change(session, options.name).name}
     found = [
         journal

@@ -1,0 +1,111 @@
+"""A command that changes a secret under a profile leaves the values of inherited profiles alone."""
+
+from __future__ import annotations
+
+import pytest
+
+from harness.command_line import CommandLine
+
+_STAGING = {"FACTORYWAGER_PROFILE": "staging"}
+_MANIFEST = """\
+[project]
+name = "shop"
+
+[profiles]
+staging = { inherits = ["default"] }
+
+[secrets.API_KEY]
+required = false
+
+[secrets.SESSION_KEY]
+required = false
+rotate = { driver = "generated" }
+"""
+
+
+@pytest.fixture
+def shop(command: CommandLine) -> CommandLine:
+    (command.directory / "factorywager.toml").write_text(_MANIFEST)
+    return command
+
+
+def _store(shop: CommandLine, reference: str, *values: bytes) -> None:
+    for value in values:
+        assert shop("set", f"fw://{reference}", stdin=value).status == 0
+
+
+def _read(shop: CommandLine, reference: str) -> bytes:
+    return shop("get", f"fw://{reference}").out.strip()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "line",
+    [
+        "delete API_KEY",
+        "delete API_KEY --missing-ok",
+        "delete UNDECLARED",
+        "purge API_KEY --yes",
+        "rename API_KEY OTHER",
+        "restore API_KEY",
+        "revoke API_KEY --yes",
+        "rotate API_KEY --driver generated",
+        "rotate SESSION_KEY",
+    ],
+)
+def test_an_inherited_value_is_not_changed(shop: CommandLine, line: str) -> None:
+    reference = "shop/" + line.split()[1].lower().replace("_", "-")
+    _store(shop, reference, b"made-up-first", b"made-up-dev")
+    done = shop(*line.split(), env=_STAGING)
+    assert _read(shop, reference) == b"made-up-dev"
+    assert done.status != 0
+    assert f"fw://{reference}" in done.err or "--service shop " in done.err, done.err
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("line", "name"),
+    [
+        ("set API_KEY", "api-key"),
+        ("set UNDECLARED", "undeclared"),
+        ("edit UNDECLARED --allow-disk", "undeclared"),
+        ("store-token", "tier-api-token"),
+        ("generate-jwt --force", "jwt-signing-key"),
+    ],
+)
+def test_a_new_value_goes_to_the_selected_profile(shop: CommandLine, line: str, name: str) -> None:
+    _store(shop, f"shop/{name}", b"made-up-dev")
+    editor = {"VISUAL": "sh -c 'echo made-up-staging > \"$0\"'"}
+    done = shop(*line.split(), stdin=b"made-up-staging", env=_STAGING | editor)
+    assert done.status == 0, done.err
+    assert _read(shop, f"shop/{name}") == b"made-up-dev"
+    assert shop("get", "--service", "shop/staging", name).out.strip() not in (b"", b"made-up-dev")
+
+
+@pytest.mark.long
+def test_a_profile_s_own_value_is_changed(shop: CommandLine) -> None:
+    _store(shop, "shop/api-key", b"made-up-first", b"made-up-dev")
+    for value in (b"made-up-staging", b"made-up-later"):
+        assert shop("set", "API_KEY", stdin=value, env=_STAGING).status == 0
+    for line, expected in [
+        ("restore API_KEY", b"made-up-staging\n"),
+        ("delete API_KEY", b"made-up-dev\n"),
+    ]:
+        assert shop(*line.split(), env=_STAGING).status == 0, line
+        assert shop("get", "API_KEY", env=_STAGING).out == expected, line
+
+
+@pytest.mark.long
+def test_due_and_undo_leave_an_inherited_value(shop: CommandLine) -> None:
+    _store(shop, "shop/session-key", b"made-up-dev")
+    assert shop("rotate", "SESSION_KEY").status == 0
+    rotated = _read(shop, "shop/session-key")
+    assert shop("rotate", "SESSION_KEY", "--undo", env=_STAGING).status != 0
+    assert "inherited" in shop("rotate", "--plan", "--json", env=_STAGING).out.decode()
+    assert _read(shop, "shop/session-key") == rotated
+
+
+def test_a_reference_still_reaches_the_inherited_value(shop: CommandLine) -> None:
+    _store(shop, "shop/api-key", b"made-up-dev")
+    assert shop("delete", "fw://shop/api-key", env=_STAGING).status == 0
+    assert _read(shop, "shop/api-key") == b""
