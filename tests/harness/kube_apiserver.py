@@ -6,10 +6,12 @@ import json
 import os
 import ssl
 import subprocess
-from collections.abc import Iterator
+from base64 import b64decode
+from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
 from http.client import HTTPException, HTTPSConnection
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -20,6 +22,9 @@ from .web_server import Authority
 from .windows_python import run
 
 _ADMIN_TOKEN = "made-up-admin-token"
+_ISSUER = "https://kubernetes.default.svc"
+
+MARKS = [pytest.mark.long, pytest.mark.xdist_group("kube-apiserver")]
 
 
 class ApiServer:
@@ -27,6 +32,7 @@ class ApiServer:
 
     Attributes:
         programs: the directory of a kubectl of the same version.
+        tls: has the server's certificate, for a proxy in front of it.
     """
 
     def __init__(self, directory: Path) -> None:
@@ -37,6 +43,8 @@ class ApiServer:
         (directory / "tokens.csv").write_text(f'{_ADMIN_TOKEN},admin,1,"system:masters"\n')
         self._config = self.write_config(directory / "admin.json", "default")
         cert, key = self._authority.issue("127.0.0.1")
+        self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        self.tls.load_cert_chain(cert, key)
         signer, signing_key = self._authority.issue("service-accounts")
         storage = f"http://127.0.0.1:{clients}"
         etcd = [
@@ -56,7 +64,8 @@ class ApiServer:
             f"--token-auth-file={directory}/tokens.csv",
             "--authorization-mode=RBAC",
             "--service-cluster-ip-range=10.96.0.0/24",
-            "--service-account-issuer=https://kubernetes.default.svc",
+            f"--service-account-issuer={_ISSUER}",
+            "--service-account-max-token-expiration=2h",
             f"--service-account-key-file={signer}",
             f"--service-account-signing-key-file={signing_key}",
         ]
@@ -102,17 +111,29 @@ class ApiServer:
     def create_namespace(self) -> str:
         """Return the name of a new namespace."""
         name = f"shop-{os.urandom(4).hex()}"
-        self.kubectl("create", "namespace", name)
+        self.call("POST", "/api/v1/namespaces", {"metadata": {"name": name}})
         return name
+
+    def call(self, method: str, path: str, document: Mapping[str, Any] | None = None) -> dict[str, Any]:
+        """The answer to a request of the administrator, which must succeed.  Much faster than `kubectl`."""
+        headers = {"Authorization": f"Bearer {_ADMIN_TOKEN}", "Content-Type": "application/json"}
+        status, _, text = self.request(method, path, headers, json.dumps(document).encode() if document else b"")
+        assert status < 300, text
+        return json.loads(text)
 
     def request_status(self, path: str, token: str) -> int:
         """The HTTP status of a GET with this token."""
+        return self.request("GET", path, {"Authorization": f"Bearer {token}"})[0]
+
+    def request(self, method: str, path: str, headers: Mapping[str, str], body: bytes = b"") -> tuple[int, str, bytes]:
+        """The status, content type and body of the answer."""
         context = ssl.create_default_context(cafile=self._authority.file)
         context.verify_flags &= ~ssl.VERIFY_X509_STRICT
         connection = HTTPSConnection("127.0.0.1", self.port, context=context, timeout=PATIENCE)
         try:
-            connection.request("GET", path, headers={"Authorization": f"Bearer {token}"})
-            return connection.getresponse().status
+            connection.request(method, path, body, dict(headers))
+            answer = connection.getresponse()
+            return answer.status, answer.getheader("Content-Type", ""), answer.read()
         finally:
             connection.close()
 
@@ -123,9 +144,79 @@ class ApiServer:
         return False
 
 
-@pytest.fixture(scope="module")
-def api_server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ApiServer]:
-    """One server for the tests of a module, which should each use a namespace of their own."""
-    server = ApiServer(tmp_path_factory.mktemp("kube-apiserver"))
-    yield server
-    server.stop()
+class Namespace:
+    """A new namespace, which keeps one test apart from the others.
+
+    Attributes:
+        config: a kubeconfig that leads to it, as the administrator unless `log_in` was called.
+        environment: makes kubectl the one of the server's version, with that kubeconfig.
+    """
+
+    def __init__(self, server: ApiServer, directory: Path) -> None:
+        self.server = server
+        self.name = server.create_namespace()
+        self.path = f"/api/v1/namespaces/{self.name}"
+        self.config = server.write_config(directory / "kubeconfig", self.name)
+        self.environment = {"KUBECONFIG": str(self.config), "PATH": f"{server.programs}:{os.environ['PATH']}"}
+
+    def create(self, resource: str, name: str, **fields: Any) -> dict[str, Any]:
+        """Create an object of the core API."""
+        return self.server.call("POST", f"{self.path}/{resource}", {"metadata": {"name": name}, **fields})
+
+    def read_secrets(self) -> dict[str, dict[str, bytes]]:
+        """The values of each Secret, by their keys."""
+        return {
+            item["metadata"]["name"]: {key: b64decode(value) for key, value in item.get("data", {}).items()}
+            for item in self.server.call("GET", f"{self.path}/secrets")["items"]
+        }
+
+    def log_in(self, rules: Mapping[str, str]) -> str:
+        """Switch the kubeconfig to a new service account, role and role binding called ``dev``; return the token.
+
+        Args:
+            rules: the verbs, separated by commas, that it may use on each ``RESOURCE`` or ``RESOURCE:NAME``.
+        """
+        metadata = {"metadata": {"name": "dev"}}
+        rbac = f"/apis/rbac.authorization.k8s.io/v1/namespaces/{self.name}"
+        listed = [{"apiGroups": [""], "resources": ["configmaps"], "verbs": ["get"]}]  # shows when the role applies
+        for what, verbs in rules.items():
+            resource, *names = what.split(":")
+            listed += [{"apiGroups": [""], "resources": [resource], "resourceNames": names, "verbs": verbs.split(",")}]
+        self.create("serviceaccounts", "dev")
+        self.server.call("POST", f"{rbac}/roles", {**metadata, "rules": listed})
+        subjects = [{"kind": "ServiceAccount", "name": "dev", "namespace": self.name}]
+        binding = {**metadata, "roleRef": {"kind": "Role", "name": "dev"}, "subjects": subjects}
+        self.server.call("POST", f"{rbac}/rolebindings", binding)
+        token = self.server.call("POST", f"{self.path}/serviceaccounts/dev/token", {"spec": {}})["status"]["token"]
+        eventually(lambda: self.server.request_status(f"{self.path}/configmaps/none", token) == 404, "the role applies")
+        self.server.write_config(self.config, self.name, token)
+        return token
+
+    def accepts(self, token: str) -> bool:
+        """Whether the token is valid.  The server caches that for ten seconds, but for each list of audiences."""
+        review = {"spec": {"token": token, "audiences": [_ISSUER, os.urandom(8).hex()]}}
+        status = self.server.call("POST", "/apis/authentication.k8s.io/v1/tokenreviews", review)["status"]
+        return status.get("authenticated", False)
+
+
+_SHARED = pytest.StashKey[ApiServer]()
+
+
+@pytest.fixture(scope="session")
+def api_server(pytestconfig: pytest.Config, tmp_path_factory: pytest.TempPathFactory) -> ApiServer:
+    """One server for a test process, however many modules import this fixture.  Each test needs its own namespace."""
+    if _SHARED not in pytestconfig.stash:
+        pytestconfig.stash[_SHARED] = server = ApiServer(tmp_path_factory.mktemp("kube-apiserver"))
+        pytestconfig.add_cleanup(server.stop)
+    return pytestconfig.stash[_SHARED]
+
+
+@pytest.fixture
+def cluster(
+    api_server: ApiServer, tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch
+) -> Namespace:
+    """A namespace that kubectl uses in this process, and in a `command` fixture that is requested after it."""
+    namespace = Namespace(api_server, tmp_path_factory.mktemp("namespace"))
+    for name, text in namespace.environment.items():
+        monkeypatch.setenv(name, text)
+    return namespace

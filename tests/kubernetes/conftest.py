@@ -1,14 +1,14 @@
-"""One double of a cluster for the tests of a module; each uses a service of its own.  kubectl is the real one."""
+"""The tests share a real kube-apiserver, and each has a namespace of its own."""
 
 from __future__ import annotations
-
-from collections.abc import Iterator
 
 import pytest
 
 from factorywager.stores.kubernetes.store import KubernetesStore
-from harness.kubernetes import Cluster
-from harness.parts import require
+from harness.kube_apiserver import Namespace, api_server, cluster
+from harness.kube_gateway import gateway
+
+__all__ = ["api_server", "cluster", "gateway"]
 
 
 @pytest.hookimpl(trylast=True)
@@ -21,15 +21,6 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     items[:] = [item for item in items if item not in left_out]
 
 
-@pytest.fixture(scope="module")
-def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    require("kubectl")
-    cluster = Cluster(tmp_path_factory.mktemp("cluster"))
-    yield cluster
-    cluster.stop()
-
-
 @pytest.fixture
-def store(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> KubernetesStore:
-    monkeypatch.setenv("KUBECONFIG", str(cluster.config))
+def store(cluster: Namespace) -> KubernetesStore:
     return KubernetesStore()

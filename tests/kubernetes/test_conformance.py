@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import pytest
-
 from factorywager.testing import StoreConformance
+from harness.kube_apiserver import MARKS
 
-pytestmark = pytest.mark.long
+pytestmark = MARKS
 
 
 class TestKubernetes(StoreConformance):

@@ -1,11 +1,10 @@
-"""Tokens of a service account, from a double of a cluster through the real kubectl."""
+"""Tokens of a service account, from a real kube-apiserver."""
 
 from __future__ import annotations
 
 import json
 import os
 import time
-from collections.abc import Iterator
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -20,14 +19,16 @@ from factorywager.leases.lease import UnrevokedError
 from factorywager.stores.store import Terms
 from harness.brokered import API, Services, Shop
 from harness.command_line import CommandLine
-from harness.kubernetes import Cluster, refusal
+from harness.kube_apiserver import MARKS, Namespace, api_server, cluster
+from harness.kube_gateway import Gateway, gateway, refusal
 from harness.lender import STAYS
-from harness.parts import require
-from harness.process import PATIENCE
+from harness.process import PATIENCE, eventually
 
 from .running import running
 
-pytestmark = pytest.mark.external
+__all__ = ["api_server", "cluster", "gateway"]
+
+pytestmark = MARKS
 
 LENT = """
 [project]
@@ -39,21 +40,18 @@ kubernetes = { account = "deployer" }
 chain = ["cluster"]
 """
 ACCOUNT = {"account": "deployer"}
+_TOKENS = {"serviceaccounts/token": "create"}
+
+
+@pytest.fixture(autouse=True)
+def deployer(cluster: Namespace) -> None:
+    cluster.create("serviceaccounts", "deployer")
 
 
 @pytest.fixture
-def cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Cluster]:
-    require("kubectl")
-    cluster = Cluster(tmp_path)
-    monkeypatch.setenv("KUBECONFIG", str(cluster.config))
-    yield cluster
-    cluster.stop()
-
-
-@pytest.fixture
-def shop(cluster: Cluster, command: CommandLine) -> CommandLine:
+def shop(cluster: Namespace, command: CommandLine) -> CommandLine:
     (command.directory / "factorywager.toml").write_text(LENT)
-    command.env["KUBECONFIG"] = str(cluster.config)
+    command.env |= cluster.environment
     assert command("set", "other", stdin=b"made-up").status == 0  # makes the vault, which is said once
     assert command("allow").status == 0
     return command
@@ -63,17 +61,22 @@ def _terms() -> Terms:
     return Terms(Deadline(PATIENCE), False)
 
 
-def test_a_token_ends_with_its_run(shop: CommandLine, cluster: Cluster) -> None:
+def _wait_until_revoked(cluster: Namespace, token: str) -> None:
+    assert token.startswith("eyJ")
+    eventually(lambda: not cluster.accepts(token), "the server has seen the deletion")
+
+
+@pytest.mark.smoke
+def test_a_token_ends_with_its_run(shop: CommandLine, cluster: Namespace) -> None:
     done = shop("run", "printenv", "CLUSTER_TOKEN")
     assert done.status == 0, done.err
     assert done.err == ""
-    assert not cluster.accepts(done.out.decode().strip())
-    assert cluster.objects == {}
+    _wait_until_revoked(cluster, done.out.decode().strip())
+    assert cluster.read_secrets() == {}
     assert shop("lease", "list").out == b""
 
 
-@pytest.mark.long
-def test_the_next_run_finds_what_a_killed_one_has_left(shop: CommandLine, cluster: Cluster) -> None:
+def test_the_next_run_finds_what_a_killed_one_has_left(shop: CommandLine, cluster: Namespace) -> None:
     done = shop("run", "sh", "-c", f'echo "$CLUSTER_TOKEN"; (kill -KILL $PPID); {STAYS}')
     assert done.status == -9, done.err
     left = done.out.decode().strip()
@@ -81,25 +84,23 @@ def test_the_next_run_finds_what_a_killed_one_has_left(shop: CommandLine, cluste
     assert "Kubernetes deployer" in shop("lease", "list").out.decode()
     again = shop("run", "true")
     assert (again.status, again.err) == (0, "")
-    assert not cluster.accepts(left)
-    assert cluster.objects == {}
+    _wait_until_revoked(cluster, left)
+    assert cluster.read_secrets() == {}
     assert shop("lease", "list").out == b""
 
 
-@pytest.mark.long
-def test_a_token_is_revoked_while_its_command_runs(shop: CommandLine, cluster: Cluster) -> None:
+def test_a_token_is_revoked_while_its_command_runs(shop: CommandLine, cluster: Namespace) -> None:
     with running(shop, 'echo "$CLUSTER_TOKEN"') as process:
-        token = process.wait_for_line("made-up")
+        token = process.wait_for_line("eyJ")
         assert cluster.accepts(token)
         assert "running" in shop("lease", "list").out.decode()
         assert shop("lease", "revoke", "cluster").status == 0
-        assert not cluster.accepts(token)
+        _wait_until_revoked(cluster, token)
     assert process.errors == []
 
 
-@pytest.mark.long
-def test_who_may_create_no_secrets_gets_a_token_that_stays(shop: CommandLine, cluster: Cluster) -> None:
-    cluster.denied = {"POST", "DELETE"}
+def test_who_may_create_no_secrets_gets_a_token_that_stays(shop: CommandLine, cluster: Namespace) -> None:
+    cluster.log_in(_TOKENS)
     done = shop("run", "printenv", "CLUSTER_TOKEN")
     assert (done.status, done.err) == (0, "")
     assert cluster.accepts(done.out.decode().strip())
@@ -111,39 +112,39 @@ def test_who_may_create_no_secrets_gets_a_token_that_stays(shop: CommandLine, cl
     )
 
 
-@pytest.mark.long
-def test_the_broker_puts_a_token_into_requests(cluster: Cluster, tmp_path: Path) -> None:
+def test_the_broker_puts_a_token_into_requests(cluster: Namespace, tmp_path: Path) -> None:
     services = Services(tmp_path)
     try:
         shop = Shop(tmp_path, services)
-        services.value = "made-up-token-"  # how the tokens of the double begin
+        services.value = "eyJ"  # how a JWT begins
         rule = f'requests = ["GET {API}/user"]\n'
         (shop.directory / "factorywager.toml").write_text(LENT + rule)
         assert shop("allow").status == 0
         script = f'echo "$CLUSTER_TOKEN"; curl -sS -H "Authorization: Bearer $CLUSTER_TOKEN" https://{API}/user'
-        done = shop.behind("sh", "-c", script, env={"KUBECONFIG": str(cluster.config)})
+        done = shop.behind("sh", "-c", script, env=cluster.environment)
         shown, answer = done.out.decode().splitlines()
-        assert "made-up-token" not in shown
+        assert not cluster.accepts(shown)
+        assert shown.count(".") != 2
         assert answer == '{"login": "ada"}', done.err
-        assert cluster.objects == {}
+        assert cluster.read_secrets() == {}
     finally:
         services.stop()
 
 
-def test_the_cluster_decides_how_long_a_token_lasts(cluster: Cluster) -> None:
-    cluster.longest = 900
-    lender = KubernetesLender({**ACCOUNT, "duration": 7200}, os.environ)
+def test_the_cluster_decides_how_long_a_token_lasts(cluster: Namespace) -> None:
+    """The server is started with a limit of two hours."""
+    lender = KubernetesLender({**ACCOUNT, "duration": 86400}, os.environ)
     key = run(lender.begin(_terms()))
     granted = run(lender.obtain(key, _terms()))
     assert granted.seconds is not None
-    assert 800 < granted.seconds <= 900
+    assert 7100 < granted.seconds <= 7200
     assert run(lender.renew(granted.key, _terms())) is None
     run(KubernetesLender({}, os.environ).revoke(key, _terms()))  # as the next run does if this one was killed
-    assert not cluster.accepts(granted.values["token"].reveal())
+    _wait_until_revoked(cluster, granted.values["token"].reveal())
     run(lender.revoke(granted.key, _terms()))
 
 
-def test_a_wrong_clock_does_not_end_a_token(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_wrong_clock_does_not_end_a_token(cluster: Namespace, monkeypatch: pytest.MonkeyPatch) -> None:
     """`run --watch` would restart its command again and again for a new one."""
     ahead = SimpleNamespace(time=lambda: time.time() + 7200)
     monkeypatch.setattr(kubernetes, "time", ahead)
@@ -152,8 +153,8 @@ def test_a_wrong_clock_does_not_end_a_token(cluster: Cluster, monkeypatch: pytes
     assert granted.seconds == 3600
 
 
-def test_a_token_without_an_object_is_never_said_to_be_revoked(cluster: Cluster) -> None:
-    cluster.denied = {"POST"}
+def test_a_token_without_an_object_is_never_said_to_be_revoked(cluster: Namespace) -> None:
+    cluster.log_in(_TOKENS)
     lender = KubernetesLender(ACCOUNT, os.environ)
     granted = run(lender.obtain(run(lender.begin(_terms())), _terms()))
     with pytest.raises(UnrevokedError):
@@ -161,11 +162,11 @@ def test_a_token_without_an_object_is_never_said_to_be_revoked(cluster: Cluster)
     assert cluster.accepts(granted.values["token"].reveal())
 
 
-def test_another_cluster_under_the_same_name_is_noticed(cluster: Cluster) -> None:
+def test_another_cluster_under_the_same_name_is_noticed(cluster: Namespace) -> None:
     lender = KubernetesLender(ACCOUNT, os.environ)
     granted = run(lender.obtain(run(lender.begin(_terms())), _terms()))
     key = json.loads(granted.key.reveal())
-    cluster.objects.clear()
+    cluster.server.call("DELETE", f"{cluster.path}/secrets/{key['name']}")
     run(lender.revoke(granted.key, _terms()))
     granted.key.wipe()
     elsewhere = type(granted.key)(json.dumps({**key, "server": "https://old.example.test"}))
@@ -176,42 +177,43 @@ def test_another_cluster_under_the_same_name_is_noticed(cluster: Cluster) -> Non
 
 
 @pytest.mark.parametrize(
-    ("known", "denied", "said", "hint"),
+    ("known", "restricted", "said", "hint"),
     [
-        ({}, "", "missing `account`", "account ="),
-        ({**ACCOUNT, "duration": 60}, "", "at least 10 minutes", "duration"),
-        ({**ACCOUNT, "context": "absent"}, "", "no cluster is configured", "get-contexts"),
+        ({}, False, "missing `account`", "account ="),
+        ({**ACCOUNT, "duration": 60}, False, "at least 10 minutes", "duration"),
+        ({**ACCOUNT, "context": "absent"}, False, "no cluster is configured", "get-contexts"),
         (
             {"account": "nobody"},
-            "",
-            "service account nobody not found in namespace team",
-            "get serviceaccounts -n team",
+            False,
+            "service account nobody not found in namespace shop-",
+            "get serviceaccounts -n shop-",
         ),
-        (ACCOUNT, "token", "token for service account deployer in namespace team", "serviceaccounts/token"),
+        (ACCOUNT, True, "token for service account deployer in namespace shop-", "serviceaccounts/token"),
     ],
 )
 def test_a_refusal_says_what_to_do(
-    cluster: Cluster, known: dict[str, object], denied: str, said: str, hint: str
+    cluster: Namespace, known: dict[str, object], restricted: bool, said: str, hint: str
 ) -> None:
-    cluster.denied = {denied}
+    if restricted:
+        cluster.log_in({"secrets": "create"})
     lender = KubernetesLender(known, os.environ)
     with pytest.raises(FactoryWagerError, match=said) as caught:
         run(lender.obtain(run(lender.begin(_terms())), _terms()))
     assert hint in str(caught.value.hint)
 
 
-def test_who_may_not_delete_secrets_is_told(cluster: Cluster) -> None:
-    cluster.denied = {"DELETE"}
+def test_who_may_not_delete_secrets_is_told(cluster: Namespace) -> None:
+    cluster.log_in({**_TOKENS, "secrets": "create"})
     lender = KubernetesLender(ACCOUNT, os.environ)
     granted = run(lender.obtain(run(lender.begin(_terms())), _terms()))
-    with pytest.raises(FactoryWagerError, match="permission denied to delete Secrets in namespace team"):
+    with pytest.raises(FactoryWagerError, match="permission denied to delete Secrets in namespace shop-"):
         run(lender.revoke(granted.key, _terms()))
 
 
-def test_a_cluster_that_is_away(cluster: Cluster) -> None:
+def test_a_cluster_that_is_away(gateway: Gateway) -> None:
     lender = KubernetesLender(ACCOUNT, os.environ)
     key = run(lender.begin(_terms()))
-    cluster.faults.append(refusal(503, "ServiceUnavailable"))
+    gateway.faults.append(refusal(503, "ServiceUnavailable"))
     with pytest.raises(FactoryWagerError, match="temporarily unavailable"):
         run(lender.obtain(key, _terms()))
     run(lender.revoke(key, _terms()))

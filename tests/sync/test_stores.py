@@ -26,8 +26,7 @@ from factorywager.stores.vault.store import VaultStore
 from factorywager.sync.merging import Consent
 from harness import azure, doppler, google, infisical, onepassword
 from harness.aws import Moto
-from harness.kubernetes import Cluster
-from harness.parts import require
+from harness.kube_apiserver import ApiServer, Namespace
 from harness.repeats import often
 
 from .machines import SERVICE, Machine, fill, held, rounds
@@ -91,9 +90,8 @@ def _infisical(home: Path) -> Place:
 
 
 def _kubernetes(home: Path) -> Place:
-    require("kubectl")
-    server = Cluster(home)
-    return Place(server, {"KUBECONFIG": str(server.config)}, KubernetesStore)
+    server = ApiServer(home)
+    return Place(server, Namespace(server, home).environment, KubernetesStore)
 
 
 def _team(home: Path) -> Place:
