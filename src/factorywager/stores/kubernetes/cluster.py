@@ -7,8 +7,11 @@ pipes.
 from __future__ import annotations
 
 import json
+import os
+import re
 from collections.abc import Mapping
 from typing import Any, Final
+from urllib.parse import urlsplit
 
 from ...errors import ArgumentValueError, CorruptError
 from ...flow import Flow
@@ -19,6 +22,18 @@ from .translate import STORE, reason_of
 
 PAGE: Final = 100  # objects in one answer
 _LONGEST: Final = PAGE * (2 << 20)  # bytes; an object has up to 1 MiB of values, in base 64, and its annotations
+_SERVICE_ACCOUNT: Final = "/var/run/secrets/kubernetes.io/serviceaccount"
+_LOGGED_PROBE: Final = re.compile(r'https?://[^/\s"]+(?P<prefix>[^\s"]*)/version\b')
+
+# Flags override the defaults in the user's kuberc, of which these conflict with --raw.  KUBERC=off would also disable
+# its policy for login plugins.
+_PLAIN: Final = ("--output=", "--recursive=false")
+_FLAGS: Final = {
+    "get": (*_PLAIN, "--selector=", "--watch=false"),
+    "create": (*_PLAIN, "--selector=", "--edit=false"),
+    "replace": _PLAIN,
+    "delete": (*_PLAIN, "--selector="),
+}
 
 
 class Place(NamedTuple):
@@ -42,7 +57,13 @@ class Kubectl:
     """
 
     def __init__(self, context: str = "") -> None:
-        self._program = ["kubectl", *([f"--context={context}"] if context else [])]
+        self._context = context
+        self._place: Place | None = None
+        self._prefix: str | None = None
+
+    def reset(self) -> None:
+        """Read the kubeconfig again at the next request."""
+        self._place = self._prefix = None
 
     def call(
         self, verb: str, url: str, terms: Terms, document: Mapping[str, Any] | None = None
@@ -53,8 +74,14 @@ class Kubectl:
             verb: ``get``, ``create``, ``replace`` or ``delete``.
             url: path and query.
         """
-        # Flags override the defaults in the user's kuberc.  KUBERC=off would also disable its policy for login plugins.
-        argv = [*self._program, verb, f"--raw={url}", "--output=", *([] if document is None else ["-f", "-"])]
+        prefix = self._prefix
+        if prefix is None:
+            prefix, reason = yield from self._find_prefix(terms)
+            if prefix is None:
+                return None, reason
+            self._prefix = prefix if self._place else None
+        argv = self._build_command(verb, f"--raw={prefix}{url}", *_FLAGS[verb])
+        argv += [] if document is None else ["-f", "-"]
         given = None if document is None else json.dumps(document).encode()
         done = yield from ran(argv, terms.deadline, given, here=True, longest=_LONGEST)
         if done.status and verb == "delete" and "--interactive" in done.errors:  # older versions lack the flag
@@ -74,16 +101,66 @@ class Kubectl:
         Raises:
             ArgumentValueError: there is no such context.
         """
-        done = yield from ran([*self._program, "config", "view", "--minify", "-o=json"], terms.deadline, here=True)
-        if done.status:
+        place = yield from self._find_place(terms)
+        if place is None:
             raise ArgumentValueError(
                 "no cluster is configured for this kubectl context",
                 hint="run `kubectl config get-contexts`, then specify the store as k8s://CONTEXT",
             )
-        found = json.loads(done.output)
-        context, cluster = ((found.get(key) or [{}])[0] for key in ("contexts", "clusters"))
-        return Place(
-            context.get("name") or "",
-            (context.get("context") or {}).get("namespace") or "default",
-            (cluster.get("cluster") or {}).get("server") or "",
-        )
+        return place
+
+    def _find_place(self, terms: Terms) -> Flow[Place | None]:
+        if self._place is None:
+            done = yield from ran(
+                self._build_command("config", "view", "--minify", "-o=json"), terms.deadline, here=True
+            )
+            if not done.status:
+                self._place = _read_place(json.loads(done.output))
+            elif not self._context:
+                self._place = _find_pod_place()
+        return self._place
+
+    def _find_prefix(self, terms: Terms) -> Flow[tuple[str | None, str]]:
+        """What ``--raw`` needs before a path of the API, or ``None`` and the reason why that is unknown.
+
+        Rancher and other proxies serve a cluster under a path.  Some versions of kubectl drop it from a raw request
+        (1.32 does, 1.34 does not), which then reaches another cluster.  The log of a harmless request tells which.
+        """
+        place = yield from self._find_place(terms)
+        prefix = urlsplit(place.server).path.rstrip("/") if place and "://" in place.server else ""
+        if not prefix:
+            return "", ""
+        probe = self._build_command("get", "--raw=/version", *_FLAGS["get"], "-v=6")
+        done = yield from ran(probe, terms.deadline, here=True)
+        logged = _LOGGED_PROBE.search(done.errors)
+        if logged is None:
+            return None, reason_of(done.errors)
+        return "" if logged["prefix"] else prefix, ""
+
+    def _build_command(self, *words: str) -> list[str]:
+        """Requests stay with one context, even if the user switches to another or kuberc has a default for it."""
+        context = self._place.context if self._place else self._context
+        return ["kubectl", *words, *([f"--context={context}"] if context else [])]
+
+
+def _read_place(config: Mapping[str, Any]) -> Place:
+    context, cluster = ((config.get(key) or [{}])[0] for key in ("contexts", "clusters"))
+    return Place(
+        context.get("name") or "",
+        (context.get("context") or {}).get("namespace") or "default",
+        (cluster.get("cluster") or {}).get("server") or "",
+    )
+
+
+def _find_pod_place() -> Place | None:
+    """Without a kubeconfig, kubectl uses the pod's service account (``inClusterClientConfig`` of client-go)."""
+    host, port = os.environ.get("KUBERNETES_SERVICE_HOST"), os.environ.get("KUBERNETES_SERVICE_PORT")
+    if not (host and port and os.path.isfile(f"{_SERVICE_ACCOUNT}/token")):
+        return None
+    try:
+        with open(f"{_SERVICE_ACCOUNT}/namespace", encoding="utf-8") as file:
+            namespace = file.read().strip()
+    except OSError:
+        namespace = ""
+    server = f"https://[{host}]:{port}" if ":" in host else f"https://{host}:{port}"
+    return Place("", os.environ.get("POD_NAMESPACE") or namespace or "default", server)

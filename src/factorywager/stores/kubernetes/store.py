@@ -59,6 +59,7 @@ class KubernetesStore:
     def close(self) -> None:
         """Nothing stays open."""
         self._namespace = self._given
+        self._cluster.reset()
 
     # --- entries ------------------------------------------------------------------------------
 

@@ -71,6 +71,8 @@ def _read_answer(answer: re.Match[str], message: str) -> str:
         return "RequestEntityTooLarge" if "Too long" in message else "Invalid"
     if answer["reason"] == "Forbidden" and "exceeded quota" in message:
         return "QuotaExceeded"
+    if answer["reason"] == "NotFound" and '" not found' not in message:  # a proxy's 404 says nothing about an object
+        return "UnknownPath"
     return answer["reason"] or "Unknown"
 
 
@@ -109,6 +111,11 @@ def _meant(reason: str) -> StoreError:  # noqa: PLR0911 - a table
             return AccessDeniedError(
                 "an admission policy in the cluster rejected the request",
                 hint="try `kubectl create secret generic test --dry-run=server` to see the policy's message",
+            )
+        case "UnknownPath":
+            return PlatformError(
+                "the Kubernetes API was not found at the server's URL",
+                hint="run `kubectl config view --minify` to check the URL",
             )
         case "Unknown":
             return PlatformError("kubectl failed", hint="run `kubectl get secrets` with the same context to see why")
