@@ -1,6 +1,6 @@
 """`Database`: a real server of MariaDB or MySQL, with one user whose password a plug-in of the test's choice checks.
 
-The system's MariaDB, and those that `.ci/databases` has unpacked with their libraries.
+The system's MariaDB, a newer one that `.ci/databases` has unpacked with its libraries, and conda-forge's MySQL.
 """
 
 from __future__ import annotations
@@ -21,6 +21,7 @@ from factorywager.errors import AuthenticationError
 from factorywager.flow import Deadline
 from factorywager.rotation.wire.mariadb_session import MariaDB
 from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
+from harness.conda import install_programs
 from harness.parts import require
 from harness.ports import free_ports
 from harness.process import PATIENCE, Process, eventually
@@ -60,8 +61,8 @@ class Database:
         self.overlap = plugin != "parsec"
         self.is_mysql = PLUGINS[plugin] == "mysql"
         self.options: dict[str, Any] = {"admin": "admin"}
-        (self._client,) = require("mariadb")
-        self._root = _PEERS / PLUGINS[plugin] if PLUGINS[plugin] else None
+        self._client = install_programs("mysql") / "mysql" if self.is_mysql else Path(*require("mariadb"))
+        self._root = _PEERS / "mariadb" if PLUGINS[plugin] == "mariadb" else None
         if self._root is not None and not self._root.exists():
             pytest.skip(f"needs a server with {plugin}: run `.ci/databases`")
         self.folder = Path(tempfile.mkdtemp(prefix="database-"))
@@ -76,7 +77,7 @@ class Database:
         )
         first.chmod(0o644)
         self._as_user: list[str] = []
-        if os.geteuid() == 0:  # the server refuses root
+        if os.geteuid() == 0 and not self.is_mysql:  # the server refuses root
             user = pwd.getpwnam("mysql")
             os.chown(self.folder, user.pw_uid, user.pw_gid)
             self._as_user = ["setpriv", f"--reuid={user.pw_uid}", f"--regid={user.pw_gid}", "--clear-groups"]
@@ -132,12 +133,12 @@ class Database:
             return False
 
     def client(self, value: str) -> bool:
-        """Whether MariaDB's own client can log in; that of the system does not know PARSEC."""
+        """Whether the server's own client can log in; the system's MariaDB client does not know PARSEC."""
         if self.plugin == "parsec":
             return self.accepts(value)
         login = login_of(value)
         words = ["--no-defaults", "--protocol=tcp", "--host=127.0.0.1", f"--port={self.port}", f"--user={login.user}"]
-        argv = [self._client, *words, *["--ssl"] * self.is_mysql, "--execute=select 1"]
+        argv = [self._client, *words, "--execute=select 1"]
         environment = {"PATH": os.environ["PATH"], "MYSQL_PWD": login.password}
         done = subprocess.run(argv, env=environment, capture_output=True, text=True, timeout=60)
         assert done.returncode == 0 or "Access denied" in done.stderr, done.stderr
@@ -145,14 +146,15 @@ class Database:
 
     def _program(self) -> list[str]:
         data = ["--no-defaults", f"--datadir={self.folder}/data"]
+        if self.is_mysql:  # as root: the user `mysql` could not read programs in root's cache
+            return [str(self._client.with_name("mysqld")), *data, *["--user=root"] * (os.geteuid() == 0)]
         if self._root is None:
             return [*self._as_user, *require("mariadbd"), *data]
         libraries = f"{self._root}/usr/lib/x86_64-linux-gnu"
         loader = [f"{libraries}/ld-linux-x86-64.so.2", "--library-path", libraries]
-        name, texts = ("mysqld", "mysql") if self.is_mysql else ("mariadbd", "mariadb")
-        places = [f"--basedir={self._root}/usr", f"--lc-messages-dir={self._root}/usr/share/{texts}"]
+        places = [f"--basedir={self._root}/usr", f"--lc-messages-dir={self._root}/usr/share/mariadb"]
         places += [f"--plugin-dir={self._root}/usr/lib/mysql/plugin"]
-        return [*self._as_user, *loader, f"{self._root}/usr/sbin/{name}", *data, *places]
+        return [*self._as_user, *loader, f"{self._root}/usr/sbin/mariadbd", *data, *places]
 
     def _make(self, program: list[str]) -> None:
         """Make the server's own tables."""

@@ -16,6 +16,7 @@ from factorywager.detection.login import Login
 from factorywager.flow import Deadline
 from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
 from factorywager.transports.postgresql.session import PostgreSQL
+from harness.conda import install_programs
 from harness.parts import require
 from harness.ports import free_ports
 from harness.process import PATIENCE, Process, eventually
@@ -29,17 +30,20 @@ class Postgres:
 
     Args:
         standby: whether it only reads, as one that follows another.
+        newest: use PostgreSQL 18 from conda-forge instead of the system's server.
 
     Attributes:
+        programs: the directory of its programs.
         log: what the server has written.
         authority: signed its certificate.
     """
 
-    def __init__(self, *, standby: bool = False) -> None:
-        (found,) = require("postgres")
-        programs = Path(found).resolve().parent  # Debian keeps them off the path
+    def __init__(self, *, standby: bool = False, newest: bool = False) -> None:
+        # Debian keeps them off the path
+        programs = install_programs("postgresql") if newest else Path(require("postgres")[0]).resolve().parent
+        self.programs = programs
         self._folder = Path(tempfile.mkdtemp(prefix="postgres-"))
-        self._as = _as_postgres(self._folder)
+        self._as = _as_nobody() if newest else _as_postgres(self._folder)
         self._folder.joinpath("password").write_text(ADMIN.password)
         self._folder.joinpath("password").chmod(0o644)
         data = str(self._folder / "data")
@@ -50,7 +54,7 @@ class Postgres:
         (self.port,) = free_ports(1)
         self.authority = Authority(self._folder)
         certificate, key = self.authority.issue("127.0.0.1")
-        if self._as:
+        if self._as and not newest:
             shutil.chown(key, "postgres")
         Path(key).chmod(0o600)
         settings = {
@@ -81,7 +85,7 @@ class Postgres:
         Args:
             delay: seconds that every change takes at least.
         """
-        programs = Path(require("postgres")[0]).resolve().parent
+        programs = self.programs
         with (self._folder / "data" / "pg_hba.conf").open("a") as rules:
             rules.write("host replication all 127.0.0.1/32 scram-sha-256\n")
         self.query("select pg_reload_conf()")
@@ -167,6 +171,11 @@ class Postgres:
     def _run(self, argv: Sequence[str]) -> None:
         done = subprocess.run([*self._as, *argv], capture_output=True, text=True, timeout=240, cwd=self._folder)
         assert done.returncode == 0, done.stderr
+
+
+def _as_nobody() -> list[str]:
+    """Hides root behind another user ID: the user `postgres` could not read programs in root's cache."""
+    return [*require("unshare"), "--user", "--map-user=nobody"] if os.geteuid() == 0 else []
 
 
 def _as_postgres(folder: Path) -> list[str]:

@@ -20,8 +20,13 @@ from rotation.campaign import SERVICE, campaign, drawn, full, held_off, rotation
 
 pytestmark = pytest.mark.xdist_group("mariadb")
 
-# The servers of the others are unpacked before a release.
+# MariaDB 11.8 is unpacked before a release, and each MySQL server takes 20 seconds to start.
 EVERY = [pytest.param(each, marks=[pytest.mark.release] * bool(PLUGINS[each])) for each in PLUGINS]
+# The same, with one short test of MySQL in every CI run.  The order decides which tests share a server.
+_SMOKE = [
+    pytest.param(*each.values, marks=pytest.mark.smoke) if each.values == ("caching_sha2_password",) else each
+    for each in EVERY
+]
 
 
 @pytest.fixture(scope="module")
@@ -42,7 +47,7 @@ class TestConformance(DriverConformance):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("server", EVERY, indirect=True)
+@pytest.mark.parametrize("server", _SMOKE, indirect=True)
 def test_rotated_and_taken_back(server: Database) -> None:
     first = server.renew()
     ref = store("login", first)

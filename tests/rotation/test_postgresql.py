@@ -30,9 +30,9 @@ from rotation.campaign import SERVICE, campaign, drawn, full, held_off, operatio
 pytestmark = pytest.mark.xdist_group("postgres")
 
 
-@pytest.fixture(scope="module")
-def server() -> Iterator[Postgres]:
-    server = Postgres()
+@pytest.fixture(scope="module", params=["system", pytest.param("newest", marks=pytest.mark.long)])
+def server(request: pytest.FixtureRequest) -> Iterator[Postgres]:
+    server = Postgres(newest=request.param == "newest")
     server.query(*(f"create role {role} login" for role in ("app", "app_a", "app_b")))
     yield server
     server.stop()
@@ -82,7 +82,7 @@ class TestConformance(DriverConformance):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("way", _WAYS)
+@pytest.mark.parametrize("way", [pytest.param(way, marks=[pytest.mark.smoke] * (way == "by itself")) for way in _WAYS])
 def test_rotated_and_taken_back(server: Postgres, way: str) -> None:
     role = Role(server, _WAYS[way])
     first = role.renew()

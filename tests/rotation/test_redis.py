@@ -1,4 +1,4 @@
-"""Passwords of a real Redis server are rotated: both are valid for a while, and nobody who listens sees one."""
+"""Passwords of real Redis and Valkey servers are rotated: both are valid for a while, and no listener sees one."""
 
 from __future__ import annotations
 
@@ -21,6 +21,7 @@ from factorywager.rotation.rotations import Task
 from factorywager.rotation.wire.redis_session import Redis
 from factorywager.testing import DriverConformance
 from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
+from harness.conda import install_programs
 from harness.parts import require
 from harness.ports import free_ports
 from harness.process import PATIENCE, Process, eventually
@@ -37,8 +38,8 @@ class Server:
     driver = "redis"
     overlap = True
 
-    def __init__(self, folder: Path) -> None:
-        (self._program,) = require("redis-server")
+    def __init__(self, program: str, folder: Path) -> None:
+        self._program = program
         self.folder = folder
         (self.port,) = free_ports(1)
         self.options: dict[str, Any] = {"admin": "admin"}
@@ -72,9 +73,16 @@ class Server:
             return False
 
 
+@pytest.fixture(scope="module", params=["redis", pytest.param("valkey", marks=pytest.mark.long)])
+def program(request: pytest.FixtureRequest) -> str:
+    if request.param == "valkey":
+        return str(install_programs("valkey") / "valkey-server")
+    return require("redis-server")[0]
+
+
 @pytest.fixture(scope="module")
-def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
-    server = Server(tmp_path_factory.mktemp("redis"))
+def server(program: str, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
+    server = Server(program, tmp_path_factory.mktemp("redis"))
     yield server
     server.process.stop()
 
@@ -87,7 +95,7 @@ def test_an_error_does_not_repeat_what_was_sent(server: Server) -> None:
 
 
 def _client(url: str) -> bool:
-    """Whether the server's own client can log in."""
+    """Whether Redis's own client can log in."""
     (program,) = require("redis-cli")
     done = subprocess.run([program, "--no-auth-warning", "-u", url, "PING"], capture_output=True, text=True, timeout=60)
     return done.stdout == "PONG\n"
@@ -101,6 +109,7 @@ class TestConformance(DriverConformance):
         return server
 
 
+@pytest.mark.smoke
 def test_rotated_and_kept_by_a_server_that_starts_anew(server: Server) -> None:
     first = server.renew()
     ref = store("login", first)
@@ -154,12 +163,11 @@ def test_a_server_that_takes_no_more_connections_has_not_said_no(server: Server)
 
 
 @pytest.fixture
-def other(tmp_path: Path) -> Iterator[Callable[..., str]]:
+def other(program: str, tmp_path: Path) -> Iterator[Callable[..., str]]:
     """Starts a server with these options; returns the URL of its user, whose password is the second word of them."""
     started = []
 
     def start(*words: str) -> str:
-        (program,) = require("redis-server")
         (port,) = free_ports(1)
         common = f"--port {port} --bind 127.0.0.1 --repl-diskless-sync-delay 0 --dir {tmp_path}"
         argv = [program, *words, *common.split(), "--save", ""]
