@@ -9,8 +9,8 @@ from base64 import b32encode
 
 import pytest
 
-from factorywager.entries.one_time import OneTimeCodes
 from factorywager.errors import CorruptError
+from factorywager.formats.one_time import OneTimeCodes
 from harness.command_line import CommandLine
 from harness.parts import require
 
@@ -44,6 +44,7 @@ def test_the_vectors_of_rfc_6238(moment: int) -> None:
     ("query", "options"),
     [
         ("", ["--totp"]),
+        ("&amp;digits=8&amp;period=60", ["--totp", "--digits=8", "--time-step-size=60s"]),
         ("&digits=7&period=60", ["--totp", "--digits=7", "--time-step-size=60s"]),
         ("&digits=8&algorithm=SHA256", ["--digits=8", "--totp=sha256"]),
         ("&algorithm=sha-512&period=15", ["--totp=sha512", "--time-step-size=15s"]),
@@ -66,6 +67,13 @@ def test_the_codes_of_oathtool(query: str, options: list[str]) -> None:
         "JBSW-Y3DP-EHPK-3PXP",
         f"{SECRET}======\n",
         f"a password\nuser: alice\n{URL}\n",
+        f"a password\r\n  {URL}\r\nuser: alice",
+        f"a password\ntotp: {SECRET}\n",
+        f"a password\notpauth: {URL}\n",
+        f"otpauth://totp/Shop #2?secret={SECRET}",
+        f"otpauth://totp/Why?:me?issuer=Shop #2&secret={SECRET}#top",
+        f"OTPAUTH://TOTP/a?SECRET={SECRET.lower()}%3D%3D",
+        f"otpauth://totp/Steam:a?secret={SECRET}&issuer=Steam&digits=6",
         URL.replace("&issuer", "&image=https%3A%2F%2Fexample.com%2Fa.png&issuer"),
     ],
 )
@@ -90,11 +98,15 @@ def test_steam() -> None:
         ("panda-choosy-doornail-overcrowd-magnifier", "not an otpauth:// URL or a base32 setup key"),
         ("otpauth://totp/x?issuer=y", "not an otpauth:// URL or a base32 setup key"),
         (URL.replace("totp", "hotp") + "&counter=1", "counter-based codes (HOTP)"),
-        (f"{URL}&digits=9", "does not define"),
-        (f"{URL}&algorithm=MD5", "does not define"),
+        (f"{URL}&digits=11", "expected 1 to 10 digits"),
+        (f"{URL}&encoder=yandex", "only TOTP and Steam"),
+        (URL.replace("totp", "motp"), "only TOTP and Steam"),
+        ("otpauth-migration://offline?data=made-up", "Google Authenticator"),
+        (f"password\n{SECRET}", "not an otpauth:// URL or a base32 setup key"),
+        (f"{URL}&algorithm=MD5", "unsupported algorithm"),
         (f"{URL}&period=0", "expected a number of seconds"),
         pytest.param(f"{URL}&period={'9' * 5000}", "expected a number of seconds", id="long period"),
-        pytest.param(f"{URL}&digits={'9' * 5000}", "does not define", id="long digits"),
+        pytest.param(f"{URL}&digits={'9' * 5000}", "expected 1 to 10 digits", id="long digits"),
         ("otpauth://[made-up", "invalid otpauth:// URL"),
         ("otpauth:///x?secret=made-up", "invalid otpauth:// URL"),
     ],
@@ -123,3 +135,23 @@ def test_an_error_names_the_entry_and_not_the_value(command: CommandLine) -> Non
     assert (done.status, done.out) == (14, b"")
     assert "com.factorywager.cli/example" in done.err
     assert "hunter2" not in done.err
+
+
+@pytest.mark.parametrize(
+    "value",
+    [
+        f"steam://{SECRET}",
+        f"otpauth://steam/a?secret={SECRET}",
+        f"otpauth://totp/Steam:a?secret={SECRET}&issuer=Steam",
+        f"otpauth://totp/Steam:a?secret={SECRET}&digits=5",
+    ],
+)
+def test_every_notation_for_steam_means_keepassxc_s(value: str) -> None:
+    """tests/formats/test_keepass_items.py compares that one with keepassxc-cli."""
+    assert OneTimeCodes.read(value) == OneTimeCodes.read(f"{URL}&encoder=steam&digits=5")
+
+
+def test_a_password_that_happens_to_be_base32_gets_a_warning(command: CommandLine) -> None:
+    assert command("set", "example", stdin=b"hunter22").status == 0
+    done = command("otp", "example")
+    assert (done.status, "too short for a setup key" in done.err, "hunter" in done.err) == (0, True, False)

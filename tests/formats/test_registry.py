@@ -71,7 +71,8 @@ def test_an_unknown_name_is_told_the_known_ones() -> None:
 
 
 def test_every_format_with_places_is_held_against_its_tool() -> None:
-    assert {tool.format for tool in TOOLS} == set(NAMES) - {"ini", "1password", "keepass"}  # aws, pypirc, pip are INI
+    without = {"ini", "1password", "keepass", "authenticator"}  # aws, pypirc, pip are INI
+    assert {tool.format for tool in TOOLS} == set(NAMES) - without
 
 
 @pytest.mark.parametrize("character", ["\u00a0", "\u200b", "\ufeff"])

@@ -1,6 +1,6 @@
 """Bitwarden's unencrypted JSON export, and the same items as `bw list items` prints them.
 
-Logins, cards, identities, SSH keys, notes and custom fields are read.
+Logins, cards, identities, SSH keys, notes and custom fields are read.  Items in the trash are found too, and stay.
 """
 
 from __future__ import annotations
@@ -11,7 +11,8 @@ from typing import Any, Final
 
 from . import json
 from .document import Document, joined, verified
-from .found import Found
+from .found import Found, ValueOrigin
+from .items import MISSING_ATTACHMENT, mark_seed
 from .json_text import parsed
 from .nested import a_list, a_text, is_one, named
 
@@ -20,7 +21,9 @@ name = "bitwarden"
 _ITEM: Final = re.compile(r"(?:items)?\[([0-9]+)\](?:\.fields\[([0-9]+)\](?=\.value\Z))?")
 
 _TYPE: Final = re.compile(r"\.fields\[[0-9]+\]\.type\Z")
-_SECRET: Final = re.compile(r"\.(?:login\.(?:password|totp)|card\.(?:number|code)|sshKey\.privateKey)\Z|assword\Z")
+_SECRET: Final = re.compile(r"\.(?:notes|login\.password|card\.(?:number|code)|sshKey\.privateKey)\Z|assword\Z")
+_ATTACHMENT: Final = re.compile(r"(?:items)?\[[0-9]+\]\.attachments\[")
+_TRASHED: Final = ValueOrigin("in the trash", outside=True)
 
 
 def recognizes(file: str) -> bool:
@@ -41,11 +44,17 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
     # a hidden field has the type 1 (bitwarden/clients, FieldType)
     types = [leaf.key for leaf in leaves if _TYPE.search(leaf.key) and is_one(leaf.value)]
     hidden = {key.removesuffix("type") + "value" for key in types}
-    founds = [
-        leaf._replace(key=key, title=None, secret=True if leaf.key in hidden or _SECRET.search(leaf.key) else None)
-        for leaf in leaves
-        if (key := names(leaf.key))
-    ]
+    trashed = {leaf.key.rpartition(".")[0] for leaf in leaves if leaf.key.endswith("].deletedDate") and leaf.value}
+    founds = []
+    for leaf in leaves:
+        if key := names(leaf.key):
+            secret = True if leaf.key in hidden or _SECRET.search(leaf.key) else None
+            found = leaf._replace(key=key, title=None, secret=secret)
+            if leaf.key.partition(".")[0] in trashed:
+                found = found._replace(origin=_TRASHED)
+            elif _ATTACHMENT.match(leaf.key):
+                found = found._replace(origin=MISSING_ATTACHMENT)
+            founds.append(mark_seed(found) if leaf.key.endswith("].login.totp") else found)
     return verified(raw, founds, lambda changed: read_values(changed, file, environment))
 
 

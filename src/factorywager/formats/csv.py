@@ -11,9 +11,10 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from html import escape, unescape
 from typing import Final, NamedTuple
 
-from .columns import Columns, columns, first_of_pairs, labelled_lines, labelled_pairs, names_columns, numbered
+from .columns import Columns, columns, first_of_pairs, folded, labelled_lines, labelled_pairs, names_columns, numbered
 from .document import Document, Path, bounded, joined, verified
 from .found import Found
+from .items import mark_seed
 from .nested import named
 from .table import Cell, Layout, settled, sketches
 
@@ -22,6 +23,9 @@ name = "csv"
 _ENTITY: Final = re.compile(r"&(?:amp|lt|gt|quot|apos|#0?39|#x27);")
 _MARKUP: Final = re.compile(r"[&<>]")
 _OF_LASTPASS: Final = frozenset({"grouping", "extra", "fav"})
+# A column for seeds shows a password manager's export, whose notes are secrets too.
+_SEEDS: Final = frozenset({"totp", "logintotp", "otp", "otpauth", "otpsecret", "otpurl", "onetimepassword"})
+_NOTES: Final = frozenset({"note", "notes", "extra"})
 _HINT: Final = (
     "specify the password column by name (column=NAME) or number (column=3), or add a header row such as name,password"
 )
@@ -44,6 +48,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str], chosen: Sequence
         CorruptError: `csv` cannot read it, or nothing names the columns.
     """
     document = Document(raw, file, wide=True)
+    values = list(_values(document, chosen))
     founds = [
         Found(
             joined(value.path),
@@ -53,9 +58,18 @@ def read(raw: bytes, file: str, environment: Mapping[str, str], chosen: Sequence
             value.remarks,
             value.secret,
         )
-        for value in _values(document, chosen)
+        for value in values
     ]
+    labels = [folded(str(value.path[-1])) for value in values]
+    if not _SEEDS.isdisjoint(labels):
+        founds = [_mark_item_field(found, label) for found, label in zip(founds, labels, strict=True)]
     return verified(raw, founds, lambda changed: read_values(changed, file, environment, chosen))
+
+
+def _mark_item_field(found: Found, label: str) -> Found:
+    if label in _SEEDS and found.value.lower() not in ("yes", "no", "true", "false"):  # a list of who has 2FA
+        return mark_seed(found)
+    return found._replace(secret=True) if label in _NOTES else found
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str], chosen: Sequence[str] = ()) -> Mapping[str, str]:

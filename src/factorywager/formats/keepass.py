@@ -6,15 +6,19 @@ because it could take hours, or all memory.
 
 from __future__ import annotations
 
+from base64 import b64decode
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from io import BytesIO
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from ..errors import AuthenticationError, CorruptError, TooLongError
 from .document import joined, needed
 from .found import Found, ValueOrigin
+from .items import read_attachment
+from .keepass_placeholders import EntryFields, Placeholders, UnresolvedError
+from .keepass_seeds import SETTINGS, convert_seed, is_seed
 from .names import concealed
 from .nested import named
 
@@ -28,9 +32,12 @@ _SIGNATURE: Final = b"\x03\xd9\xa2\x9a\x67\xfb\x4b\xb5"  # 0x9AA2D903 0xB54BFB67
 
 _RECYCLED: Final = ValueOrigin("in the recycle bin", outside=True)
 _OLD: Final = ValueOrigin("a previous version", outside=True)
+_OF_GROUP: Final = ValueOrigin("the notes of a group", outside=True)
+_EMPTY: Final = ValueOrigin("refers to an empty KeePass field", outside=True)
+_RESOLVED: Final = "KeePass references and placeholders are replaced by their current values"
 _FORMER: Final = "former"
 
-_SECRETS: Final = ("Password", "otp")
+_STANDARD: Final = ("Title", "UserName", "Password", "URL", "Notes")
 
 _errors: ContextVar[list[str] | None] = ContextVar("_errors", default=None)
 
@@ -68,7 +75,7 @@ def unlock(
     *,
     expect: Callable[[int], None] = lambda size: None,
 ) -> list[Found]:
-    """Every field of every entry, as ``group.title.Password``.
+    """Every field of every entry, as ``group.title.Password``, and its attachments.
 
     Entries in the recycle bin are found too, and stay; so do values that only earlier versions of an entry have.
 
@@ -163,36 +170,75 @@ def _founds(database: Any) -> Iterator[Found]:
     kept, recycled = list[Any](), list[Any]()
     for entry in database.entries:
         (recycled if bin_ is not None and _is_within(entry, bin_) else kept).append(entry)
-    yield from _of(kept, None)
-    yield from _of(recycled, _RECYCLED)
+    groups = list(database.tree.iterfind("Root//Group"))
+    fields = {element: _read_fields(element) for group in groups for element in group.iterfind("Entry")}
+    content = _Content(fields, Placeholders(list(fields.values())), database.binaries)
+    yield from _of(kept, None, content)
+    yield from _of(recycled, _RECYCLED, content)
+    for path, group in zip(named(group.findtext("Name") or "" for group in groups), groups, strict=True):
+        if notes := group.findtext("Notes"):
+            yield Found(joined(("groups", *path, "Notes")), notes, origin=_OF_GROUP)
 
 
-def _of(entries: Sequence[Any], origin: ValueOrigin | None) -> Iterator[Found]:
+class _Content(NamedTuple):
+    """What the entries of a database share.
+
+    Attributes:
+        entries: the fields of each entry, by its XML element.
+        binaries: the content of the attachments, by number.
+    """
+
+    entries: Mapping[Any, EntryFields]
+    placeholders: Placeholders
+    binaries: Sequence[bytes]
+
+
+def _of(entries: Sequence[Any], origin: ValueOrigin | None, content: _Content) -> Iterator[Found]:
     paths = named(".".join([*(part or "" for part in entry.path[:-1]), entry.title or ""]) for entry in entries)
     for path, entry in zip(paths, entries, strict=True):
-        fields = _fields(entry)
-        for label, value in fields.items():
-            if value:
-                secret = True if label in _SECRETS else None
-                yield Found(joined((*path, label)), value, secret=secret, origin=origin)
-        known = set(fields.values())
-        for at, earlier in enumerate(entry.history):
-            for label, value in _fields(earlier).items():
-                if value and value not in known:
+        element = entry._element  # pykeepass's accessors put a field's name into an XPath, where quotes break it
+        own = content.entries[element]
+        protected = {each.findtext("Key") for each in element.iterfind("String/Value[@Protected='True']/..")}
+        for label, value in own.fields.items():
+            if value and label != "Title":
+                is_secret = _is_secret(label) or (label in protected and label not in _STANDARD)
+                secret = False if label in SETTINGS else is_secret or None
+                found = Found(joined((*path, label)), value, secret=secret, origin=origin)
+                yield found if origin else _resolve(found, label, own, content.placeholders)
+        attached = element.findall("Binary")
+        for file, each in zip(named(each.findtext("Key") or "" for each in attached), attached, strict=True):
+            number = each.xpath("string(Value/@Ref)")
+            data = content.binaries[int(number)] if number.isdecimal() and int(number) < len(content.binaries) else None
+            yield read_attachment(joined((*path, "attachments", *file)), data, origin)
+        known = set(own.fields.values())
+        for at, earlier in enumerate(element.iterfind("History/Entry")):
+            for label, value in _read_fields(earlier).fields.items():
+                if value and label != "Title" and value not in known:
                     known.add(value)
-                    secret = True if label in _SECRETS else None
+                    secret = _is_secret(label) or None
                     yield Found(joined((*path, _FORMER, at, label)), value, secret=secret, origin=origin or _OLD)
 
 
-def _fields(entry: Any) -> dict[str, str | None]:
-    return {
-        "UserName": entry.username,
-        "Password": entry.password,
-        "URL": entry.url,
-        "Notes": entry.notes,
-        "otp": entry.otp,
-        **entry.custom_properties,
-    }
+def _resolve(found: Found, label: str, entry: EntryFields, placeholders: Placeholders) -> Found:
+    """A field as KeePassXC shows it, and a seed with its settings."""
+    try:
+        resolved = found._replace(value=placeholders.resolve_field(entry, label))
+    except UnresolvedError as error:
+        return found._replace(origin=ValueOrigin(str(error), outside=False))
+    if not resolved.value:
+        return found._replace(origin=_EMPTY)
+    if is_seed(label):
+        return convert_seed(resolved, label, entry.fields, (entry.fields["Title"], entry.fields["UserName"]))
+    return resolved if resolved.value == found.value else resolved._replace(remarks=(_RESOLVED,))
+
+
+def _is_secret(label: str) -> bool:
+    return label in ("Password", "Notes") or is_seed(label)
+
+
+def _read_fields(element: Any) -> EntryFields:
+    fields = {each.findtext("Key") or "": each.findtext("Value") or "" for each in element.iterfind("String")}
+    return EntryFields(b64decode(element.findtext("UUID") or "").hex(), dict.fromkeys(_STANDARD, "") | fields)
 
 
 def _is_within(entry: Any, group: Any) -> bool:

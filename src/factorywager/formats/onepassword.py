@@ -6,14 +6,19 @@ Its CSV export is read like any CSV file.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from io import BytesIO
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from ..errors import CorruptError, TooLongError
 from .document import Document, Path, bounded, has_surrogate, joined
 from .found import Found, ValueOrigin
+from .items import LONGEST_ATTACHMENT, mark_seed, read_attachment
 from .names import shown_alone
 from .nested import a_dict, a_list, a_text, named
+
+if TYPE_CHECKING:
+    from zipfile import ZipFile
 
 name = "1password"
 
@@ -31,7 +36,7 @@ def recognizes(file: str) -> bool:
 
 
 def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
-    """Every field of every item, as ``GitHub.password`` or ``GitHub.SECTION.FIELD``.
+    """Every field of every item, as ``GitHub.password`` or ``GitHub.SECTION.FIELD``, and its attachments.
 
     The keys of archived items begin with ``archived.``.  Former passwords and deleted items are found too, and stay.
 
@@ -55,22 +60,32 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
                 items.setdefault(a_text(item, "state") or _ACTIVE, []).append(item)
     founds: list[Found] = []
     keys: set[str] = set()
+    files = _read_files(raw, file)
+
+    def claim_key(path: Path) -> str:
+        bounded(path, len(founds), document)
+        key = joined(path)
+        while key in keys:  # two fields with one name
+            key += "'"
+        keys.add(key)
+        return key
+
     for state, every in items.items():
         within = () if state == _ACTIVE else (state,)
         origin = None if state in (_ACTIVE, _ARCHIVED) else ValueOrigin(f"the item is {state}", outside=True)
         for title, item in zip(named(a_text(a_dict(item, "overview"), "title") for item in every), every, strict=True):
-            for path, value, secret in _fields(a_dict(item, "details")):
-                whole: Path = (*within, *title, *path)
-                bounded(whole, len(founds), document)
+            details = a_dict(item, "details")
+            seeds = {a_text(value, "totp") for value in _list_values(details)}
+            for path, value, secret in _fields(details):
+                key = claim_key((*within, *title, *path))
                 if has_surrogate(value):
-                    raise CorruptError(
-                        f"{file}: {shown_alone(joined(whole))} is not valid Unicode (unpaired surrogate)"
-                    )
-                key = joined(whole)
-                while key in keys:  # two fields with one name
-                    key += "'"
-                keys.add(key)
-                founds.append(Found(key, value, secret=secret or None, origin=_OLD if path[0] == _FORMER else origin))
+                    raise CorruptError(f"{file}: {shown_alone(key)} is not valid Unicode (unpaired surrogate)")
+                found = Found(key, value, secret=secret or None, origin=_OLD if path[0] == _FORMER else origin)
+                founds.append(mark_seed(found) if value in seeds else found)
+            attached = [a_dict(details, "documentAttributes"), *(a_dict(one, "file") for one in _list_values(details))]
+            for each in filter(None, attached):
+                key = claim_key((*within, *title, "attachments", a_text(each, "fileName") or "file"))
+                founds.append(read_attachment(key, files.get(a_text(each, "documentId")), origin))
     return founds
 
 
@@ -81,12 +96,37 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
 
 def _export(raw: bytes, file: str) -> bytes:
     """The bytes of ``export.data``."""
+    with _open_archive(raw, file) as archive, archive.open("export.data") as member:
+        export = member.read(_LARGEST + 1)
+    if len(export) > _LARGEST:
+        raise TooLongError(f"{file}: export.data in this archive is larger than {_LARGEST:,} bytes")
+    return export
+
+
+def _read_files(raw: bytes, file: str) -> dict[str, bytes]:
+    """The beginning of each attachment (``files/ID__NAME``), by its ID; enough to see whether it is too long."""
+    files: dict[str, bytes] = {}
+    size = 0
+    with _open_archive(raw, file) as archive:
+        for info in archive.infolist():
+            if info.filename.startswith("files/") and not info.is_dir() and size <= _LARGEST:
+                with archive.open(info) as member:
+                    content = member.read(LONGEST_ATTACHMENT + 1)
+                files[info.filename.removeprefix("files/").partition("__")[0]] = content
+                size += len(content)
+    if size > _LARGEST:
+        raise TooLongError(f"{file}: this archive has too many attachments")
+    return files
+
+
+@contextmanager
+def _open_archive(raw: bytes, file: str) -> Iterator[ZipFile]:
     import zipfile
     import zlib
 
     try:
-        with zipfile.ZipFile(BytesIO(raw)) as archive, archive.open("export.data") as member:
-            export = member.read(_LARGEST + 1)
+        with zipfile.ZipFile(BytesIO(raw)) as archive:
+            yield archive
     except (
         zipfile.BadZipFile,
         zlib.error,
@@ -100,9 +140,11 @@ def _export(raw: bytes, file: str) -> bytes:
     ):
         # ZipFile documents the first only, but damaged archives raise all of them (tests/formats/test_keepers.py)
         raise CorruptError(f"{file}: not a 1Password export") from None
-    if len(export) > _LARGEST:
-        raise TooLongError(f"{file}: export.data in this archive is larger than {_LARGEST:,} bytes")
-    return export
+
+
+def _list_values(details: dict[str, Any]) -> list[dict[str, Any]]:
+    """The value of each field in an item's sections, as ``{KIND: CONTENT}``."""
+    return [a_dict(field, "value") for section in a_list(details, "sections") for field in a_list(section, "fields")]
 
 
 def _fields(details: dict[str, Any]) -> Iterator[tuple[Path, str, bool]]:
@@ -111,7 +153,7 @@ def _fields(details: dict[str, Any]) -> Iterator[tuple[Path, str, bool]]:
         is_secret = called == "password" or a_text(field, "fieldType") == "P"
         yield from _value((called,), a_text(field, "value"), secret=is_secret)
     yield from _value(("password",), a_text(details, "password"), secret=True)
-    yield from _value(("notes",), a_text(details, "notesPlain"))
+    yield from _value(("notes",), a_text(details, "notesPlain"), secret=True)
     for section in a_list(details, "sections"):
         heading = a_text(section, "title")
         for field in a_list(section, "fields"):

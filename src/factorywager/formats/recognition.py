@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ..errors import ArgumentValueError, CorruptError
 from ..model.shell import redirect_input
-from . import csv, keepass, registry
+from . import authenticator, csv, keepass, registry
 from .document import Document
 from .json_text import parsed
 from .nested import a_dict, a_text
@@ -51,6 +51,7 @@ _OTHERS: Final = {
 _INSTEAD: Final = f"{_ONE_BY_ONE}, then pass them to your app as variables with `fw run -- COMMAND`"
 # One of these is in the file of such a tool.
 _SPECIAL: Final = (b'"auths"', b'"credHelpers"', b'"encrypted"', b'"object"', b"Config")
+_OF_AUTHENTICATORS: Final = re.compile(rb'"(?:[Ss]ecret|entry_type|slots|servicesEncrypted|kdfParams|salt)"')
 _ASSIGNMENT: Final = re.compile(r"[ \t]*(?:export[ \t]+)?(?P<name>[A-Za-z_][A-Za-z0-9_]*)(?P<space>[ \t]*)=")
 _SHELL: Final = re.compile(r"#!\s*/\S*?(?:/env\s+(?:-\S+\s+)?|/)(?:ba|da|k|z|)sh\b")
 _EXPORT: Final = re.compile(r"export[ \t]+[A-Za-z_][A-Za-z0-9_]*=")
@@ -78,10 +79,8 @@ def recognized(raw: bytes, file: str) -> Format:
         if form.name == csv.name and raw.strip() and _has_assignments(raw, file):
             return registry.by_name("dotenv")  # AWS calls the keys of an account rootkey.csv
         return _special(raw, file) or form if form.name in ("json", "yaml") else form
-    if keepass.is_database(raw):
-        return registry.by_name("keepass")
-    if raw.startswith(b"PK\3\4") and b"export.data" in raw:
-        return registry.by_name("1password")
+    if (signed := _match_signature(raw)) is not None:
+        return registry.by_name(signed)
     if not raw.strip():
         return registry.by_name("dotenv")  # an empty file has no values in any format
     document = Document(raw, file)
@@ -105,16 +104,26 @@ def recognized(raw: bytes, file: str) -> Format:
     )
 
 
+def _match_signature(raw: bytes) -> str | None:
+    """The format of a file that is not UTF-8 text, by its first bytes."""
+    if keepass.is_database(raw):
+        return "keepass"
+    if raw.startswith(b"PK\3\4") and b"export.data" in raw:
+        return "1password"
+    is_urls = raw[:32].decode("utf-16", "replace").startswith(("otpauth", "QR-Code:"))  # PowerShell's redirection
+    return authenticator.name if is_urls else None
+
+
 def _special(raw: bytes, file: str) -> Format | None:
     """The format of the file's tool, if the content shows it and the name shows only JSON or YAML."""
-    if not any(mark in raw for mark in _SPECIAL):
+    if not any(mark in raw for mark in _SPECIAL) and not _OF_AUTHENTICATORS.search(raw):
         return None
     try:
         document = Document(raw, file)
     except CorruptError:
         return None
     name = _of_json(document) if document.text.lstrip()[:1] in ("{", "[") else _of_yaml(document)
-    return registry.by_name(name) if name in ("docker", "bitwarden", "kube") else None
+    return registry.by_name(name) if name in ("docker", "bitwarden", "kube", "authenticator") else None
 
 
 def _has_assignments(raw: bytes, file: str) -> bool:
@@ -135,8 +144,8 @@ def _likely(document: Document) -> list[str]:
     if text.lstrip()[:1] in "{[" and (name := _of_json(document)) is not None:
         return [name]
     begins = "shell" if _SHELL.match(text) else "netrc" if _NETRC.match(lines[0]) else None
-    if begins is not None:
-        return [begins]
+    if begins is not None or authenticator.is_url_list(lines):
+        return [begins or authenticator.name]
     for name, pattern in _LINES.items():
         if all(map(pattern.fullmatch, lines)):
             return [name]
@@ -217,7 +226,7 @@ def _of_json(document: Document) -> str | None:
         return "bitwarden"
     if isinstance(root, list) and all(a_dict(item, "login") or a_text(item, "object") == "item" for item in root):
         return "bitwarden" if root else "json"
-    return "kube" if _is_kubeconfig(root) else "json"
+    return "kube" if _is_kubeconfig(root) else authenticator.name if authenticator.is_export(root) else "json"
 
 
 def _of_yaml(document: Document) -> str | None:

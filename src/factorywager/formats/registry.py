@@ -16,6 +16,7 @@ from .table import read_row, written_row
 
 if TYPE_CHECKING:
     from . import (  # noqa: F401 - as in `stores.provider`
+        authenticator,
         bitwarden,
         docker,
         dotenv,
@@ -212,6 +213,7 @@ _FORMATS: Final[Mapping[str, str | ToolFile]] = {
     "bitwarden": "bitwarden",
     "1password": "onepassword",
     "keepass": "keepass",
+    "authenticator": "authenticator",
     "ini": "ini",
     "json": "json",
     "yaml": "yaml",

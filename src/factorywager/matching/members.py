@@ -180,7 +180,7 @@ def _format(text: str) -> str | None:
     """The format of a document; where it may have several, one that reads it."""
     raw = text.encode()
     try:
-        return recognized(raw, "the value").name
+        name = recognized(raw, "the value").name
     except CorruptError:
         return None
     except ArgumentValueError:
@@ -188,7 +188,10 @@ def _format(text: str) -> str | None:
             with suppress(CorruptError, UnavailableError):
                 if registry.by_name(name).read_values(raw, "the value", {}):
                     return name
-    return None
+        return None
+    if name == "authenticator":  # its values are converted, and these must be as they are written
+        return "json" if text.lstrip().startswith(("{", "[")) else None
+    return name
 
 
 def _encoded(document: Document) -> Iterator[Found]:

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ..project.value_files import ValueFile
 
 _LONGEST: Final = 1 << 20  # bytes that are looked through; longer files are tables and exports, without comments
-_SEALED: Final = ("keepass", "1password")
+_SEALED: Final = ("keepass", "1password", "authenticator")
 _WORD: Final = re.compile(r"""(?:(?P<name>[\w-]+)=)?(?P<value>[^\s"'=\\]+)""")
 
 

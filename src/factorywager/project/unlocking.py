@@ -54,8 +54,8 @@ def _understood(said: object, file: str) -> Sequence[Found]:
     match said:
         case {"found": list(rows)}:
             return [
-                Found(key, value, secret=secret, origin=origin and ValueOrigin(*origin))
-                for key, value, secret, origin in rows
+                Found(key, value, remarks=tuple(remarks), secret=secret, origin=origin and ValueOrigin(*origin))
+                for key, value, remarks, secret, origin in rows
             ]
         case {"error": str(kind), "message": str(message), "hint": str() | None as hint}:
             raise getattr(errors, kind)(message, hint=hint)
@@ -69,7 +69,7 @@ def answer() -> None:
     said: dict[str, object]
     try:
         found = keepass.unlock(b64decode(asked["raw"]), asked["file"], asked["password"], expect=_limit_memory)
-        said = {"found": [(each.key, each.value, each.secret, each.origin) for each in found]}
+        said = {"found": [(each.key, each.value, each.remarks, each.secret, each.origin) for each in found]}
     except FactoryWagerError as error:
         said = {"error": type(error).__name__, "message": error.message, "hint": error.hint}
     sys.stdout.write(json.dumps(said))

@@ -1,7 +1,7 @@
 """Print the current one-time code (TOTP) for two-factor authentication, like an authenticator app.
 
 The secret must contain the `otpauth://` URL from the site's QR code, or the base32 setup key shown next to the code.
-At a terminal, a note shows how long the code remains valid.
+Steam's codes are supported too. At a terminal, a note shows how long the code remains valid.
 """
 
 from __future__ import annotations
@@ -14,8 +14,9 @@ from ...cli.options import CopyingOptions, argument
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import CorruptError
+from ...formats.one_time import SHORTEST_SEED, OneTimeCodes
 from ...model import Secret
-from ..one_time import OneTimeCodes
+from ..labels import label_secret
 from .get import find
 
 if TYPE_CHECKING:
@@ -35,6 +36,10 @@ def run(session: Session, options: Options) -> Result[OneTimeCode | Copied]:
         raise
     finally:
         secret.wipe()
+    if len(codes.secret) < SHORTEST_SEED:
+        session.output.warning(
+            f"{label_secret(session, ref)} is too short for a setup key; if it is a password, this code is meaningless"
+        )
     now = time.time()
     code, left = codes.at(now), codes.period - int(now) % codes.period
     if options.copies:

@@ -1,0 +1,265 @@
+"""Unencrypted exports of authenticator apps; each account becomes an ``otpauth://`` URL with all of its settings.
+
+JSON from Aegis, 2FAS, andOTP, FreeOTP+, Raivo, Proton Authenticator and Stratum; and lists of URLs, as Ente Auth writes
+them or as Google Authenticator's QR codes contain them.  Bitwarden Authenticator writes Bitwarden's format.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping
+from functools import partial
+from typing import Any, Final, NamedTuple
+
+from ..errors import CorruptError
+from .document import Document, Path, bounded, has_surrogate, joined
+from .found import Found, ValueOrigin
+from .google_authenticator import Transfer, read_transfer
+from .json_text import parsed
+from .nested import a_dict, a_list, a_text, named
+from .one_time import OneTimeCodes, decode_seed, split_label, split_url
+
+name = "authenticator"
+
+_SEALED_FILE: Final = re.compile(r"otp_accounts.*\.json\.(?:aes|gpg)|raivo-otp-export.*\.zip")  # andOTP, Raivo
+_URL_LINE: Final = re.compile(r"(?i)(?:QR-Code:)?(?P<url>otpauth(?P<transfer>-migration)?://.*)")  # as zbarimg prints
+_BETWEEN_URLS: Final = re.compile(r",(?=otpauth://)")  # early versions of Ente Auth
+_TRASHED: Final = ValueOrigin("in the trash", outside=True)
+_UNREAD: Final = "(seed)"  # in the place of a seed that is skipped
+_STRATUM_KINDS: Final = {"1": "hotp", "2": "totp", "4": "steam"}
+_STRATUM_ALGORITHMS: Final = {"0": "SHA1", "1": "SHA256", "2": "SHA512"}
+
+
+class _Account(NamedTuple):
+    """An account; ``read`` returns its codes, or raises `CorruptError`."""
+
+    issuer: str
+    account: str
+    read: Callable[[], OneTimeCodes]
+    note: str = ""
+    origin: ValueOrigin | None = None
+    remarks: tuple[str, ...] = ()
+
+
+def recognizes(file: str) -> bool:
+    """``.2fas``, and the names of encrypted exports, whose content shows nothing."""
+    return file.lower().endswith(".2fas") or _is_sealed(file)
+
+
+def is_export(root: Any) -> bool:
+    """Whether a JSON document is an authenticator's export, encrypted or not."""
+    return _is_encrypted(root) or _find_items(root) is not None
+
+
+def is_url_list(lines: list[str]) -> bool:
+    """Whether these lines, without comments, begin like a list of URLs."""
+    return _URL_LINE.match(lines[0]) is not None
+
+
+def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
+    """Every account, as ``Shop.otp``, or ``Shop.alice.otp`` if the issuer has several; and its note.
+
+    An account that `fw otp` has no codes for is found too, and stays.
+
+    Raises:
+        CorruptError: the file is encrypted, damaged, or not such an export.
+    """
+    if _is_sealed(file):
+        raise _reject_encrypted(file)
+    document = Document(raw, file, wide=True)
+    is_json = document.text.lstrip().startswith(("{", "["))
+    accounts = _read_json(document) if is_json else _read_urls(document)
+    founds: list[Found] = []
+    for path, account in zip(_name_accounts(accounts), accounts, strict=True):
+        bounded(path, len(founds), document)
+        if has_surrogate(account.issuer + account.account + account.note):
+            raise CorruptError(f"{file}: an account's name or note is not valid Unicode (unpaired surrogate)")
+        try:
+            url, origin = account.read().write_url(account.issuer, account.account), account.origin
+        except CorruptError as error:
+            url, origin = _UNREAD, account.origin or ValueOrigin(error.message, outside=False)
+        founds.append(Found(joined((*path, "otp")), url, remarks=account.remarks, secret=True, origin=origin))
+        if account.note:
+            founds.append(Found(joined((*path, "notes")), account.note, secret=True, origin=account.origin))
+    return founds
+
+
+def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
+    """See `Format.read_values`."""
+    return {found.key: found.value for found in read(raw, file, environment) if found.origin is None}
+
+
+def _name_accounts(accounts: list[_Account]) -> list[Path]:
+    """A unique path for each account.  Those in the trash do not change the names of the others."""
+    issuers = Counter(each.issuer.casefold() for each in accounts if each.origin is None)
+    paths: list[Path] = []
+    for each in accounts:
+        is_shared = not each.issuer or issuers[each.issuer.casefold()] > 1
+        parts = ("trash" if each.origin else "", each.issuer, each.account if is_shared else "")
+        paths.append(tuple(filter(None, parts)) or ("account",))
+    return [(*path, *numbered[1:]) for path, numbered in zip(paths, named(map(joined, paths)), strict=True)]
+
+
+def _is_sealed(file: str) -> bool:
+    return _SEALED_FILE.fullmatch(file.replace("\\", "/").rpartition("/")[2].lower()) is not None
+
+
+def _reject_encrypted(file: str) -> CorruptError:
+    return CorruptError(
+        f"{file}: encrypted authenticator exports are not supported",
+        hint="export again without encryption (or unpack the zip archive), and delete that file after migrating",
+    )
+
+
+# --- lists of URLs ------------------------------------------------------------------------------
+
+
+def _read_urls(document: Document) -> list[_Account]:
+    accounts: list[_Account] = []
+    transfers: dict[str, Transfer] = {}
+    for number, line in enumerate(map(str.strip, re.split(r"\r\n|\n|\r", document.text)), 1):
+        if not line or line.startswith("#"):
+            continue
+        found = _URL_LINE.fullmatch(line)
+        if found is None:
+            document.refuse_line(number, "expected an otpauth:// URL", "put one URL on each line")
+        try:
+            if found["transfer"]:
+                transfers[found["url"]] = read_transfer(found["url"])
+            else:
+                accounts += map(_read_url, _BETWEEN_URLS.split(found["url"]))
+        except (ValueError, CorruptError):
+            document.refuse_line(number, "invalid or incomplete URL", "export the accounts or scan the QR code again")
+    seen = Counter(batch for batch, _ in {(each.batch, each.part) for each in transfers.values()})
+    for transfer in transfers.values():
+        missing = f"the file has only {seen[transfer.batch]} of this export's {transfer.parts} QR codes"
+        remarks = (missing,) if seen[transfer.batch] < transfer.parts else ()
+        accounts += [
+            _Account(issuer, account, partial(OneTimeCodes.build, secret, **settings), remarks=remarks)
+            for issuer, account, secret, settings in transfer.accounts
+        ]
+    return accounts
+
+
+def _read_url(text: str) -> _Account:
+    url = split_url(text)
+    if "codedisplay" not in url.parameters:
+        return _Account(url.issuer, url.account, url.read_codes)
+    try:
+        display = json.loads(url.parameters["codedisplay"])  # Ente Auth's own settings
+    except RecursionError:
+        raise ValueError("nested too deeply") from None
+    if url.kind == "totp" and url.issuer.lower() == "steam":  # whatever the number of digits
+        url = url._replace(kind="steam")
+    is_trashed = isinstance(display, dict) and display.get("trashed") is True
+    return _Account(url.issuer, url.account, url.read_codes, a_text(display, "note"), _TRASHED if is_trashed else None)
+
+
+# --- JSON ---------------------------------------------------------------------------------------
+
+
+def _read_json(document: Document) -> list[_Account]:
+    root, _ = parsed(document)
+    if _is_encrypted(root):
+        raise _reject_encrypted(document.file)
+    found = _find_items(root)
+    if found is None:
+        document.refuse(0, "not an export of a supported authenticator app, or it has no accounts")
+    return list(map(*found))
+
+
+def _is_encrypted(root: Any) -> bool:
+    return bool(
+        (a_text(root, "db") and a_list(a_dict(root, "header"), "slots"))  # Aegis
+        or a_text(root, "servicesEncrypted")  # 2FAS
+        or (a_text(root, "encryptedData") and a_dict(root, "kdfParams"))  # Ente Auth
+        or (isinstance(root, dict) and root.keys() == {"version", "salt", "content"})  # Proton Authenticator
+    )
+
+
+def _find_items(root: Any) -> tuple[Callable[[Any], _Account], list[Any]] | None:
+    """The reader of the app that wrote a document, and the document's accounts."""
+    for reader, items, is_own in _list_layouts(root):
+        if any(isinstance(item, dict) and is_own(item) for item in items):
+            return reader, items
+    return None
+
+
+def _list_layouts(root: Any) -> Iterator[tuple[Callable[[Any], _Account], list[Any], Callable[[Any], bool]]]:
+    """For each app: its reader, the list where it has its accounts, and a test for one of them."""
+
+    def has(*members: str) -> Callable[[Any], bool]:
+        return lambda item: all(member in item for member in members)
+
+    top = root if isinstance(root, list) else []
+    yield _read_aegis, a_list(a_dict(root, "db") or root, "entries"), lambda item: "algo" in a_dict(item, "info")
+    yield _read_proton, a_list(root, "entries"), lambda item: "entry_type" in a_dict(item, "content")
+    yield _read_2fas, a_list(root, "services"), lambda item: "secret" in item and isinstance(item.get("otp"), dict)
+    yield _read_freeotp, a_list(root, "tokens"), has("secret", "digits", "type", "label")
+    yield _read_stratum, a_list(root, "Authenticators"), has("Secret", "Digits", "Type")
+    yield _read_raivo, top, has("secret", "digits", "kind", "timer")
+    yield _read_andotp, top, has("secret", "digits", "type", "label")
+
+
+def _defer_codes(secret: bytes, settings: Any, *members: str) -> Callable[[], OneTimeCodes]:
+    """Reads the codes, given the members that hold their kind, digits, period and algorithm."""
+    kind, digits, period, algorithm = (a_text(settings, member) for member in members)
+    return partial(OneTimeCodes.build, secret, kind=kind, digits=digits, period=period, algorithm=algorithm)
+
+
+def _read_aegis(item: Any) -> _Account:
+    info = a_dict(item, "info") | {"type": a_text(item, "type")}
+    codes = _defer_codes(decode_seed(a_text(info, "secret")), info, "type", "digits", "period", "algo")
+    return _Account(a_text(item, "issuer"), a_text(item, "name"), codes, a_text(item, "note"))
+
+
+def _read_2fas(item: Any) -> _Account:
+    otp = a_dict(item, "otp")
+    codes = _defer_codes(decode_seed(a_text(item, "secret")), otp, "tokenType", "digits", "period", "algorithm")
+    return _Account(a_text(item, "name") or a_text(otp, "issuer"), a_text(otp, "account"), codes)
+
+
+def _read_andotp(item: Any) -> _Account:
+    codes = _defer_codes(decode_seed(a_text(item, "secret")), item, "type", "digits", "period", "algorithm")
+    return _Account(*split_label(a_text(item, "label"), a_text(item, "issuer")), codes)
+
+
+def _read_raivo(item: Any) -> _Account:
+    codes = _defer_codes(decode_seed(a_text(item, "secret")), item, "kind", "digits", "timer", "algorithm")
+    return _Account(a_text(item, "issuer"), a_text(item, "account"), codes)
+
+
+def _read_freeotp(item: Any) -> _Account:
+    try:
+        secret = b"".join(int(byte).to_bytes(1, signed=int(byte) < 0) for byte in a_list(item, "secret"))  # Java's
+    except (ValueError, TypeError, OverflowError):
+        secret = b""
+    issuer = a_text(item, "issuerExt") or a_text(item, "issuerInt")
+    settings = item | {"type": "steam"} if issuer == "Steam" and a_text(item, "type") == "TOTP" else item
+    return _Account(issuer, a_text(item, "label"), _defer_codes(secret, settings, "type", "digits", "period", "algo"))
+
+
+def _read_stratum(item: Any) -> _Account:
+    codes = partial(
+        OneTimeCodes.build,
+        decode_seed(a_text(item, "Secret")),
+        kind=_STRATUM_KINDS.get(a_text(item, "Type"), "unknown"),
+        digits=a_text(item, "Digits"),
+        period=a_text(item, "Period"),
+        algorithm=_STRATUM_ALGORITHMS.get(a_text(item, "Algorithm"), "unknown"),
+    )
+    return _Account(a_text(item, "Issuer"), a_text(item, "Username"), codes)
+
+
+def _read_proton(item: Any) -> _Account:
+    content = a_dict(item, "content")
+    uri = a_text(content, "uri")
+    try:
+        url = split_url(uri)
+    except CorruptError:  # steam://SEED has no label
+        return _Account("", a_text(content, "name"), partial(OneTimeCodes.read, uri), a_text(item, "note"))
+    if a_text(content, "entry_type") == "Steam":
+        url = url._replace(kind="steam")
+    return _Account(url.issuer, a_text(content, "name") or url.account, url.read_codes, a_text(item, "note"))

@@ -1,0 +1,95 @@
+"""Seeds of one-time codes in a KeePass entry, whose settings are often in other fields, as ``otpauth://`` URLs.
+
+KeePassXC has a URL in ``otp``, where the KeeOtp plugin has ``key=…&size=8``.  Older versions, and the Tray TOTP plugin,
+have ``TOTP Seed`` and ``TOTP Settings``.  KeePass 2 has ``TimeOtp-…`` (keepass.info/help/base/placeholders.html).
+"""
+
+from __future__ import annotations
+
+import re
+from base64 import b64decode
+from collections.abc import Mapping
+from typing import Final
+
+from ..errors import CorruptError
+from .found import Found
+from .items import flag_unusable, mark_seed
+from .one_time import OneTimeCodes, decode_seed, split_query, split_url
+
+SETTINGS: Final = ("TimeOtp-Length", "TimeOtp-Period", "TimeOtp-Algorithm", "HmacOtp-Counter")
+
+_NATIVE: Final = re.compile(r"(?P<kind>Time|Hmac)Otp-Secret(?:-(?P<encoding>Hex|Base32|Base64))?")
+_LOOKALIKES: Final = str.maketrans("018", "OLB")  # KeePassXC reads these digits as letters, and skips other marks
+_NOT_BASE32: Final = re.compile(r"[^A-Za-z2-7]")
+
+
+def is_seed(label: str) -> bool:
+    """Whether the field of this name holds a seed."""
+    return label in ("otp", "TOTP Seed") or _NATIVE.fullmatch(label) is not None
+
+
+def convert_seed(found: Found, label: str, fields: Mapping[str, str], account: tuple[str, str]) -> Found:
+    """A seed field's value as a URL with the entry's settings.
+
+    Args:
+        account: the entry's title and user name.
+    """
+    try:
+        codes = _read_codes(label, found.value, fields)
+    except CorruptError as error:
+        return flag_unusable(found, error)
+    return mark_seed(found if codes is None else found._replace(value=codes.write_url(*account)))
+
+
+def _read_codes(label: str, value: str, fields: Mapping[str, str]) -> OneTimeCodes | None:
+    """The codes of a seed field; ``None`` if its value needs no conversion."""
+    if (native := _NATIVE.fullmatch(label)) is not None:
+        return OneTimeCodes.build(
+            _decode(value, native["encoding"] or "utf8"),
+            kind="totp" if native["kind"] == "Time" else "hotp",
+            digits=fields.get("TimeOtp-Length", "").strip(),
+            period=fields.get("TimeOtp-Period", "").strip(),
+            algorithm=fields.get("TimeOtp-Algorithm", "").strip(),
+        )
+    if value.lower().startswith("otpauth://"):
+        url = split_url(value)
+        secret = url.parameters.get("secret", "")
+        if decode_seed(secret):
+            return None
+        return url._replace(parameters=url.parameters | {"secret": _repair(secret)}).read_codes()
+    if label == "otp":
+        said = split_query(value)
+        if "key" not in said:
+            return None
+        return OneTimeCodes.build(
+            _decode(said["key"].replace(" ", "+"), said.get("encoding", "base32")),
+            kind=said.get("encoder") or said.get("type", ""),
+            digits=said.get("size", ""),
+            period=said.get("step", ""),
+            algorithm=said.get("otphashmode", ""),
+        )
+    period, _, rest = fields.get("TOTP Settings", "").partition(";")
+    digits = rest.partition(";")[0].strip()  # a third part is the URL of a time server
+    kind = "steam" if digits == "S" else "totp"
+    return OneTimeCodes.build(_decode(value, "base32"), kind=kind, digits=digits, period=period.strip())
+
+
+def _decode(text: str, encoding: str) -> bytes:
+    """A seed's bytes; empty if it is not in that encoding."""
+    try:
+        match encoding.lower():
+            case "base32":
+                return decode_seed(_repair(text))
+            case "hex":
+                return bytes.fromhex(text)
+            case "base64":
+                return b64decode("".join(text.split()), validate=True)
+            case "utf8":
+                return text.encode()
+    except ValueError:
+        pass
+    return b""
+
+
+def _repair(text: str) -> str:
+    return _NOT_BASE32.sub("", text.translate(_LOOKALIKES))
