@@ -181,7 +181,7 @@ class Injected(TypedDict):
 
 
 class LeftEntry(TypedDict):
-    """An entry that another program cannot have."""
+    """An entry that another program cannot have, or changes."""
 
     service: str
     name: str
@@ -195,6 +195,7 @@ class ExportedAll(TypedDict):
     file: str | None
     entries: int
     left: list[LeftEntry]
+    altered: Annotated[list[LeftEntry], Schema(description="exported, but the other program shows them differently")]
 
 
 class HookScript(TypedDict):

@@ -14,7 +14,8 @@ from ...model import Ref, Secret
 from ...model.ref import describe_store
 from ...transports.files.private import create_whole
 from ...transports.files.writing import write_over
-from ..exports.managers import FORMS, MANAGERS, ExportedEntry, Manager
+from ..exports.managers import FORMS, MANAGERS, ExportedEntry, Manager, describe_steam_seed
+from ..exports.seeds import find_seed
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -56,8 +57,9 @@ def export_all(session: Session, options: Options) -> Result[Any]:
     manager = MANAGERS[options.format]
     kept, left = _fitting(session, manager)
     text = manager.write(kept)
+    altered = [(Ref(each.service, each.name), how) for each in kept if (how := manager.alters(each))]
     if options.output is None:
-        return _report(session, None, len(kept), left, text.removesuffix("\n"))
+        return _report(session, None, len(kept), left, altered, text.removesuffix("\n"))
     raw = text.encode()
     if options.force:
         write_over(options.output, raw, 0o600)
@@ -65,7 +67,7 @@ def export_all(session: Session, options: Options) -> Result[Any]:
         raise ConflictError(
             f"{options.output} already exists", hint="choose another file, or add --force to overwrite it"
         )
-    return _report(session, options.output, len(kept), left)
+    return _report(session, options.output, len(kept), left, altered)
 
 
 def _fitting(session: Session, manager: Manager) -> tuple[list[ExportedEntry], list[tuple[Ref, str]]]:
@@ -93,17 +95,33 @@ def _to_pass(session: Session) -> Result[Any]:
     from ..pass_folders import PassFolders
 
     folders = PassFolders()
-    done, left = 0, []
+    done, left, altered = 0, [], []
     for ref, value, _, unread in _entries(session):
         why: str | None = unread
+        how = None
         if value is not None:
-            why = session.run(folders.add(ref, value, session.operations.terms()))
+            written, how = _convert_seed(ref, value)
+            why = session.run(folders.add(ref, written, session.operations.terms()))
+            written.wipe()
             value.wipe()
         if why:
             left.append((ref, why))
         else:
             done += 1
-    return _report(session, None, done, left)
+            altered += [(ref, how)] if how else []
+    return _report(session, None, done, left, altered)
+
+
+def _convert_seed(ref: Ref, value: Secret) -> tuple[Secret, str | None]:
+    """The value with its seed as the ``otpauth://`` line that `pass otp` reads, and any warning about it."""
+    try:
+        text = value.reveal()
+    except CorruptError:
+        return value, None
+    seed = find_seed(ref.name, text)
+    if seed is None:
+        return value, None
+    return Secret(seed.before + seed.url + seed.after), describe_steam_seed(ExportedEntry(*ref, text))
 
 
 def _entries(session: Session) -> Iterator[_Entry]:
@@ -123,7 +141,12 @@ def _entries(session: Session) -> Iterator[_Entry]:
 
 
 def _report(
-    session: Session, output: str | None, count: int, left: Sequence[tuple[Ref, str]], text: str | None = None
+    session: Session,
+    output: str | None,
+    count: int,
+    left: Sequence[tuple[Ref, str]],
+    altered: Sequence[tuple[Ref, str]],
+    text: str | None = None,
 ) -> Result[Any]:
     """The result: the entries that were written, and those that were not.
 
@@ -135,7 +158,10 @@ def _report(
         "file": output,
         "entries": count,
         "left": [{"service": ref.service, "name": ref.name, "why": why} for ref, why in left],
+        "altered": [{"service": ref.service, "name": ref.name, "why": how} for ref, how in altered],
     }
+    for ref, how in altered:
+        session.output.warning(f"{ref}: {how}")
     notes = [f"exported {count} {'secret' if count == 1 else 'secrets'}"]
     if output is not None:
         notes[0] += f" to {output}; the file is not encrypted, so delete it after importing"

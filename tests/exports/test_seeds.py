@@ -1,0 +1,71 @@
+"""`export --all` puts a seed in the TOTP field, and names values that the other program shows differently."""
+
+from __future__ import annotations
+
+import csv
+import json
+import subprocess
+import time
+
+import pytest
+
+from factorywager.formats.one_time import OneTimeCodes
+from factorywager.model import Ref, Secret
+from factorywager.running.commands.export_all import _convert_seed
+from factorywager.running.exports.managers import MANAGERS, ExportedEntry
+from harness.command_line import CommandLine
+from harness.parts import require
+
+SEED = "JBSWY3DPEHPK3PXP"
+URL = f"otpauth://totp/Shop:me?secret={SEED}&digits=8&period=60"
+SEEDS = {
+    "url": URL,
+    "entry": f"made-up\nlogin: me\n{URL}\nmore",
+    "game": f"steam://{SEED}",
+    "odd": f"otpauth://totp/Shop #2?secret={SEED}&amp;digits=8&algorithm=sha-256",
+    "site.totp": SEED,
+}
+OTHERS = {"plain": SEED, "counted": URL.replace("totp", "hotp"), "braces": "x{a}y", "title": "x{TITLE}y"}
+ENTRIES = [ExportedEntry("s", name, value) for name, value in (SEEDS | OTHERS).items()]
+
+
+def test_bitwarden_has_a_totp_field() -> None:
+    items = {item["name"]: item for item in json.loads(MANAGERS["bitwarden"].write(ENTRIES))["items"]}
+    fields = {name: (item["login"]["password"], item["login"]["totp"], item["notes"]) for name, item in items.items()}
+    assert fields["url"] == (None, URL, None)
+    assert fields["entry"] == ("made-up", URL, "login: me\nmore")
+    assert fields["game"] == (None, f"steam://{SEED}", None)
+    assert all(fields[name] == (value, None, None) for name, value in OTHERS.items())
+
+
+def test_1password_has_a_column_for_it() -> None:
+    rows = csv.DictReader(MANAGERS["1password"].write(ENTRIES).splitlines(keepends=True))
+    urls = {row["Username"]: row["OTPAuth"] for row in rows if row["OTPAuth"]}
+    assert (urls.keys(), urls["entry"]) == (SEEDS.keys(), URL)
+    assert [entry.name for entry in ENTRIES if MANAGERS["1password"].alters(entry)] == ["game"]
+
+
+def test_pass_gets_a_line_with_the_url() -> None:
+    assert _convert_seed(Ref("s", "a"), Secret(SEEDS["entry"]))[0].reveal() == SEEDS["entry"]
+    written = _convert_seed(Ref("s", "a"), Secret(f"made-up\ntotp: {SEED}\nmore"))[0].reveal()
+    assert written == f"made-up\notpauth://totp/a?secret={SEED}&algorithm=SHA1&digits=6&period=30\nmore"
+
+
+@pytest.mark.long
+def test_keepassxc_shows_the_same_codes_and_alters_only_what_is_named(command: CommandLine) -> None:
+    def run_cli(*arguments: str) -> str:
+        argv, folder = [*require("keepassxc-cli"), *arguments], command.directory
+        return subprocess.check_output(argv, input="pw\npw\n", text=True, cwd=folder, timeout=60).strip()
+
+    for entry in ENTRIES:
+        assert command("set", entry.name, "--service", "s", stdin=entry.value.encode()).status == 0
+    done = command("export", "--all", "--format", "keepass", "--output", "a.xml", "--json")
+    assert (done.status, "s/title: contains a KeePass placeholder" in done.err) == (0, True)
+    run_cli("import", "--set-password", "--decryption-time", "100", "a.xml", "a.kdbx")
+    for name, value in SEEDS.items():
+        before = int(time.time())
+        shown = run_cli("show", "-q", "--totp", "a.kdbx", f"s/{name}")
+        assert shown in {OneTimeCodes.read(value).at(moment) for moment in range(before, int(time.time()) + 1)}
+    shown_as = {name: run_cli("show", "-q", "-a", "Password", "a.kdbx", f"s/{name}") for name in OTHERS}
+    altered = [name for name, value in OTHERS.items() if shown_as[name] != value]
+    assert [each["name"] for each in json.loads(done.out)["altered"]] == altered == ["title"]
