@@ -163,6 +163,20 @@ def test_a_generated_value_and_a_code(x: XDisplay, token: CommandLine) -> None:
     assert re.fullmatch(rb"\d{6}", x.paste())
 
 
+@pytest.mark.long
+def test_a_pass_entry_is_copied_as_pass_copies_it(x: XDisplay, token: CommandLine) -> None:
+    token.env.update(x.variables)
+    entry, key = b"made-up\nlogin: alice\notpauth://totp/a?secret=JBSWY3DPEHPK3PXP", b"-----BEGIN X-----\nmade up"
+    for value, more, copied, note in [
+        (entry, (), b"made-up", "--lines all"),
+        (entry, ("--lines", "all"), entry, ""),
+        (key, (), key, "--lines first"),
+    ]:
+        assert token("set", "entry", stdin=value).status == 0
+        done = token("get", "entry", "--copy", *more)
+        assert (done.status, x.paste(), note in done.err) == (0, copied, True)
+
+
 def test_a_clipboard_manager_is_asked_to_forget_it(sway: Sway, token: CommandLine) -> None:
     token.env.update(sway.variables)
     assert token("get", "token", "--copy").status == 0

@@ -4,13 +4,23 @@ from __future__ import annotations
 
 import os
 import string
+import warnings
 from typing import TYPE_CHECKING, Any, Final, NoReturn, cast
 
 from ...cli.results import Result
-from ...errors import ArgumentValueError, FactoryWagerError
+from ...errors import (
+    AccessDeniedError,
+    AmbiguousError,
+    ArgumentValueError,
+    CorruptError,
+    ExpiredWarning,
+    FactoryWagerError,
+    PlatformError,
+)
 from ...model import Secret
 from ...project.generation import drawn, make
 from ...project.naming import declared
+from ..first_line import has_several_lines, is_pass_entry, replace_first_line
 from .set import store
 
 if TYPE_CHECKING:
@@ -45,7 +55,10 @@ def store_generated(session: Session, options: Options, ref: Ref) -> Result[Stor
     value = Secret(drawn(recipe or _PLAIN)) if declaration is None else _made(session, declaration, recipe)
     copy = Secret(value.bytes)
     try:
+        value, note = _keep_other_lines(session, options, ref, value)
         result = store(session, options, ref, value, options.expires)
+        if note is not None:
+            result.notes = (*result.notes, note)
         if options.copies and not options.dry_run:
             from .copying import copied
 
@@ -61,8 +74,42 @@ def store_generated(session: Session, options: Options, ref: Ref) -> Result[Stor
     return result
 
 
+def _keep_other_lines(session: Session, options: Options, ref: Ref, new: Secret) -> tuple[Secret, str | None]:
+    """The value to store, with the lines of the current one that stay; and a note on those lines."""
+    old = None if options.lines == "all" else _read_current(session, ref, is_required=options.lines == "first")
+    if old is None:
+        return new, None
+    try:
+        if not has_several_lines(old):
+            return new, None
+        if not options.lines and not is_pass_entry(old):
+            done = options.done("replaced", "replace")
+            return new, f"{done} a value of several lines; `--lines first` replaces only the first"
+        joined = replace_first_line(old, new)
+        new.wipe()
+        done = options.done("replaced", "replace")
+        return joined, None if options.lines else f"{done} only the first line; use `--lines all` to replace everything"
+    finally:
+        old.wipe()
+
+
+def _read_current(session: Session, ref: Ref, *, is_required: bool) -> Secret | None:
+    """The stored value.  One that cannot be read can still be replaced as a whole, so that is only a warning."""
+    try:
+        with warnings.catch_warnings():
+            warnings.simplefilter("ignore", ExpiredWarning)  # it is being replaced
+            return session.run(session.operations.get(ref))
+    except (AccessDeniedError, AmbiguousError, CorruptError, PlatformError):
+        if is_required:
+            raise
+        session.output.warning("cannot read the current value, so none of its lines are kept")
+        return None
+
+
 def _recipe(options: Options) -> dict[str, Any] | None:
     """The table that `drawn` takes, as the options ask for it; ``None`` if they leave it open."""
+    if options.lines is not None and not options.generates:
+        raise ArgumentValueError("--lines only applies to generated values", hint="add --generate")
     if not options.generates:
         raise ArgumentValueError("--copy, --clear and --show only apply to generated values", hint="add --generate")
     if options.words is not None:

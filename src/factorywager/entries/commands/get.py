@@ -3,6 +3,9 @@
 Nothing else is written to standard output, so `TOKEN=$(fw get NAME)` captures exactly the value. With `--copy`, the
 value is copied to the clipboard instead, and cleared after 45 seconds unless you have copied something else.
 
+If the secret is a password followed by fields such as `login:` or by an `otpauth://` URL, as in pass, `--copy` copies
+only the first line. Use `--lines` to choose.
+
 NAME can be a reference (`fw://[PROVIDER@]SERVICE/NAME[?version=NUMBER&field=/POINTER]`). If the stored value is itself
 a reference, it is followed.
 
@@ -42,6 +45,9 @@ class Options(ValueOptions):
     version: int | None = option(
         "--version", "VERSION", "print a previous version, as numbered by `fw history`", read=version_number
     )
+    lines: str | None = option(
+        "--lines", "WHICH", "print or copy only the first line, or all lines", choices=("first", "all")
+    )
 
 
 class ReadValue(NamedTuple):
@@ -57,7 +63,22 @@ class ReadValue(NamedTuple):
 
 
 def run(session: Session, options: Options) -> Result[Value | Copied]:
-    return printed(session, find(session, options.name, options.version), options)
+    found = find(session, options.name, options.version)
+    if options.lines == "all" or not (options.lines or options.copies):
+        return printed(session, found, options)
+    from ..first_line import has_several_lines, is_pass_entry, take_first_line
+
+    note = None
+    if options.lines or is_pass_entry(found.secret):
+        whole, found = found.secret, found._replace(secret=take_first_line(found.secret))
+        whole.wipe()
+        note = None if options.lines else "copied only the first line; use `--lines all` to copy everything"
+    elif has_several_lines(found.secret):
+        note = "copied several lines; use `--lines first` to copy only the first"
+    result = printed(session, found, options)
+    if note is not None:
+        result.notes = (*result.notes, note)
+    return result
 
 
 def find(session: Session, name: str, version: int | None = None) -> ReadValue:

@@ -4,7 +4,9 @@ Omit VALUE to type or paste the value at a hidden prompt, or to pipe it in (one 
 terminal you are asked before a different value is replaced, unless you pass `--yes`.
 
 `--generate` creates a random value, and VALUE is then its length, for example `fw set NAME --generate 24`. The
-manifest can define the format. Add `--show` to print the new value, or `--copy` to copy it to the clipboard.
+manifest can define the format. Add `--show` to print the new value, or `--copy` to copy it to the clipboard. If
+the secret is a password followed by fields such as `login:` or by an `otpauth://` URL, as in pass, only the first line
+is replaced. Use `--lines` to choose.
 
 In a project, NAME can be a variable such as API_TOKEN, which `fw run` then passes to your app. A new variable is added
 to factorywager.toml; at a terminal you are asked first. Use `--service` to store the secret elsewhere, for example in
@@ -51,6 +53,9 @@ class Options(ConfirmedOptions, InternalOptions, CopyingOptions):
         "--symbols", "WHICH", "generate a value that includes symbols: all, or the characters to use"
     )
     words: str | None = option("--words", "NUMBER", "generate a passphrase of NUMBER English words")
+    lines: str | None = option(
+        "--lines", "WHICH", "replace the first line or all lines with the generated value", choices=("first", "all")
+    )
     show: bool = flag("--show", help="print the generated value")
     expires: datetime | None = option(
         "--expires",
@@ -82,7 +87,7 @@ def run(session: Session, options: Options) -> Result[Stored]:
 
 
 def _may_generate(options: Options) -> bool:
-    return options.generates or options.copies or options.show
+    return options.generates or options.copies or options.show or options.lines is not None
 
 
 def _stored(session: Session, options: Options, ref: Ref, value: str | Secret | None) -> Result[Stored]:

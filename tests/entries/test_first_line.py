@@ -1,0 +1,59 @@
+"""`--lines`: a secret written as `pass` keeps them has the password in its first line."""
+
+from __future__ import annotations
+
+import pytest
+
+from factorywager.entries.first_line import is_pass_entry
+from factorywager.model import Secret
+from harness.command_line import CommandLine
+
+REST = b"\r\nlogin: alice\notpauth://totp/a?secret=JBSWY3DPEHPK3PXP"
+
+
+@pytest.mark.parametrize(
+    ("value", "expected"),
+    [
+        (b"made-up" + REST, True),
+        (b"made-up\nURL: https://example.com\nany text", True),
+        (b"made-up\ntotp: JBSWY3DPEHPK3PXP", True),
+        (b"made-up\n", False),
+        (b"code-1\ncode-2", False),
+        (b"host: db\nuser: alice", False),
+        (b"# settings\nuser: alice", False),
+        (b"-----BEGIN PGP MESSAGE-----\nComment: made up", False),
+        (b"otpauth://totp/a?secret=JBSWY3DPEHPK3PXP\nlogin: alice", False),
+        (b"\xff\nlogin: alice", False),
+    ],
+)
+def test_only_clear_cases_are_pass_entries(value: bytes, expected: bool) -> None:
+    assert is_pass_entry(Secret(value)) is expected
+
+
+def test_get_prints_every_line_unless_asked(command: CommandLine) -> None:
+    command("set", "a", stdin=b"made-up" + REST)
+    assert command("get", "a").out == b"made-up" + REST + b"\n"
+    assert command("get", "a", "--lines", "first").out == b"made-up\n"
+
+
+@pytest.mark.parametrize(
+    ("rest", "more", "kept", "note"),
+    [
+        (REST, (), REST, "only the first line"),
+        (REST, ("--lines", "all"), b"", ""),
+        (b"\nany text", (), b"", "--lines first"),
+        (b"\nany text", ("--lines", "first"), b"\nany text", ""),
+    ],
+)
+def test_generate_replaces_the_password(
+    rest: bytes, more: tuple[str, ...], kept: bytes, note: str, command: CommandLine
+) -> None:
+    command("set", "a", stdin=b"made-up" + rest)
+    done = command("set", "a", "--generate", "--show", *more)
+    assert (done.status, len(done.out), note in done.err) == (0, 33, True)
+    assert command("get", "a", "-n").out == done.out.strip() + kept
+
+
+def test_lines_requires_generate(command: CommandLine) -> None:
+    done = command("set", "a", "--lines", "first", stdin=b"made-up")
+    assert (done.status, "add --generate" in done.err) == (2, True)
