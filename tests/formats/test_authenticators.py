@@ -19,6 +19,7 @@ from factorywager.formats.found import Found
 from factorywager.formats.one_time import OneTimeCodes
 from factorywager.formats.recognition import recognized
 from factorywager.formats.registry import by_name
+from factorywager.matching.members import members
 from harness.command_line import CommandLine
 from harness.parts import require
 
@@ -139,3 +140,9 @@ def test_damaged_exports() -> None:
     exports = [_encode(export) for export in EXPORTS.values()] * 200
     whole = sum(check(lambda raw, file: form.read(raw, file, {}), mutated(raw, chance)) for raw in exports)
     assert 0 < whole < len(exports)
+
+
+def test_a_stored_export_is_still_searched_for_as_it_is_written() -> None:
+    whole = members(json.dumps(EXPORTS["aegis-export.json"], indent=1))
+    assert whole is not None
+    assert SEED in [found.value for found in whole.founds if found.places]
