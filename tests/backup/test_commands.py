@@ -338,21 +338,6 @@ def test_a_folder_of_backups_is_restored_one_by_one(command: CommandLine) -> Non
 
 
 @pytest.mark.external
-def test_an_ssh_key_opens_a_backup_unless_it_has_a_passphrase(command: CommandLine, new: CommandLine) -> None:
-    (keygen,) = require("ssh-keygen")
-    path = command.directory / "id"
-    subprocess.run([keygen, "-q", "-t", "ed25519", "-N", "made up", "-f", path], check=True)
-    assert command("set", "token", stdin=b"one").status == 0
-    assert command("vault", "backup", "file", "--to", "id.pub").status == 0
-    refused = new("vault", "restore", "file")
-    assert (refused.status, "encrypted to an SSH key" in refused.err) == (2, True)
-    refused = new("vault", "restore", "file", "--key", "id")
-    assert (refused.status, "remove the passphrase from the copy" in refused.err) == (7, True)
-    subprocess.run([keygen, "-q", "-p", "-P", "made up", "-N", "", "-f", path], check=True)
-    assert new("vault", "restore", "file", "--key", "id").status == 0
-
-
-@pytest.mark.external
 def test_a_timer_makes_backups_without_a_person(command: CommandLine, key: str) -> None:
     folder = command.directory / 'it\'s "50 %" $HOME'
     folder.mkdir()

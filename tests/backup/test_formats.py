@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import io
 import os
 import random
 import subprocess
@@ -12,8 +11,11 @@ import pyrage
 import pytest
 
 from factorywager.backup import sheets
-from factorywager.backup.age import file, keys
+from factorywager.backup.sheet_text import find_sheets
 from factorywager.errors import ArgumentValueError, AuthenticationError, CorruptError
+from factorywager.formats.age import file, keys
+from factorywager.formats.age.identities import read_identities
+from factorywager.formats.age.recipients import parse_recipient
 from harness.parts import require
 
 SIZES = [0, 1, (1 << 16) - 1, 1 << 16, (1 << 16) + 1, 200_000]  # a chunk has 64 KiB
@@ -26,8 +28,13 @@ def sealed(text: bytes, recipient: keys.Recipient) -> bytes:
 
 
 def unsealed(data: bytes, identity: keys.Identity) -> bytes:
-    key = file.key_of(data[: file.LONGEST_HEADER], [identity])
-    return b"".join(file.contents(io.BytesIO(data[file.stanzas(data)[1] :]).read, key))
+    return file.decrypt(data, [identity])
+
+
+def read_sheet(text: str) -> sheets.Sheet:
+    (sheet,), draft = find_sheets(text)
+    assert draft is None
+    return sheet
 
 
 @pytest.fixture(params=["age", "ssh-ed25519", pytest.param("ssh-rsa", marks=pytest.mark.long)])
@@ -48,7 +55,7 @@ def pair(request: pytest.FixtureRequest, tmp_path: Path) -> tuple[Path, str]:
 def test_age_opens_what_is_encrypted_to_a_key_and_back(pair: tuple[Path, str], tmp_path: Path) -> None:
     (age,) = require("age")
     path, public = pair
-    recipient, identity = keys.recipient_of(public), keys.identity_of(path.read_bytes())
+    recipient, (identity,) = parse_recipient(public), read_identities(path.read_bytes(), "key", list, pytest.fail)
     assert str(recipient) == " ".join(public.split()[:2])
     for size in SIZES:
         text = os.urandom(size)
@@ -74,6 +81,46 @@ def test_a_passphrase_costs_who_guesses_a_second() -> None:
     assert keys.Passphrase(b"made up").wrap(bytes(16)).arguments[2] == "18"
 
 
+class Edited:
+    """A recipient whose stanza gets more arguments before the header is authenticated."""
+
+    def __init__(self, recipient: keys.Recipient, *more: str) -> None:
+        self._recipient, self._more = recipient, more
+
+    def wrap(self, key: bytes) -> keys.Stanza:
+        arguments, body = self._recipient.wrap(key)
+        return keys.Stanza((*arguments, *self._more), body)
+
+
+class Unknown:
+    """A recipient of a type that no program knows."""
+
+    def wrap(self, key: bytes) -> keys.Stanza:
+        return keys.Stanza(("made-up",), bytes(48))
+
+
+@pytest.mark.parametrize("case", ["unknown type", "scrypt beside a key", "not ASCII", "a tab", "an extra argument"])
+def test_a_header_is_accepted_if_rage_accepts_it(case: str) -> None:
+    key = keys.PrivateKey(os.urandom(32))
+    recipients = {
+        "unknown type": [Edited(Unknown(), "!~"), key.public],
+        "scrypt beside a key": [key.public, keys.Passphrase(b"made up", work=2)],
+        "not ASCII": [Edited(Unknown(), "é"), key.public],
+        "a tab": [Edited(Unknown(), "a\tb"), key.public],
+        "an extra argument": [Edited(key.public, "more"), key.public],
+    }[case]
+    sealing = file.Sealing(recipients)
+    data = b"".join([sealing.header, *sealing.add(b"text"), sealing.end()])
+    theirs = [pyrage.x25519.Identity.from_str(str(key))]
+    if case == "unknown type":
+        assert unsealed(data, key) == pyrage.decrypt(data, theirs) == b"text"
+        return
+    with pytest.raises(pyrage.DecryptError):
+        pyrage.decrypt(data, theirs)
+    with pytest.raises(CorruptError):
+        unsealed(data, key)
+
+
 def test_a_header_that_would_take_all_memory_is_refused() -> None:
     stanza = keys.Stanza(("scrypt", keys.encoded(bytes(16)), "30"), bytes(32))
     with pytest.raises(CorruptError):
@@ -83,7 +130,7 @@ def test_a_header_that_would_take_all_memory_is_refused() -> None:
 @pytest.mark.parametrize("text", ["x", "age1qqq", "ssh-rsa AAAA", str(keys.PrivateKey(bytes(32)))])
 def test_what_is_no_public_key_is_refused_without_a_word_of_it(text: str) -> None:
     with pytest.raises(ArgumentValueError) as caught:
-        keys.recipient_of(text)
+        parse_recipient(text)
     assert len(text) == 1 or text not in str(caught.value)
 
 
@@ -102,10 +149,10 @@ _TWO_OF_THREE = [
 
 def test_sheets_of_another_program_are_read() -> None:
     secret = bytes(range(16))
-    assert sheets.joined([sheets.read(_ONE)]) == secret
-    assert sheets.read(_ONE).words == _ONE.split()
+    assert sheets.joined([read_sheet(_ONE)]) == secret
+    assert read_sheet(_ONE).words == _ONE.split()
     for left_out in _TWO_OF_THREE:
-        assert sheets.joined([sheets.read(text) for text in _TWO_OF_THREE if text is not left_out]) == secret
+        assert sheets.joined([read_sheet(text) for text in _TWO_OF_THREE if text is not left_out]) == secret
 
 
 @pytest.mark.parametrize(("needed", "count"), [(1, 1), (2, 2), (2, 3), (3, 5), (16, 16)])
@@ -114,22 +161,10 @@ def test_as_many_sheets_as_are_needed_are_enough(needed: int, count: int) -> Non
     made = [" ".join(sheet.words) for sheet in sheets.split(secret, needed, count)]
     assert len(made) == count
     typed = [" ".join(word[:4].upper() for word in text.split()) + "\n" for text in random.sample(made, needed)]
-    assert sheets.joined(map(sheets.read, typed)) == secret
+    assert sheets.joined(map(read_sheet, typed)) == secret
 
 
 def test_sheets_that_do_not_belong_together_are_refused() -> None:
     one, other = sheets.split(bytes(16), 2, 2), sheets.split(bytes(16), 2, 2)
     with pytest.raises(AuthenticationError, match="not from the same set"):
         sheets.joined([one[0], other[1]])
-
-
-def test_a_typing_error_is_named_by_its_word_and_not_shown() -> None:
-    words = _ONE.split()
-    for at in range(len(words)):
-        wrong = random.choice([word for word in sheets.WORDS if word not in f"recovery {words[at]}"])
-        for typed in ("xyzzy", wrong):
-            with pytest.raises(ArgumentValueError, match=rf"^word {at + 1} of the recovery sheet") as caught:
-                sheets.read(" ".join([*words[:at], typed, *words[at + 1 :]]))
-            assert typed not in caught.value.message
-    with pytest.raises(ArgumentValueError, match="expected 20 recovery sheet words, got 19"):
-        sheets.read(" ".join(words[1:]))

@@ -1,24 +1,246 @@
-"""`vault restore --key` reads key files as age does."""
+"""`vault backup --to` and `vault restore --key` read keys as `age` does: both get the same files."""
 
 from __future__ import annotations
 
-import subprocess
+import base64
+from pathlib import Path
 
 import pytest
 
-from harness.backups import KEY
-from harness.command_line import CommandLine
-from harness.parts import require
+from harness.age_keys import PASSPHRASE, create_age_key, create_ssh_key, format_rsa_key, protect_file, run_age
+from harness.command_line import CommandLine, Done
+from harness.terminal import at_terminal
 
 pytestmark = pytest.mark.external
 
+RSA = ("-t", "rsa", "-b", "2048")
 
-def test_any_key_of_a_file_opens_a_backup(command: CommandLine) -> None:
-    (keygen,) = require("age-keygen")
-    other = subprocess.run([keygen], capture_output=True, text=True, check=True).stdout
-    (command.directory / "keys.txt").write_text(f"{other}{KEY}\n")
+
+@pytest.fixture(autouse=True)
+def secret(command: CommandLine) -> None:
     assert command("set", "token", stdin=b"one").status == 0
-    assert command("vault", "backup", "file", "--to", str(KEY.public)).status == 0
-    assert command("delete", "token").status == 0
-    assert command("vault", "restore", "file", "--key", "keys.txt").status == 0
-    assert command("get", "token").out == b"one\n"
+
+
+def back_up(command: CommandLine, to: str) -> Done:
+    return command("vault", "backup", "file", "--force", "--to", to)
+
+
+def restore(command: CommandLine, key: str = "key", *, stdin: bytes = b"") -> Done:
+    done = command("vault", "restore", "file", "--key", key, stdin=stdin)
+    assert (done.status == 0) == ("1 already matched the backup" in done.err), done.err
+    return done
+
+
+def age_opens(command: CommandLine, key: str = "key") -> bool:
+    return run_age("-d", "-i", command.directory / key, command.directory / "file").returncode == 0
+
+
+def mistype(key: str) -> str:
+    return f"{key[:-9]}{'2' if key[-9] != '2' else '3'}{key[-8:]}"
+
+
+@pytest.mark.long
+def test_identity_files_that_age_accepts(command: CommandLine) -> None:
+    (other, _), (text, public) = create_age_key(), create_age_key()
+    assert back_up(command, public).status == 0
+    for contents in (
+        other + text,
+        text + other,
+        (other + text).replace("\n", "\r\n"),
+        f"# recovery sheet in the safe: {'academic acid acne ' * 5}\n\n{text.rstrip()}",
+    ):
+        (command.directory / "key").write_bytes(contents.encode())
+        assert age_opens(command)
+        assert restore(command).status == 0
+    assert restore(command, "-", stdin=(other + text).encode("utf-16")).status == 0
+
+
+@pytest.mark.long
+def test_identity_files_that_age_rejects(command: CommandLine) -> None:
+    (other, _), (text, public) = create_age_key(), create_age_key()
+    line, ssh = text.split()[-1], create_ssh_key(command.directory / "id")
+    create_ssh_key(command.directory / "ecdsa", "-t", "ecdsa")
+    create_ssh_key(command.directory / "pem", "-t", "ecdsa", "-m", "PEM")
+    create_ssh_key(command.directory / "pkcs8", "-t", "ecdsa", "-m", "PKCS8")
+    private = (command.directory / "id").read_text().splitlines()
+    assert back_up(command, public).status == 0
+    for contents, status, message in (
+        ("", 2, "key: no private key or recovery sheet found"),
+        ("# nothing\n", 2, "key: no private key or recovery sheet found"),
+        (other, 7, "cannot decrypt file with this key"),
+        (public, 2, "key, line 1: expected a private key, found a public key"),
+        (ssh, 2, "key, line 1: expected a private key, found a public key"),
+        (f"{text}hunter2\n", 2, "key, line 4: expected an age or SSH private key"),
+        (f"{other}{mistype(line)}\n", 2, "key, line 4: invalid age private key"),
+        ("AGE-PLUGIN-MADEUP-1QQQQQQQQ\n", 2, "key, line 1: age plugin keys and post-quantum keys are not supported"),
+        ("PuTTY-User-Key-File-3: ssh-ed25519\n", 2, "puttygen"),
+        ("\n".join(private[:-2]), 7, "the SSH key in key is damaged"),
+        ("\n".join(private[:2] + private[-1:]), 7, "the SSH key in key is damaged"),
+        *(
+            ((command.directory / name).read_text(), 2, "age supports only Ed25519 and RSA keys")
+            for name in ("ecdsa", "pem", "pkcs8")
+        ),
+    ):
+        (command.directory / "key").write_text(contents)
+        assert not age_opens(command)
+        done = restore(command)
+        assert (done.status, message in done.err) == (status, True), done.err
+        assert not [each for each in (line[20:40], "hunter2", private[2]) if each in done.err]
+
+
+def test_a_key_given_in_place_of_a_file_is_not_shown(command: CommandLine) -> None:
+    text, public = create_age_key()
+    line = text.split()[-1]
+    assert back_up(command, public).status == 0
+    for done in (restore(command, line), restore(command, "academic acid acne " * 7), back_up(command, line)):
+        assert done.status == 2
+        assert line[20:40] not in done.err
+        assert "acne" not in done.err
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("options", [(), RSA, (*RSA, "-m", "PEM"), (*RSA, "-m", "PKCS8")], ids=" ".join)
+def test_ssh_keys_in_each_format(command: CommandLine, options: tuple[str, ...]) -> None:
+    key = command.directory / "key"
+    create_ssh_key(key, *options)
+    assert back_up(command, "key.pub").status == 0
+    assert "encrypted to an SSH key" in command("vault", "restore", "file").err
+    for contents in (key.read_bytes(), key.read_bytes().replace(b"\n", b"\r\n"), key.read_bytes() + b"my laptop\n"):
+        key.write_bytes(contents)
+        assert age_opens(command)
+        assert restore(command).status == 0
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "kind",
+    [
+        ("-a", "2"),
+        ("-a", "2", "-Z", "aes256-cbc"),
+        ("-a", "2", "-Z", "aes256-gcm@openssh.com"),
+        ("-a", "2", *RSA),
+        (*RSA, "-m", "PEM"),
+        (*RSA, "-m", "PKCS8"),
+        ("age", "--armor"),
+    ],
+    ids=" ".join,
+)
+def test_a_key_with_a_passphrase(command: CommandLine, kind: tuple[str, ...]) -> None:
+    key = command.directory / "key"
+    if kind[0] == "age":
+        (other, _), (text, public) = create_age_key(), create_age_key()
+        key.write_text(other + text)
+        protect_file(key, *kind[1:])
+    else:
+        public = create_ssh_key(key, *kind, passphrase=PASSPHRASE)
+    assert back_up(command, public).status == 0
+    terminal = at_terminal(command, "vault", "restore", "file", "--key", "key")
+    terminal.expect("Passphrase for key: ")
+    terminal.type(f"{PASSPHRASE}\n")
+    assert terminal.end() == 0, terminal.screen
+    assert PASSPHRASE not in terminal.screen
+    assert restore(command, stdin=f"{PASSPHRASE}\n".encode()).status == 0
+    for stdin, message in ((b"", "key is protected by a passphrase, but"), (b"other", "incorrect passphrase for key")):
+        done = restore(command, stdin=stdin)
+        assert (done.status, message in done.err) == (7, True), done.err
+
+
+def test_the_passphrase_of_the_wrong_ssh_key_is_not_asked_for(command: CommandLine) -> None:
+    create_ssh_key(command.directory / "key", "-a", "1", passphrase=PASSPHRASE)
+    assert back_up(command, create_ssh_key(command.directory / "other")).status == 0
+    assert b"no identity matched" in run_age("-d", "-i", command.directory / "key", command.directory / "file").stderr
+    assert "cannot decrypt file with this key" in restore(command).err
+
+
+def test_a_recipient_list_skips_the_keys_that_age_skips(command: CommandLine) -> None:
+    text, public = create_age_key()
+    (command.directory / "key").write_text(text)
+    ssh, ecdsa = create_ssh_key(command.directory / "id"), create_ssh_key(command.directory / "ec", "-t", "ecdsa")
+    lines = ["# bob", ecdsa, "", ssh, format_rsa_key(1024), ssh[:60], public, format_rsa_key(8192)]
+    (command.directory / "ssh-keys.txt").write_bytes("\r\n".join(lines).encode())
+    theirs, done = run_age("-R", command.directory / "ssh-keys.txt"), back_up(command, "ssh-keys.txt")
+    assert (theirs.returncode, done.status) == (0, 0), done.err
+    for number in range(1, len(lines) + 1):
+        assert (f"at line {number}".encode() in theirs.stderr) == (f"line {number}: skipped a key" in done.err)
+    assert "line 2: skipped a key: age does not support ecdsa-sha2-nistp256 keys" in done.err
+    assert (command.directory / "file").read_bytes().count(b"\n-> ") == theirs.stdout.count(b"\n-> ") == 3
+    assert age_opens(command)
+    assert age_opens(command, "id")
+
+
+@pytest.mark.long
+def test_recipients_that_age_rejects(command: CommandLine) -> None:
+    text, public = create_age_key()
+    ssh, ecdsa = create_ssh_key(command.directory / "id"), create_ssh_key(command.directory / "ec", "-t", "ecdsa")
+    off_curve = base64.b64encode(base64.b64decode(ssh.split()[1])[:-32] + (2).to_bytes(32, "little")).decode()
+    for contents, message in (
+        ("", "no public keys found"),
+        ("# nobody\n\n", "no public keys found"),
+        (f"{ecdsa}\n{ecdsa}\n", "no usable public keys found"),
+        (ecdsa, "age does not support ecdsa-sha2-nistp256 keys"),
+        (format_rsa_key(1024), "the RSA key has 1024 bits, but at least 2048 are required"),
+        (f"ssh-ed25519 {off_curve}", "invalid ssh-ed25519 key"),
+        (f"{public}\nhunter2\n", "line 2: expected an age public key"),
+        (f"{ssh}\n{mistype(public)}\n", "line 2: invalid age public key"),
+        (f"{public} bob", "invalid age public key"),
+        (f"age1{'q' * 52}5cu47z", "invalid age public key"),  # the point zero
+        (f"age1madeup1{'q' * 60}", "age plugin keys and post-quantum keys are not supported"),
+        (text, "line 3: expected a public key, found a private key"),
+        ((command.directory / "id").read_text(), "line 1: expected a public key, found a private key"),
+    ):
+        (command.directory / "list").write_text(contents)
+        assert run_age("-R", command.directory / "list").returncode != 0, contents
+        for done in (back_up(command, "list"), command("vault", "backup", "file", f"--to={contents}")):
+            assert (done.status, message in done.err) == (2, True), done.err
+            assert "hunter2" not in done.err
+            assert text.split()[-1] not in done.err
+    assert not (command.directory / "file").exists()
+
+
+@pytest.mark.long
+def test_a_backup_for_hundreds_of_recipients_can_be_restored(command: CommandLine) -> None:
+    text, public = create_age_key()
+    (command.directory / "key").write_text(text)
+    keys = [format_rsa_key(bits) for bits in range(2048, 2248)]
+    (command.directory / "list").write_text("\n".join([*keys, public]))
+    assert back_up(command, "list").status == 0
+    assert restore(command).status == 0
+
+
+@pytest.fixture
+def armored(command: CommandLine) -> str:
+    """A backup of several chunks that `age --armor` has encrypted to the file ``key``."""
+    text, public = create_age_key()
+    (command.directory / "key").write_text(text)
+    assert command("set", "token", stdin=b"made-up " * 20_000).status == back_up(command, public).status == 0
+    plain = run_age("-d", "-i", command.directory / "key", command.directory / "file").stdout
+    return run_age("--armor", "-r", public, stdin=plain).stdout.decode()
+
+
+@pytest.mark.long
+def test_an_armored_backup_is_restored(command: CommandLine, armored: str) -> None:
+    file: Path = command.directory / "file"
+    for contents in (armored, armored.replace("\n", "\r\n"), armored.rstrip(), f"{armored}\n \n"):
+        file.write_bytes(contents.encode())
+        assert age_opens(command)
+        assert restore(command).status == 0
+    for raw in (f"\n{armored}".encode(), armored.encode("utf-16")):  # as age 1.2 allows; as PowerShell 5 saves it
+        file.write_bytes(raw)
+        assert restore(command).status == 0
+
+
+@pytest.mark.long
+def test_armor_that_age_rejects(command: CommandLine, armored: str) -> None:
+    begin, first, *rest = armored.splitlines()
+    for lines in (
+        [begin, first, *rest[:-1]],
+        [begin, first, *rest, "regards"],
+        [begin, first + rest[0], *rest[1:]],
+        [begin, first[:32], first[32:], *rest],
+        [begin, first, "", *rest],
+        [begin, f"*{first[1:]}", *rest],
+    ):
+        (command.directory / "file").write_text("\n".join([*lines, ""]))
+        assert not age_opens(command)
+        done = restore(command)
+        assert (done.status, "invalid ASCII armor" in done.err) == (14, True), done.err

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from factorywager.backup.age.keys import PrivateKey
+from factorywager.formats.age.keys import PrivateKey
 
 from .command_line import CommandLine
 

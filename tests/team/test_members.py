@@ -25,7 +25,6 @@ from factorywager.errors import (
     UnavailableError,
 )
 from factorywager.stores.team.file import FILE, decode
-from factorywager.stores.team.identity import checked_public
 from factorywager.stores.team.opened import OpenTeam
 from factorywager.stores.team.store import TeamStore
 from factorywager.transports.files.exchange import FileDraft
@@ -305,7 +304,7 @@ def test_an_ssh_key_with_a_passphrase_is_refused_by_name(
     file = tmp_path / "id"
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "made up", "-f", file], check=True, timeout=60)
     monkeypatch.setenv("FACTORYWAGER_TEAM_IDENTITY_FILE", str(file))
-    with pytest.raises(AuthenticationError, match="without a passphrase"):
+    with pytest.raises(AuthenticationError, match="protected by a passphrase"):
         Secrets(TeamStore(str(alice.place))).get(SERVICE, "token")
 
 
@@ -334,11 +333,3 @@ def test_a_key_is_read_as_windows_has_written_it(command: CommandLine, encoding:
     identity = Path(command.env["FACTORYWAGER_TEAM_IDENTITY_FILE"])
     identity.write_bytes(f"# created\r\n{identity.read_text()}\r\n".encode(encoding))
     assert b"bob" in command("team", "list").out
-
-
-def test_several_keys_in_one_file_are_refused(alice: Member, member: Make) -> None:
-    """A code host lists all keys of a user; with only the first, the others' machines could read nothing."""
-    keys = [member().key for _ in range(2)]
-    assert checked_public(f"# laptop\n{keys[0]}\n") == keys[0]
-    with pytest.raises(ArgumentValueError, match="expected one public key, found 2"):
-        checked_public("\n".join(keys))

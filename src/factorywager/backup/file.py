@@ -17,12 +17,13 @@ from ..errors import (
     PlatformError,
     StorageFullError,
 )
+from ..formats.age.armor import remove_armor
+from ..formats.age.file import LONGEST_HEADER, Sealing, contents, key_of, stanzas
+from ..formats.age.keys import Identity, Recipient, Stanza
 from ..transports.files.descriptor import Failures, read_at
 from ..transports.files.private import write_all
 from ..transports.files.reading import FileKind, open_named
 from ..transports.files.writing import emerging, rehearse_over, settle
-from .age.file import LONGEST_HEADER, Sealing, contents, key_of, stanzas
-from .age.keys import Identity, Recipient, Stanza
 from .lines import Head, Piece, decoded
 
 _FAILURES: Final = Failures(
@@ -34,6 +35,7 @@ _FAILURES: Final = Failures(
     }
 )
 _KIND: Final = FileKind("a backup", 1 << 62, _FAILURES)
+_PIECE: Final = 1 << 16  # bytes that are read at once
 _ANOTHER: Final = "try another copy of the file, or an earlier backup"
 
 
@@ -138,7 +140,7 @@ def opened(path: str, identities: Callable[[Sequence[Stanza]], Sequence[Identity
     descriptor = open_named(path, _KIND)
     try:
         try:
-            header = read_at(descriptor, LONGEST_HEADER, 0)
+            header = _reader(descriptor, 0)(LONGEST_HEADER)
             found, begin = stanzas(header)
             key = key_of(header, identities(found))
         except CorruptError as error:
@@ -149,7 +151,7 @@ def opened(path: str, identities: Callable[[Sequence[Stanza]], Sequence[Identity
             what = "passphrase" if found[0].arguments[0] == "scrypt" else "key"
             raise AuthenticationError(
                 f"cannot decrypt {path} with this {what}",
-                hint=f"if the {what} is correct, the file is damaged; {_ANOTHER}",
+                hint=f"use the {what} that the backup was made with; if this is it, {_ANOTHER}",
             ) from None
         yield Backup(path, descriptor, key, begin)
     finally:
@@ -161,17 +163,25 @@ def _unusable(path: str, error: CorruptError) -> CorruptError:
 
 
 def _reader(descriptor: int, at: int) -> Callable[[int], bytes]:
-    """Reads on from an offset; only at the file's end it returns less than was asked for."""
+    """Reads on from an offset in the file's binary form; only at the end it returns less than was asked for."""
+    pieces, buffer = remove_armor(_read_pieces(descriptor)), bytearray()
 
     def read(size: int) -> bytes:
-        nonlocal at
-        found = b""
-        while len(found) < size and (more := read_at(descriptor, size - len(found), at)):
-            found += more
-            at += len(more)
+        while len(buffer) < size and (more := next(pieces, b"")):
+            buffer.extend(more)
+        found = bytes(buffer[:size])
+        del buffer[:size]
         return found
 
+    read(at)
     return read
+
+
+def _read_pieces(descriptor: int) -> Iterator[bytes]:
+    at = 0
+    while piece := read_at(descriptor, _PIECE, at):
+        yield piece
+        at += len(piece)
 
 
 def _lines(pieces: Iterable[bytes]) -> Iterator[bytes]:

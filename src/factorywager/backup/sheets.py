@@ -11,16 +11,18 @@ import hmac
 import os
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import date
+from functools import cache
 from hashlib import pbkdf2_hmac
 from typing import Final, NamedTuple
 
 from ..errors import ArgumentValueError, AuthenticationError
-from .age.keys import PrivateKey, derived
+from ..formats.age.keys import PrivateKey, derived
 from .sheet_words import WORDS
 
 SECRET_BYTES: Final = 16
 LENGTH: Final = 20  # words
 MOST: Final = 16  # sheets
+COLUMNS: Final = 4  # of a printed sheet
 
 _BITS: Final = 10  # of a word
 _VALUE_BITS: Final = 130  # 13 words
@@ -107,24 +109,29 @@ def _apart() -> AuthenticationError:
     )
 
 
-def read(text: str) -> Sheet:
-    """Read a typed sheet: the first four letters of a word are enough; case and white space do not matter.
+def is_valid(values: Sequence[int | None]) -> bool:
+    """Return whether twenty words, given as indexes into the word list, have the right checksum."""
+    return None not in values and not _compute_error(values)
+
+
+def locate_error(values: Sequence[int | None]) -> int | None:
+    """Return the index of the only wrong word among twenty; ``None`` if none or several are wrong.
+
+    Args:
+        values: ``None`` stands for a word that is known to be wrong.
+    """
+    unknown = [at for at, value in enumerate(values) if value is None]
+    error = _compute_error(values)
+    at = _map_errors().get(error) if error else next(iter(unknown), None)
+    return at if unknown in ([], [at]) else None
+
+
+def decode_sheet(data: Sequence[int]) -> Sheet:
+    """Decode twenty valid words.
 
     Raises:
-        ArgumentValueError: there is a typing error; the message has the number of the word, and never the word.
+        ArgumentValueError: they are a share of another program.
     """
-    known = {word[:4]: at for at, word in enumerate(WORDS)}
-    words = text.lower().split()
-    for number, word in enumerate(words, 1):
-        if word[:4] not in known:
-            raise ArgumentValueError(f"word {number} of the recovery sheet is misspelled")
-    if len(words) != LENGTH:
-        raise ArgumentValueError(f"expected {LENGTH} recovery sheet words, got {len(words)}")
-    data = [known[word[:4]] for word in words]
-    if error := _polymod([*_PURPOSE, *data]) ^ 1:
-        at = _wrong(error)
-        which = "more than one word" if at is None else f"word {at + 1}"
-        raise ArgumentValueError(f"{which} of the recovery sheet is wrong")
     said = 0
     for each in data[:-_CHECK]:
         said = said << _BITS | each
@@ -134,19 +141,24 @@ def read(text: str) -> Sheet:
     return Sheet(head >> 25, head >> 20 & 15, head >> 4 & 15, (head & 15) + 1, value.to_bytes(SECRET_BYTES))
 
 
-def _wrong(error: int) -> int | None:
-    """The place of the one word that explains an error of the checksum; ``None`` if there is none.
+def _compute_error(values: Sequence[int | None]) -> int:
+    return _polymod([*_PURPOSE, *(value or 0 for value in values)]) ^ 1
+
+
+@cache
+def _map_errors() -> dict[int, int]:
+    """Map each checksum error that one wrong word can cause to the index of that word.
 
     The checksum is linear: a wrong word adds what its difference alone would give.
     """
+    found: dict[int, int] = {}
     for at in range(LENGTH):
         sums = [0]
         for bit in range(_BITS):
             alone = _polymod([1 << bit, *[0] * (LENGTH - 1 - at)], 0)
             sums += [each ^ alone for each in sums]
-        if error in sums:
-            return at
-    return None
+        found |= dict.fromkeys(sums[1:], at)
+    return found
 
 
 def _polymod(values: Sequence[int], check: int = 1) -> int:
@@ -201,9 +213,6 @@ def _at(x: int, shares: Mapping[int, bytes]) -> bytes:
     return result
 
 
-_COLUMNS: Final = 4
-
-
 def new_sheets(needed: int, count: int) -> tuple[PrivateKey, list[Sheet]]:
     """A new key, and the sheets for it, of which ``needed`` are enough."""
     secret = os.urandom(SECRET_BYTES)
@@ -231,10 +240,9 @@ def printed(key: PrivateKey, sheets: Sequence[Sheet]) -> str:
 def _printed(key: PrivateKey, sheet: Sheet, count: int) -> str:
     title = f"FactoryWager recovery sheet, {date.today():%Y-%m-%d}"
     if count > 1:
-        # a number before a word of three letters or more would be read back as one of the sheet's words
         title += f" ({sheet.number + 1} of {count}; you need any {sheet.needed} of them)"
     words = [f"{number:2} {word:<10}" for number, word in enumerate(sheet.words, 1)]
-    rows = ["   ".join(words[at : at + _COLUMNS]).rstrip() for at in range(0, len(words), _COLUMNS)]
+    rows = ["   ".join(words[at : at + COLUMNS]).rstrip() for at in range(0, len(words), COLUMNS)]
     end = ["These words decrypt backups made with this public key:", str(key.public)]
     end += ["", "To restore a backup, run: fw vault restore FILE"]
     if count == 1:

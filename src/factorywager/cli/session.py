@@ -145,9 +145,16 @@ class Session:
 
     @cached_property
     def providers(self) -> Registry:
-        """The providers, with a vault that can ask this run's user for its passphrase."""
+        """The providers, with a vault and a team file that can ask this run's user for a passphrase."""
+        from ..stores.provider import KeyPrompt
         from ..stores.registry import PROVIDERS
 
+        def ask_key_passphrase(file: str) -> Secret:
+            from ..team_admin.current import ask_key_passphrase
+
+            return ask_key_passphrase(self, file)
+
+        KeyPrompt.ask = ask_key_passphrase
         return PROVIDERS.replacing("vault", self.make_vault)
 
     def make_vault(self, settings: Settings) -> VaultStore:
@@ -373,6 +380,10 @@ class Session:
                     made.close()
             if "operations" in self.__dict__:
                 self.operations.close()
+            if "providers" in self.__dict__:
+                from ..stores.provider import KeyPrompt
+
+                KeyPrompt.ask = None
 
     def _follow_changes(self) -> None:
         changed, self.changes.entries = self.changes.entries, {}

@@ -9,6 +9,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, Protocol
 
 if TYPE_CHECKING:
+    from ..model import Secret
     from ..model.settings import Settings
     from .aws.parameters import ParameterStore
     from .aws.store import AwsStore
@@ -118,6 +119,18 @@ class BuiltIn:
     def replacing(self, make: Callable[[Settings], Store]) -> BuiltIn:
         """Return a copy of this provider that opens its store with ``make``."""
         return BuiltIn(self.name, self.summary, make, self.platforms, native=self.native, placed=self.placed)
+
+
+class KeyPrompt:
+    """How the team store gets the passphrase of an identity file.
+
+    It is set for the whole process, because a project's sources and references open stores without a command line.
+
+    Attributes:
+        ask: takes the file's name; ``None`` if there is nobody to ask.
+    """
+
+    ask: Callable[[str], Secret] | None = None
 
 
 def works_here(provider: Provider) -> bool:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ..errors import ArgumentValueError
+from ..model import Secret
 
 if TYPE_CHECKING:
     from ..cli.session import Session
@@ -21,6 +22,25 @@ def team(session: Session) -> Teams:
     from .team import Teams
 
     return Teams(session.once(_operations))
+
+
+def ask_key_passphrase(session: Session, file: str) -> Secret:
+    """The passphrase of the identity file: typed once, however often the team's file is opened."""
+    typed = session.once(_Passphrases)
+    if file not in typed.by_file:
+        typed.by_file[file] = session.prompts.secret(f"Passphrase for {file}")
+    return Secret(typed.by_file[file].bytes)
+
+
+class _Passphrases:
+    """Passphrases that are wiped when the run ends."""
+
+    def __init__(self, session: Session) -> None:
+        self.by_file: dict[str, Secret] = {}
+
+    def close(self) -> None:
+        for secret in self.by_file.values():
+            secret.wipe()
 
 
 def _operations(session: Session) -> Operations:

@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Final
 from ... import __version__
 from ...cli.options import RehearsedOptions, argument, file_to_write, flag, option, repeated
 from ...cli.output import name_program
+from ...cli.public_keys import read_public_keys
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ArgumentValueError, CorruptError, NotFoundError, StoreError
@@ -30,12 +31,12 @@ from ..file import rehearse, save
 from ..gathering import Gathering
 from ..lines import Head, encoded
 from ..sheets import MOST, new_sheets, printed
-from .keys import named_recipients, new_passphrase
+from .keys import new_passphrase
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ..age.keys import Recipient
+    from ...formats.age.keys import Recipient
     from ..sheets import Sheet
     from .documents import BackupMade
 
@@ -166,7 +167,7 @@ def _document(
 def _recipients(session: Session, options: Options) -> tuple[list[Recipient], list[Sheet]]:
     """The backup's recipients; the sheets are shown before anything is encrypted to them."""
     if options.to:
-        return named_recipients(session, options.to), []
+        return [key for each in options.to for key in read_public_keys(session, each, "--to")], []
     wants_sheet = options.sheet or options.split is not None
     if options.install_timer is not None and not wants_sheet:
         raise ArgumentValueError(

@@ -1,63 +1,39 @@
-"""Recipients and identities of a backup: passphrases, keys in files, and recovery sheets."""
+"""Get what opens a backup: a passphrase, the keys in a file, or recovery sheets."""
 
 from __future__ import annotations
 
 import os
-import re
+from functools import cache
 from typing import TYPE_CHECKING, Final
 
 from ...cli.terminal.secret_input import read_stdin
-from ...errors import ArgumentValueError
+from ...errors import ArgumentValueError, AuthenticationError, InteractionNotAllowedError
 from ...flow import Deadline
-from ...stores.vault.passphrase_file import other_forms
-from ...transports.files.reading import FileKind, read_named, text_of
+from ...formats.age.identities import is_encrypted, read_identities
+from ...formats.age.keys import Passphrase
+from ...formats.age.recipients import has_private_key, is_public_key, list_key_lines
+from ...stores.vault.passphrase_file import reveal_forms
+from ...transports.files.reading import FileKind, named, read_named, text_of
 from ...vault_admin.commands.passphrases import weighed
-from ..age.keys import Passphrase, identity_of, recipient_of
-from ..sheets import LENGTH, key_of, read
+from ..sheet_text import has_sheet
+from .sheets import prompt_for_sheets, read_sheet_file
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ...cli.session import Session
+    from ...formats.age.keys import Identity, Stanza
     from ...model import Secret
-    from ..age.keys import Identity, Recipient, Stanza
-    from ..sheets import Sheet
 
-_KEYS: Final = ("age1", "ssh-")
-_KIND: Final = FileKind("a key file", 1 << 16)
-
-# A word of a sheet, as `printed` writes it or a user types it.
-_PRINTED: Final = re.compile(r"\b[0-9]{1,2}[.):]?[ \t]+([a-z]{3,})\b", re.IGNORECASE)
-_TRIES: Final = 3
-
-
-def named_recipients(session: Session, keys: Sequence[str]) -> list[Recipient]:
-    """The public keys that are given, or that files contain.
-
-    Raises:
-        ArgumentValueError: one of them is none.
-    """
-    found: list[Recipient] = []
-    for key in keys:
-        lines = [key]
-        if not key.startswith(_KEYS):
-            lines = [
-                line for line in _text(session, key).splitlines() if line.strip() and not line.lstrip().startswith("#")
-            ]
-        for line in lines:
-            try:
-                found.append(recipient_of(line))
-            except ArgumentValueError as error:
-                raise ArgumentValueError(
-                    f"--to: {error.message}", hint="create a key with `age-keygen`, or use an SSH key from ~/.ssh/*.pub"
-                ) from None
-    return found
+_KIND: Final = FileKind("a key file", 1 << 18)
+_USE_FILE: Final = "pass --key FILE, where FILE contains the private key or the recovery sheet's words"
 
 
 def new_passphrase(session: Session) -> Passphrase:
     """A passphrase from a pipe, if standard input is one, else typed twice."""
     phrase = _piped(session) or session.prompts.new_secret("New backup passphrase")
-    return _passphrase(weighed(session, phrase, "the backup"))
+    with weighed(session, phrase, "the backup").lease() as view:
+        return Passphrase(bytes(view))
 
 
 def identities(session: Session, path: str, key: str | None, stanzas: Sequence[Stanza]) -> Sequence[Identity]:
@@ -75,53 +51,40 @@ def identities(session: Session, path: str, key: str | None, stanzas: Sequence[S
     kinds = {stanza.arguments[0] for stanza in stanzas}
     if "scrypt" in kinds:
         phrase = _piped(session) or session.prompts.secret(f"Passphrase for {path}")
-        return [*map(_passphrase, (phrase, *other_forms(phrase)))]
+        return [*map(Passphrase, reveal_forms(phrase))]
     if "X25519" in kinds and session.at_terminal:
-        return [_typed(session)]
+        return [prompt_for_sheets(session)]
     what = "a recovery sheet or an age key" if "X25519" in kinds else "an SSH key"
-    raise ArgumentValueError(
-        f"{path} is encrypted to {what}",
-        hint="pass --key FILE, where FILE contains the private key or the recovery sheet's words",
-    )
+    raise ArgumentValueError(f"{path} is encrypted to {what}", hint=_USE_FILE)
 
 
 def _in_file(session: Session, path: str) -> Sequence[Identity]:
-    text = _text(session, path)
-    words = _PRINTED.findall(text)
-    if "PRIVATE KEY-----" in text or "age-secret-key-" in text.lower():
-        try:
-            lines = [line for line in text.splitlines() if line.lower().startswith("age-secret-key-")]
-            return [identity_of(each.encode()) for each in lines or [text]]  # sops keeps all its keys in one file
-        except ArgumentValueError:
-            if not words:  # of the same sheet
-                raise
-    words = words or text.split()
-    return [key_of([read(" ".join(words[at : at + LENGTH])) for at in range(0, max(len(words), 1), LENGTH)])]
+    if not os.path.lexists(path) and (has_private_key(path) or is_public_key(path) or has_sheet(path)):
+        raise ArgumentValueError("--key expects a file name, not the key itself", hint=_USE_FILE)
+    raw, where = read_named(path, _KIND, Deadline(session.options.timeout)).raw, named(path)
+    if not is_encrypted(raw) and _is_sheet(text_of(raw)):
+        return read_sheet_file(session, text_of(raw), where)
+    return read_identities(raw, where, cache(lambda: _ask_key_passphrase(session, where)), session.output.warning)
 
 
-def _text(session: Session, path: str) -> str:
-    return text_of(read_named(path, _KIND, Deadline(session.options.timeout)).raw)
+def _is_sheet(text: str) -> bool:
+    """Whether a file is meant as a recovery sheet, which has keys printed on it too, and not as a key file."""
+    lines = [line for _, line in list_key_lines(text)]
+    if "-----BEGIN " in text or "PuTTY-User-Key-File" in text:
+        return False
+    if has_sheet("\n".join(lines)) or "vault restore FILE" in text:  # the end of a printed sheet
+        return True
+    return not (has_private_key(text) or any(map(is_public_key, lines)))
 
 
-def _typed(session: Session) -> Identity:
-    """The key of the sheets whose words a user types.  They are visible: twenty hidden words are hard to type."""
-    sheets = {(first := _sheet(session, "Recovery sheet words")).number: first}
-    while len(sheets) < first.needed:
-        left = first.needed - len(sheets)
-        more = _sheet(session, f"Words from another sheet ({left} more needed)")
-        sheets[more.number] = more
-    return key_of(sheets.values())
-
-
-def _sheet(session: Session, question: str) -> Sheet:
-    for tries in range(1, _TRIES + 1):
-        try:
-            return read(session.prompts.line(question))
-        except ArgumentValueError as error:
-            if tries == _TRIES:
-                raise
-            session.output.warning(error.message)
-    raise AssertionError
+def _ask_key_passphrase(session: Session, where: str) -> Sequence[bytes]:
+    try:
+        return reveal_forms(_piped(session) or session.prompts.secret(f"Passphrase for {where}"))
+    except InteractionNotAllowedError:
+        raise AuthenticationError(
+            f"{where} is protected by a passphrase, but prompting is not possible",
+            hint="run the command in a terminal without --no-input, or pipe the passphrase in",
+        ) from None
 
 
 def _piped(session: Session) -> Secret | None:
@@ -129,8 +92,3 @@ def _piped(session: Session) -> Secret | None:
     from ...model import Secret
 
     return None if os.isatty(0) else Secret.adopt(read_stdin(Deadline(session.options.timeout))) or None
-
-
-def _passphrase(secret: Secret) -> Passphrase:
-    with secret.lease() as view:
-        return Passphrase(bytes(view))

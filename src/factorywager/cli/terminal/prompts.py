@@ -60,6 +60,24 @@ class Prompts:
         finally:
             answer.wipe()
 
+    def read_lines(self, question: str) -> str:
+        """A visible answer that may be empty, and the lines that are pasted with it."""
+        with self._terminal(question) as terminal:
+            answers = terminal.ask_lines(f"{fitted(f'{shown(question)}:', 2)} ", Deadline(_PATIENCE))
+        try:
+            if not answers:
+                raise CanceledError("no value was entered")
+            return "\n".join(str(answer.view, "utf-8", "replace") for answer in answers)
+        finally:
+            for answer in answers:
+                answer.wipe()
+
+    def discard_input(self) -> None:
+        """Drop the unfinished last line of a paste, which would otherwise appear at the shell's prompt."""
+        if (terminal := _open() if self._allowed else None) is not None:
+            with closing(terminal):
+                terminal.discard_input()
+
     def confirm(self, question: str) -> bool:
         """Whether the answer is yes; Enter is no, and so is end-of-file."""
         try:

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import os
+import sys
+from contextlib import suppress
 from typing import Final
 
 from ...errors import CanceledError, TooLongError
 from ...flow import Deadline
 from ...model.locked import LockedBuffer
-from ...transports.files.descriptor import open_terminal, read_into
+from ...transports.files.descriptor import open_terminal, read_into, readable
 from .secret_input import LONGEST
 from .signals import Silence
 from .typed import Typed
@@ -57,6 +59,25 @@ class Terminal:
             ended=lambda: self.say(f"{_MARK_NO_PASTES}\n" if marks else "\n"),  # the one that was typed was not shown
         ) as silence:
             return self._read_hidden(deadline, silence)
+
+    def ask_lines(self, question: str, deadline: Deadline) -> list[LockedBuffer]:
+        """A visible line and the complete lines that are pasted with it; none at end-of-file."""
+        self.say(question)
+        lines: list[LockedBuffer] = []
+        while (line := self._read_line(deadline)) is not None:
+            lines.append(line)
+            if not readable([self._descriptor], Deadline(_BURST)):
+                break
+        return lines
+
+    def discard_input(self) -> None:
+        """Drop what was typed or pasted and not yet read."""
+        if sys.platform == "win32":
+            raise NotImplementedError
+        import termios
+
+        with suppress(termios.error):  # the terminal is gone
+            termios.tcflush(self._descriptor, termios.TCIFLUSH)
 
     def close(self) -> None:
         os.close(self._descriptor)

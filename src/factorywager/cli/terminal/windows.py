@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from functools import partial
 from typing import Any, Final
 
 from ...flow import Abandonable, Deadline
@@ -56,6 +57,25 @@ class Console:
                 return typed.finished(more=self._drain() and hidden) if ended else None
         finally:
             self.say("\n")
+
+    def ask_lines(self, question: str, deadline: Deadline) -> list[LockedBuffer]:
+        """A visible line and those that are pasted with it; none at Ctrl-Z."""
+        lines: list[LockedBuffer] = []
+        with enable_raw_input(self._input):
+            self.say(question)
+            while not lines or self._keys.kbhit():
+                with Typed() as typed:
+                    read = partial(self._read, typed, hidden=False)
+                    ended = Abandonable(read, deadline, "the prompt was not answered").perform()
+                    self.say("\n")
+                    if not ended:
+                        break
+                    lines.append(typed.finished(more=False))
+        return lines
+
+    def discard_input(self) -> None:
+        """Drop what was typed or pasted and not yet read."""
+        self._drain()
 
     def close(self) -> None:
         os.close(self._input)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from ...errors import (
@@ -33,7 +33,7 @@ from .file import (
     names_in,
     unenclosed,
 )
-from .identity import IDENTITY, TeamIdentity, identity_of
+from .identity import IDENTITY, TeamIdentity, read_team_identities
 from .opened import OpenTeam, enveloped
 
 if TYPE_CHECKING:
@@ -98,15 +98,15 @@ class TeamAccess:
         raw: bytes = yield Work(lambda: place.read(path), terms.deadline)
         book = decode(raw)
         if self._opened is None or self._opened[0] != book.envelopes:
-            identity = yield from self.identity(terms)
-            keys: Mapping[str, LockedBuffer] = yield Work(lambda: _keys(book, identity), terms.deadline)
+            identities = yield from self.identities(terms)
+            keys, public = yield Work(lambda: _keys(book, identities), terms.deadline)
             self._seen = yield from self._recalled(_of_team(path), terms)
             if self._is_earlier(keys):
                 before = (yield from self._recalled(_before(path), terms)) or ""
                 if next(iter(keys)) not in before.split():
                     raise _strange_key(path)
                 warn(f"{path} {_EARLIER}; that member could have modified it", BestPracticeWarning)
-            self._opened = book.envelopes, keys, identity.public
+            self._opened = book.envelopes, keys, public
         return OpenTeam(raw, book, *self._opened[1:])
 
     def write(self, change: Callable[[OpenTeam], tuple[Book, T]], terms: Terms, *, rehearses: bool = False) -> Flow[T]:
@@ -154,13 +154,13 @@ class TeamAccess:
                 yield Work(lambda: place.replace(path, None, committed), terms.deadline)
             raw: bytes = yield Work(lambda: place.read(path), terms.deadline)
             book, earlier = _as_far_as_read(raw), _as_far_as_read(committed or b"")
-            identity = yield from self.identity(terms)
+            identities = yield from self.identities(terms)
             try:
-                keys = _keys(book, identity)
+                keys, public = _keys(book, identities)
             except CorruptError:
                 book = book._replace(envelopes=earlier.envelopes)
                 try:
-                    keys = _keys(book, identity)
+                    keys, public = _keys(book, identities)
                 except CorruptError:
                     raise CorruptError(
                         f"no readable keys in {path} or in its last committed version",
@@ -168,7 +168,7 @@ class TeamAccess:
                         f"copy",
                         store=STORE,
                     ) from None
-            present = OpenTeam(raw, book, keys, identity.public)
+            present = OpenTeam(raw, book, keys, public)
             whole = {names: lines for names, lines in book.lines.items() if present.is_whole(lines)}
             before = {names: lines for names, lines in earlier.lines.items() if present.is_whole(lines)}
             unread = {number: raw for number, raw in book.damaged.items() if raw and not raw.startswith(b'{"keys"')}
@@ -204,8 +204,8 @@ class TeamAccess:
         """Have this user's store remember the team's present key: from now on, only one that follows from it counts."""
         yield from self._remember(self.path, (yield from self.read(terms)), terms)
 
-    def identity(self, terms: Terms, make: Callable[[], Secret] | None = None) -> Flow[TeamIdentity]:
-        """This user's identity.
+    def identities(self, terms: Terms, make: Callable[[], Secret] | None = None) -> Flow[Sequence[TeamIdentity]]:
+        """This user's identities; there is at least one.
 
         Args:
             make: makes one, which is stored, if there is none.
@@ -215,7 +215,11 @@ class TeamAccess:
         """
         file = self._settings.team_identity_file
         if file:
-            return identity_of((yield Work(lambda: place.private_key(file), terms.deadline)), file)
+            found: Sequence[TeamIdentity] = yield Work(
+                lambda: read_team_identities(place.private_key(file), file, may_prompt=terms.interactive),
+                terms.deadline,
+            )
+            return found
         store = yield from self._store(terms)
         key = yield from store.get(IDENTITY, terms)
         if key is None and make is not None:
@@ -227,7 +231,7 @@ class TeamAccess:
                 hint="run `fw team key` to create one, then ask a member to add you with `fw team add`",
                 store=STORE,
             )
-        return identity_of(key, f"the secret {IDENTITY} in the {store.name} store")
+        return read_team_identities(key, f"the secret {IDENTITY} in the {store.name} store", may_prompt=False)
 
     def own(self, ref: Ref, terms: Terms) -> Flow[tuple[Store, Ref]]:
         """The store and the entry of the key for records about this team's entries: they are this user's, and so is the
@@ -315,17 +319,19 @@ def _as_far_as_read(raw: bytes) -> Book:
         return Book((), {})
 
 
-def _keys(book: Book, identity: TeamIdentity) -> Mapping[str, LockedBuffer]:
-    """The team's keys, by name, the present one first."""
+def _keys(book: Book, identities: Sequence[TeamIdentity]) -> tuple[Mapping[str, LockedBuffer], str]:
+    """The team's keys, by name, the present one first; and the public key of the identity that opens them."""
     texts, error = [], None
     for envelope in book.envelopes:
-        try:
-            text = identity.open(envelope)
-        except CorruptError as damaged:
-            error = damaged
-            continue
-        if text is not None:
-            texts.append(text)
+        for identity in identities:
+            try:
+                text = identity.open(envelope)
+            except CorruptError as damaged:
+                error = damaged
+                continue
+            if text is not None:
+                texts.append((text, identity.public))
+                break
     if not texts:
         if book.damaged or not book.envelopes:
             where = f"line {min(book.damaged)} of {FILE} is damaged" if book.damaged else f"{FILE} contains no keys"
@@ -337,8 +343,8 @@ def _keys(book: Book, identity: TeamIdentity) -> Mapping[str, LockedBuffer]:
             hint="run `fw team key` to print your public key, then ask a member to add you with `fw team add`",
             store=STORE,
         )
-    found = sorted(map(unenclosed, texts), key=len)
-    if any(not each.keys() <= found[-1].keys() for each in found):
+    found = sorted(((unenclosed(text), public) for text, public in texts), key=lambda each: len(each[0]))
+    if any(not keys.keys() <= found[-1][0].keys() for keys, _ in found):
         raise CorruptError(
             f"{FILE} contains two conflicting team keys",
             hint="this happens when two branches each remove a member. Keep one branch's file (`git checkout "

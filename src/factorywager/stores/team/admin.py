@@ -14,7 +14,7 @@ from ...model.suggestions import suggest_name
 from ..store import Terms
 from .access import TeamAccess
 from .file import FILE, STORE, Book, Names, TeamLine, name_of, new_key, seal
-from .identity import checked_public, new
+from .identity import check_public_keys, new
 from .opened import OpenTeam, enveloped, value_of
 
 T = TypeVar("T")
@@ -63,11 +63,13 @@ class TeamAdmin:
     def key(self, terms: Terms) -> Flow[str | None]:
         """This user's public key; a private one is made, and kept in the user's own store, if there is none.
 
+        Of several keys in an identity file, it is the first.
+
         Returns:
             ``None`` if a dry run would have made one.
         """
         try:
-            return (yield from self._access.identity(terms, None if self._rehearses else new)).public
+            return (yield from self._access.identities(terms, None if self._rehearses else new))[0].public
         except NotFoundError:
             if self._rehearses:
                 return None
@@ -102,11 +104,14 @@ class TeamAdmin:
     def add(self, name: str, public: str, terms: Terms) -> Flow[None]:
         """Add a member, who can read everything from now on.
 
+        Args:
+            public: the member's public keys, one on each line.
+
         Raises:
             ArgumentValueError: it is not a public key.
             ConflictError: a member has this name, or this key.
         """
-        public = checked_public(public)
+        public = check_public_keys(public)
 
         def change(opened: OpenTeam) -> tuple[Book, None]:
             members = opened.members()
@@ -116,7 +121,7 @@ class TeamAdmin:
                     hint="to change a member's key, remove the member and add them again",
                     store=STORE,
                 )
-            other = next((each for each, line in members.items() if line.public == public), None)
+            other = next((each for each, line in members.items() if {*line.publics} & {*public.splitlines()}), None)
             if other is not None:
                 raise ConflictError(
                     f"this key already belongs to {other}", hint="run `fw team list` to see the members", store=STORE
@@ -220,7 +225,7 @@ def _rekeyed(opened: OpenTeam, leaving: str) -> Book:
 
 def _recorded(book: Book, line: TeamLine) -> Book:
     """The book with a member's new line, which does not make a key good that the member has lost."""
-    lost = [each for each in book.lines.get(line.names, ()) if each.gone and each.public not in (None, line.public)]
+    lost = [each for each in book.lines.get(line.names, ()) if each.gone and {*each.publics} - {*line.publics}]
     return book._replace(lines={**book.lines, line.names: (line, *lost)})
 
 
@@ -236,10 +241,10 @@ def _described(path: str, opened: OpenTeam) -> Team:
     members = sorted(opened.members(all_of_them=False).values())
     people = {names: _standing(opened, names) for names in opened.book.lines if len(names) == 1}
     former = [line for lines in people.values() for line in lines if line.gone]
-    known = {line.public for line in members}
+    known = {key for line in members for key in line.publics}
     # whoever came back with a new key may have lost the former one
     ended = [line for names, lines in people.items() if lines for line in opened.book.lines[names] if line.gone]
-    left = max((line.at for line in ended if line.public not in known), default="")
+    left = max((line.at for line in ended if not (line.publics and known.issuperset(line.publics))), default="")
     exposed, conflicts = [], []
     for names in sorted(names for names in opened.book.lines if len(names) == 2):
         lines = [line for line in _standing(opened, names) if not line.gone]

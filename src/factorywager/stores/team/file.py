@@ -63,7 +63,7 @@ class TeamLine(NamedTuple):
         at: when; in UTC, as ISO 8601 has it.
         made: when it was first written.
         expires: after when reading the value warns; ``None`` if never.
-        public: the public key of a member.
+        public: the public keys of a member, one on each line.
         gone: whether it records that the member, or the entry, was removed.
         identity: random, and the same when the line is sealed anew.
         replaces: the identities of lines before it, the latest first.
@@ -82,6 +82,11 @@ class TeamLine(NamedTuple):
     replaces: tuple[str, ...] = ()
     key: str = ""
     sealed: bytes = b""
+
+    @property
+    def publics(self) -> list[str]:
+        """The public keys of a member."""
+        return (self.public or "").splitlines()
 
 
 class Book(NamedTuple):

@@ -1,29 +1,42 @@
-"""`TeamIdentity`: the key that opens a team's file for one person: an age key of this program's own, or an SSH key.
+"""`TeamIdentity`: a key that opens a team's file for one person: an age key, or an SSH key.
 
-The extra `team` brings age's implementation (`pyrage`, which is rage, in Rust).
+`formats.age` reads the keys, as it does for backups.  The extra `team` brings the implementation of age that encrypts
+and decrypts the team's keys (`pyrage`, which is rage, in Rust).
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable, Sequence
+from contextlib import suppress
 from typing import Any, Final
 
-from ...errors import ArgumentValueError, AuthenticationError, UnavailableError
+from ...errors import (
+    ArgumentValueError,
+    AuthenticationError,
+    InteractionNotAllowedError,
+    UnavailableError,
+    UnreadableWarning,
+    warn,
+)
 from ...model import Ref, Secret
 from ...model.named_tuple import NamedTuple
 from ...model.ref import TEAM
-from ...transports.files.reading import text_of
+from ..provider import KeyPrompt
 from .file import FILE, STORE, damage
 
 IDENTITY: Final = Ref(TEAM, "identity")  # where the user's own store keeps it
-
-_AGE: Final = b"AGE-SECRET-KEY-"
+MOST_RSA_BITS: Final = 4096  # rage's limit
 
 
 class TeamIdentity(NamedTuple):
-    """A private key, and the public one as the team's file has it."""
+    """A private key, and the public one as the team's file has it.
+
+    Attributes:
+        load: returns pyrage's form of the private key; it may ask for a passphrase.
+    """
 
     public: str
-    private: Any
+    load: Callable[[], Any]
 
     def open(self, envelope: bytes) -> bytes | None:
         """The contents of an envelope; ``None`` if it is not for this key.
@@ -33,7 +46,7 @@ class TeamIdentity(NamedTuple):
         """
         age = _age()
         try:
-            opened: bytes = age.decrypt(envelope, [self.private])
+            opened: bytes = age.decrypt(envelope, [self.load()])
         except age.DecryptError as error:
             if "matching" in str(error):  # rage's `DecryptError::NoMatchingKeys`; pyrage has one class for all
                 return None
@@ -46,55 +59,58 @@ def new() -> Secret:
     return Secret(str(_age().x25519.Identity.generate()))
 
 
-def identity_of(key: Secret, where: str) -> TeamIdentity:
-    """The identity that a private key is: age's, or an SSH key without a passphrase.
+def read_team_identities(key: Secret, where: str, *, may_prompt: bool) -> Sequence[TeamIdentity]:
+    """The identities in an identity file; there is at least one.
 
     Args:
-        key: is wiped.
-        where: it is from, for errors.
+        key: the file's contents, which are wiped.
+        where: they are from, for messages.
 
     Raises:
-        AuthenticationError: it is neither.
+        AuthenticationError: there is no usable key, or its passphrase is wrong or cannot be asked for.
     """
     age = _age()
     with key.lease() as view:
-        raw = text_of(bytes(view)).encode()
-    try:
-        at = raw.find(_AGE)  # `age-keygen` writes comments above it
-        if at >= 0:
-            private = age.x25519.Identity.from_str(raw[at:].split(None, 1)[0].decode())
-            return TeamIdentity(str(private.to_public()), private)
-        return TeamIdentity(_public_of(raw), age.ssh.Identity.from_buffer(raw))
-    except (age.IdentityError, ValueError, TypeError):  # TypeError: what `cryptography` raises for want of a passphrase
+        raw = bytes(view)
+    with suppress(age.IdentityError, ValueError):  # a key from `new`, for which `get` need not load the reader
+        private = age.x25519.Identity.from_str(raw.decode().strip())
+        return [TeamIdentity(str(private.to_public()), lambda: private)]
+    from ...formats.age.identities import SshIdentity, read_identities
+    from ...formats.age.keys import PrivateKey
+
+    def ask() -> Sequence[bytes]:
+        from ..vault.passphrase_file import reveal_forms
+
+        if KeyPrompt.ask is not None and may_prompt:
+            with suppress(InteractionNotAllowedError):
+                return reveal_forms(KeyPrompt.ask(where))
         raise AuthenticationError(
-            f"invalid private key in {where}: expected an age key, or an Ed25519 or RSA SSH key without a passphrase",
-            hint="use `fw team key` to generate a key and keep it in your store",
+            f"{where} is protected by a passphrase, but prompting is not possible",
+            hint="run `fw` in a terminal, or set FACTORYWAGER_TEAM_IDENTITY_FILE to a key without a passphrase",
             store=STORE,
-        ) from None
+        )
+
+    def convert(found: PrivateKey | SshIdentity) -> TeamIdentity:
+        if isinstance(found, PrivateKey):
+            return TeamIdentity(str(found.public), lambda: age.x25519.Identity.from_str(str(found)))
+        public = check_public_keys(found.public, where)
+        return TeamIdentity(public, lambda: age.ssh.Identity.from_buffer(found.export()))
+
+    try:
+        return [convert(each) for each in read_identities(raw, where, ask, lambda text: warn(text, UnreadableWarning))]
+    except ArgumentValueError as error:
+        raise AuthenticationError(error.message, hint=error.hint, store=STORE) from None
 
 
-def _public_of(raw: bytes) -> str:
-    from cryptography.hazmat.primitives import serialization as form
-
-    public = form.load_ssh_private_key(raw, None).public_key()
-    return public.public_bytes(form.Encoding.OpenSSH, form.PublicFormat.OpenSSH).decode()
-
-
-def checked_public(text: str) -> str:
-    """A public key as the team's file has it: without the comment of an SSH key.
+def check_public_keys(text: str, where: str = "the member's key") -> str:
+    """A member's public keys as the team's file has them: one on each line, without comments.
 
     Raises:
-        ArgumentValueError: it is none, or these are several.
+        ArgumentValueError: there is none, or one cannot be used.
     """
-    keys = [line.split() for line in text.splitlines() if line.strip() and not line.lstrip().startswith("#")]
-    if len(keys) > 1:
-        raise ArgumentValueError(
-            f"expected one public key, found {len(keys)}",
-            hint="add each key as a separate member, such as bob-laptop and bob-desktop",
-        )
-    public = " ".join(keys[0][:2]) if keys else ""
-    _recipient(public)
-    return public
+    from ...formats.age.recipients import read_recipients
+
+    return "\n".join(map(str, read_recipients(text, where, most_rsa_bits=MOST_RSA_BITS)))
 
 
 def enclose(text: bytes, publics: list[str]) -> bytes:
@@ -110,9 +126,7 @@ def _recipient(public: str) -> Any:
         return kind.Recipient.from_str(public)
     except (age.RecipientError, ValueError):
         raise ArgumentValueError(
-            "invalid public key",
-            hint="expected age1…, ssh-ed25519 … or ssh-rsa … (age plugin keys are not supported); the new member can "
-            "get one with `fw team key`",
+            "a member's public key cannot be used in a team file", hint="the member can get one with `fw team key`"
         ) from None
 
 

@@ -95,7 +95,7 @@ class OpenTeam(NamedTuple):
     def me(self) -> str:
         """The name of the member who has opened it."""
         members = self.members(all_of_them=False)
-        return next((name for name, line in members.items() if line.public == self.public), "?")
+        return next((name for name, line in members.items() if self.public in line.publics), "?")
 
     def damage(self) -> list[str]:
         """The parts of the file that cannot be read."""
@@ -130,7 +130,7 @@ class OpenTeam(NamedTuple):
 
 def enveloped(book: Book, keys: Iterable[LockedBuffer], members: Iterable[TeamLine]) -> Book:
     """The same, with the team's keys encrypted to these members."""
-    return book._replace(envelopes=(enclose(enclosed(keys), [str(line.public) for line in members]),))
+    return book._replace(envelopes=(enclose(enclosed(keys), [key for line in members for key in line.publics]),))
 
 
 def value_of(opened: OpenTeam, line: TeamLine) -> Secret:

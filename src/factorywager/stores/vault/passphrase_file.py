@@ -50,6 +50,15 @@ def other_forms(passphrase: Secret) -> list[Secret]:
     return [Secret(form) for form in sorted(forms - {raw})]
 
 
+def reveal_forms(passphrase: Secret) -> list[bytes]:
+    """The passphrase and its `other_forms`, for libraries that take bytes.  The passphrase is wiped."""
+    forms = []
+    for each in (passphrase, *other_forms(passphrase)):
+        with each.lease() as view:
+            forms.append(bytes(view))
+    return forms
+
+
 def _read(path: str) -> tuple[Secret, Secret | None]:
     text = bytearray(_LONGEST_PASSPHRASE + 1)
     try:

@@ -1,40 +1,39 @@
 """Add a member to the team, with read and write access.
 
 KEY is the output of `fw team key` on the new member's machine. Any other age public key, or an Ed25519 or RSA
-SSH public key, also works.
+SSH public key, also works. If KEY is a file with several keys, such as GitHub's USER.keys, the member can use any of
+them. SSH keys that age does not support are skipped with a warning.
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from ...cli.options import RehearsedOptions, argument
+from ...cli.public_keys import read_public_keys
 from ...cli.results import Result
 from ...cli.session import Session
-from ...flow import Deadline
 from ...model.ref import checked_name
-from ...transports.files.reading import FileKind, read_named, text_of
+from ...stores.team.identity import MOST_RSA_BITS
 from .. import current
 from .list import shown
 
 if TYPE_CHECKING:
     from .documents import TeamShown
 
-_KEYS: Final = ("age1", "ssh-")
-
 
 class Options(RehearsedOptions):
     name: str = argument("NAME", "name of the new member")
-    key: str = argument("KEY", "the member's public key, or a file that contains it")
+    key: str = argument("KEY", "the member's public key, or a file that lists their keys")
 
 
 def run(session: Session, options: Options) -> Result[TeamShown]:
-    name, key = checked_name(options.name), options.key
-    if not key.startswith(_KEYS):
-        key = text_of(read_named(key, FileKind("a public key", 1 << 16), Deadline(options.timeout)).raw)
-    session.run(current.team(session).add(name, key))
+    name = checked_name(options.name)
+    keys = read_public_keys(session, options.key, "KEY", MOST_RSA_BITS)
+    session.run(current.team(session).add(name, "\n".join(map(str, keys))))
+    several = f" with {len(keys)} keys" if keys[1:] else ""
     return shown(
         session,
-        f"{options.done('added', 'add')} {name}"
+        f"{options.done('added', 'add')} {name}{several}"
         + ("" if options.dry_run else "; commit the team file to give them access"),
     )

@@ -9,7 +9,7 @@ from ...cli.schemas import DryRun, Moment, Schema
 
 class TeamMember(TypedDict):
     name: str
-    key: str
+    key: Annotated[str, Schema(description="the member's public keys, one on each line")]
     added_by: str
     since: Moment
 

@@ -1,7 +1,7 @@
 """Print your public key, which a member needs to add you to a team.
 
 The first run generates a private key and stores it in your keyring, or in the vault if there is no keyring. To use
-an existing age key or an SSH key without a passphrase instead, set FACTORYWAGER_TEAM_IDENTITY_FILE to its path.
+an existing age or SSH key instead, set FACTORYWAGER_TEAM_IDENTITY_FILE to its path.
 """
 
 from __future__ import annotations

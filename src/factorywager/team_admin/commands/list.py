@@ -28,7 +28,7 @@ def run(session: Session, options: Options) -> Result[TeamShown]:
 def shown(session: Session, note: str | None = None) -> Result[TeamShown]:
     """The team as it is now."""
     team = session.run(current.team(session).status())
-    rows = [("member", line.names[0], line.at[:10], str(line.public)) for line in team.members]
+    rows = [("member", line.names[0], line.at[:10], key) for line in team.members for key in line.publics]
     rows += [("removed", line.names[0], line.at[:10], "-") for line in team.former]
     rows += [("to rotate", str(ref), "-", "a removed member may know this value") for ref in team.exposed]
     rows += [("conflict", str(ref), "-", f"changed by {' and '.join(by)}") for ref, by in team.conflicts]

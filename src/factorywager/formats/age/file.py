@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 import hmac
+import io
 import os
+import re
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
-from ...errors import AuthenticationError, CorruptError
+from ...errors import ArgumentValueError, AuthenticationError, CorruptError
 from .keys import KEY_BYTES, Identity, Recipient, Stanza, decoded, derived, encoded
 
-LONGEST_HEADER: Final = 1 << 16  # bytes; a recipient takes 100, or 400 if it is an RSA key
+LONGEST_HEADER: Final = 1 << 20  # bytes; a recipient takes 100, or 400 to 2,800 if it is an RSA key
+FIRST_LINE: Final = "age-encryption.org/v1"
 
-_FIRST: Final = "age-encryption.org/v1"
+_ARGUMENTS: Final = {"X25519": 2, "scrypt": 3, "ssh-ed25519": 3, "ssh-rsa": 2}  # the first one is the type
 _COLUMNS: Final = 64
 _NONCE_BYTES: Final = 16
 _CHUNK: Final = 1 << 16
@@ -31,6 +34,8 @@ class Sealing:
         self.key = os.urandom(KEY_BYTES)
         nonce = os.urandom(_NONCE_BYTES)
         self.header = _encoded([each.wrap(self.key) for each in recipients], self.key) + nonce
+        if len(self.header) > LONGEST_HEADER:
+            raise ArgumentValueError(f"too many recipients: {len(recipients):,}", hint="encrypt to fewer keys")
         self._chunks = _Chunks(self.key, nonce)
         self._left = bytearray()
 
@@ -62,22 +67,27 @@ def stanzas(data: bytes) -> tuple[list[Stanza], int]:
     found: list[Stanza] = []
     try:
         mark, check = data[at : at + 4], data[at + 4 : at + 47].decode()
-        if lines[0].decode() != _FIRST or mark != b"--- " or data[at + 47 : at + 48] != b"\n":
+        if lines[0].decode() != FIRST_LINE or mark != b"--- " or data[at + 47 : at + 48] != b"\n":
             raise ValueError("form")
         decoded(check, 32)
         rest = iter([line.decode() for line in lines[1:]])
         for line in rest:
-            arrow, *arguments = line.split(" ")
+            _, *arguments = line.split(" ")
             body = ""
             while len(part := next(rest)) == _COLUMNS:
                 body += part
-            if arrow != "->" or not all(arguments) or not arguments or len(part) > _COLUMNS:
+            if not re.fullmatch(r"->( [!-~]+)+", line) or len(part) > _COLUMNS:
                 raise ValueError("stanza")
             found.append(Stanza(tuple(arguments), decoded(body + part)))
         if not found:
             raise ValueError("recipients")
     except (ValueError, StopIteration):
         raise CorruptError("not an age-encrypted file") from None
+    for kind, *others in (stanza.arguments for stanza in found):
+        if _ARGUMENTS.get(kind) not in (None, 1 + len(others)):
+            raise CorruptError(f"the header is damaged: invalid {kind} recipient")
+        if kind == "scrypt" and len(found) > 1:
+            raise CorruptError("the header is damaged: a passphrase must be the only recipient")
     return found, at + 48
 
 
@@ -100,6 +110,11 @@ def key_of(data: bytes, identities: Sequence[Identity]) -> bytes:
                     raise CorruptError("the header is damaged")
                 return key
     raise AuthenticationError("the file is encrypted to a different key")
+
+
+def decrypt(data: bytes, identities: Sequence[Identity]) -> bytes:
+    """Return the contents of a small file; raises what `key_of` and `contents` do."""
+    return b"".join(contents(io.BytesIO(data[stanzas(data)[1] :]).read, key_of(data, identities)))
 
 
 def contents(read: Callable[[int], bytes], key: bytes) -> Iterator[bytes]:
@@ -154,7 +169,7 @@ class _Chunks:
 
 
 def _encoded(found: Sequence[Stanza], key: bytes) -> bytes:
-    lines = [_FIRST]
+    lines = [FIRST_LINE]
     for stanza in found:
         body = encoded(stanza.body)
         lines.append(" ".join(("->", *stanza.arguments)))

@@ -6,7 +6,7 @@ import os
 from base64 import b64decode, b64encode
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
-from ...errors import ArgumentValueError, AuthenticationError, CorruptError
+from ...errors import CorruptError
 
 if TYPE_CHECKING:
     from cryptography.hazmat.primitives.asymmetric.padding import AsymmetricPadding
@@ -20,8 +20,9 @@ _SALT_BYTES: Final = 16
 _WORK: Final = 18  # log2: 256 MiB and about a second, as `age` has it
 _MOST_WORK: Final = 20  # a forged file must not take all memory
 _PRIME: Final = 2**255 - 19  # of Curve25519
+_D: Final = -121665 * pow(121666, -1, _PRIME)  # of edwards25519
 
-_SECRET: Final = "age-secret-key-"  # noqa: S105 - its prefix
+SECRET_PREFIX: Final = "AGE-SECRET-KEY-"  # noqa: S105 - not a secret
 _PUBLIC: Final = "age"
 
 
@@ -66,8 +67,10 @@ class Passphrase:
             return None
         try:
             _, salt, work = stanza.arguments
-            if not 1 <= int(work) <= _MOST_WORK or str(int(work)) != work:
+            if int(work) < 1 or str(int(work)) != work:
                 raise ValueError(work)
+            if int(work) > _MOST_WORK:
+                raise CorruptError(f"the scrypt work factor is above the limit of {_MOST_WORK}")
             return _opened(self._stretched(decoded(salt, _SALT_BYTES), int(work)), stanza.body)
         except ValueError:
             raise _damaged() from None
@@ -90,12 +93,12 @@ class PublicKey(NamedTuple):
     wire: bytes = b""
 
     def __str__(self) -> str:
-        return f"ssh-ed25519 {b64encode(self.wire).decode()}" if self.wire else _bech32(_PUBLIC, self.point)
+        return format_ssh_key(self.wire) if self.wire else _bech32(_PUBLIC, self.point)
 
     @property
     def name(self) -> tuple[str, ...]:
         """The first arguments of a stanza for this key."""
-        return ("ssh-ed25519", _tag(self.wire)) if self.wire else ("X25519",)
+        return ("ssh-ed25519", tag_ssh_key(self.wire)) if self.wire else ("X25519",)
 
     def wrap(self, key: bytes) -> Stanza:
         from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey
@@ -121,13 +124,14 @@ class PrivateKey:
         self.public = PublicKey(_exchanged(secret, (9).to_bytes(32, "little")), wire)
 
     def __str__(self) -> str:
-        return _bech32(_SECRET, self._secret).upper()
+        return _bech32(SECRET_PREFIX.lower(), self._secret).upper()
 
     def unwrap(self, stanza: Stanza) -> bytes | None:
-        *name, share = stanza.arguments
-        if tuple(name) != self.public.name:
+        name = self.public.name
+        if stanza.arguments[: len(name)] != name:
             return None
         try:
+            (share,) = stanza.arguments[len(name) :]
             point = decoded(share, 32)
             return _opened(self.public.agreed(_exchanged(self._secret, point), point), stanza.body)
         except ValueError:
@@ -140,7 +144,7 @@ class RsaPublicKey(NamedTuple):
     wire: bytes
 
     def __str__(self) -> str:
-        return f"ssh-rsa {b64encode(self.wire).decode()}"
+        return format_ssh_key(self.wire)
 
     def wrap(self, key: bytes) -> Stanza:
         from cryptography.hazmat.primitives.asymmetric.rsa import RSAPublicKey
@@ -148,7 +152,7 @@ class RsaPublicKey(NamedTuple):
 
         public = load_ssh_public_key(str(self).encode())
         assert isinstance(public, RSAPublicKey)
-        return Stanza(("ssh-rsa", _tag(self.wire)), public.encrypt(key, _oaep()))
+        return Stanza(("ssh-rsa", tag_ssh_key(self.wire)), public.encrypt(key, _oaep()))
 
 
 class RsaPrivateKey:
@@ -159,7 +163,7 @@ class RsaPrivateKey:
         self.public = RsaPublicKey(wire)
 
     def unwrap(self, stanza: Stanza) -> bytes | None:
-        if stanza.arguments != ("ssh-rsa", _tag(self.public.wire)):
+        if stanza.arguments[:2] != ("ssh-rsa", tag_ssh_key(self.public.wire)):
             return None
         try:
             return self._private.decrypt(stanza.body, _oaep())
@@ -170,68 +174,25 @@ class RsaPrivateKey:
 # --- as text ------------------------------------------------------------------------------------
 
 
-def recipient_of(text: str) -> PublicKey | RsaPublicKey:
-    """The public key in a line: ``age1…``, ``ssh-ed25519 …`` or ``ssh-rsa …``, which may have a comment.
+def split_ssh_fields(wire: bytes, count: int | None = None) -> list[bytes]:
+    """Return the length-prefixed fields of SSH's binary format (RFC 4251, section 5): all, or the first ``count``.
 
     Raises:
-        ArgumentValueError: it is none.
+        ValueError: a field is truncated.
     """
-    words = text.split()
-    try:
-        if len(words) == 1:
-            return PublicKey(_unbech32(_PUBLIC, words[0]))
-        wire = b64decode(words[1], validate=True)
-        length = int.from_bytes(wire[:4])
-        if wire[4 : 4 + length].decode() != words[0]:
-            raise ValueError("kind")
-        if words[0] == "ssh-rsa":
-            RsaPublicKey(wire).wrap(bytes(KEY_BYTES))  # which needs a key that is long enough
-            return RsaPublicKey(wire)
-        if words[0] == "ssh-ed25519" and len(wire) == 51:
-            return PublicKey(_montgomery(wire[-32:]), wire)
-    except (ValueError, IndexError):
-        pass
-    raise ArgumentValueError(
-        "expected an age public key (age1…; plugin keys are not supported) or an SSH public key (ssh-ed25519 …, "
-        "ssh-rsa …)"
-    )
+    fields: list[bytes] = []
+    while wire if count is None else len(fields) < count:
+        end = 4 + int.from_bytes(wire[:4])
+        if len(wire) < end:
+            raise ValueError("truncated")
+        fields.append(wire[4:end])
+        wire = wire[end:]
+    return fields
 
 
-def identity_of(raw: bytes) -> PrivateKey | RsaPrivateKey:
-    """The private key in a file: one of age, below the comments of `age-keygen`, or one of SSH without a passphrase.
-
-    Raises:
-        AuthenticationError: the SSH key has a passphrase.
-        ArgumentValueError: there is no such key.
-    """
-    for line in raw.splitlines():
-        if line.lower().startswith(_SECRET.encode()):
-            try:
-                return PrivateKey(_unbech32(_SECRET, line.decode().strip()))
-            except ValueError:
-                raise ArgumentValueError("invalid age key: check it for typos") from None
-    from cryptography.hazmat.primitives import serialization as form
-    from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
-    from cryptography.hazmat.primitives.asymmetric.rsa import RSAPrivateKey
-
-    if b"PRIVATE KEY-----" not in raw:
-        raise ArgumentValueError("no age or SSH private key found")
-    try:
-        private = form.load_ssh_private_key(raw, None)
-    except (ValueError, TypeError):  # TypeError: `cryptography` raises it if a passphrase is missing
-        raise AuthenticationError(
-            "the SSH key is passphrase-protected or damaged",
-            hint="copy the key file, and run `ssh-keygen -p -f COPY` to remove the passphrase from the copy",
-        ) from None
-    line = private.public_key().public_bytes(form.Encoding.OpenSSH, form.PublicFormat.OpenSSH)
-    wire = b64decode(line.split()[1])
-    if isinstance(private, RSAPrivateKey):
-        return RsaPrivateKey(private, wire)
-    if isinstance(private, Ed25519PrivateKey):
-        from hashlib import sha512
-
-        return PrivateKey(sha512(private.private_bytes_raw()).digest()[:32], wire)  # RFC 8032, section 5.1.5
-    raise ArgumentValueError("unsupported SSH key type: only Ed25519 and RSA keys are supported")
+def format_ssh_key(wire: bytes) -> str:
+    """Return an SSH public key as a .pub file has it, without a comment."""
+    return f"{split_ssh_fields(wire, 1)[0].decode()} {b64encode(wire).decode()}"
 
 
 def encoded(raw: bytes) -> str:
@@ -263,8 +224,9 @@ def _bech32(kind: str, raw: bytes) -> str:
     return f"{kind}1{''.join(_SIGNS[each] for each in (*data, *(check >> 5 * at & 31 for at in range(5, -1, -1))))}"
 
 
-def _unbech32(kind: str, text: str) -> bytes:
-    """
+def decode_age_key(kind: str, text: str) -> bytes:
+    """Return the 32 bytes of an age key with this prefix.
+
     Raises:
         ValueError: it is not what `_bech32` makes of 32 bytes.
     """
@@ -333,9 +295,16 @@ def _exchanged(secret: bytes, point: bytes) -> bytes:
     return X25519PrivateKey.from_private_bytes(secret).exchange(X25519PublicKey.from_public_bytes(point))
 
 
-def _montgomery(point: bytes) -> bytes:
-    """The point of X25519 that an Ed25519 key stands for (RFC 7748, section 4.1)."""
+def convert_ed25519(point: bytes) -> bytes:
+    """The point of X25519 that an Ed25519 key stands for (RFC 7748, section 4.1).
+
+    Raises:
+        ValueError: it is not a point on the curve.
+    """
     y = int.from_bytes(point, "little") & (1 << 255) - 1
+    x_squared = (y * y - 1) * pow(_D * y * y + 1, -1, _PRIME)  # RFC 8032, section 5.1.3
+    if len(point) != 32 or pow(x_squared, (_PRIME - 1) // 2, _PRIME) != 1:
+        raise ValueError("point")
     return ((1 + y) * pow(1 - y, -1, _PRIME) % _PRIME).to_bytes(32, "little")
 
 
@@ -346,7 +315,7 @@ def _oaep() -> AsymmetricPadding:
     return OAEP(MGF1(SHA256()), SHA256(), _LABEL + b"ssh-rsa")
 
 
-def _tag(wire: bytes) -> str:
+def tag_ssh_key(wire: bytes) -> str:
     """The name of an SSH key in a stanza."""
     from hashlib import sha256
 

@@ -1,0 +1,35 @@
+"""Read a command-line argument that is an age or SSH public key, or the name of a file that lists some."""
+
+from __future__ import annotations
+
+import os
+import re
+from typing import TYPE_CHECKING, Final
+
+from ..formats.age.recipients import MOST_RSA_BITS, has_private_key, is_public_key, read_recipients
+from ..transports.files.reading import FileKind, named, read_named, text_of
+
+if TYPE_CHECKING:
+    from ..formats.age.keys import PublicKey, RsaPublicKey
+    from .session import Session
+
+_KIND: Final = FileKind("a list of public keys", 1 << 20)
+_NOT_A_PATH: Final = re.compile(r"^\s*$|\n|^age1\w*$|^ssh-(?:ed25519|rsa)(?: |$)")  # nothing, a list, or part of a key
+
+
+def read_public_keys(
+    session: Session, argument: str, label: str, most_rsa_bits: int = MOST_RSA_BITS
+) -> list[PublicKey | RsaPublicKey]:
+    """Return the keys, with a warning for each SSH key in a list that age cannot use.
+
+    Args:
+        label: the argument's name in messages.
+
+    Raises:
+        ArgumentValueError: a key is invalid, or there is none.
+    """
+    text = argument
+    is_text = is_public_key(text) or has_private_key(text) or _NOT_A_PATH.search(text)
+    if not is_text or os.path.lexists(argument):
+        text, label = text_of(read_named(argument, _KIND, session.start_deadline()).raw), named(argument)
+    return read_recipients(text, label, session.output.warning, most_rsa_bits)

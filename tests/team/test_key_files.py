@@ -1,0 +1,118 @@
+"""Team files take the same keys as backups do, made by the real `age-keygen` and `ssh-keygen`."""
+
+from __future__ import annotations
+
+import base64
+import json
+from pathlib import Path
+
+import pytest
+
+from harness import team
+from harness.age_keys import PASSPHRASE, create_age_key, create_ssh_key, format_rsa_key, protect_file, run_age
+from harness.command_line import CommandLine, Done
+from harness.terminal import at_terminal
+
+pytestmark = pytest.mark.external
+
+
+@pytest.fixture(autouse=True)
+def begun(command: CommandLine) -> None:
+    team.begin(command)
+
+
+def write_key(command: CommandLine, text: str) -> Path:
+    path = command.directory / "key"
+    path.touch(0o600)
+    path.write_bytes(text.encode())
+    return path
+
+
+def read_token(command: CommandLine, key: Path) -> Done:
+    return command("get", "token", "--store", "team", env={"FACTORYWAGER_TEAM_IDENTITY_FILE": str(key)})
+
+
+def age_opens(command: CommandLine, key: Path) -> bool:
+    envelope = json.loads((command.directory / "factorywager.team").read_text().splitlines()[1])["keys"]
+    return run_age("-d", "-i", key, stdin=base64.b64decode(envelope)).returncode == 0
+
+
+def test_any_key_of_an_identity_file_is_used(command: CommandLine) -> None:
+    (other, _), (text, public) = create_age_key(), create_age_key()
+    key = write_key(command, (other + text).replace("\n", "\r\n"))
+    assert command("team", "add", "carol", public).status == 0
+    assert age_opens(command, key)
+    assert read_token(command, key).out == b"made-up\n"
+    listed = command("team", "list", "--json", env={"FACTORYWAGER_TEAM_IDENTITY_FILE": str(key)})
+    assert json.loads(listed.out)["me"] == "carol"
+
+
+def test_a_public_key_is_not_an_identity(command: CommandLine) -> None:
+    done = read_token(command, write_key(command, team.SOMEBODY))
+    assert (done.status, "line 1: expected a private key, found a public key" in done.err) == (7, True)
+
+
+@pytest.mark.long
+def test_a_member_gets_each_usable_key_of_a_list_and_loses_them_together(command: CommandLine) -> None:
+    text, public = create_age_key()
+    keys = [write_key(command, text), command.directory / "id"]
+    ssh, ecdsa = create_ssh_key(keys[1]), create_ssh_key(command.directory / "ec", "-t", "ecdsa")
+    (command.directory / "ssh-keys.txt").write_text(f"# carol\n{ecdsa}\n{ssh}\n{public}\n{format_rsa_key(8192)}\n")
+    done = command("team", "add", "carol", "ssh-keys.txt")
+    assert done.status == 0, done.err
+    assert "ssh-keys.txt, line 2: skipped a key: age does not support ecdsa-sha2-nistp256 keys" in done.err
+    assert "line 5: skipped a key: the RSA key has 8192 bits, but at most 4096 are supported" in done.err
+    assert "added carol with 2 keys" in done.err
+    assert "this key already belongs to carol" in command("team", "add", "dave", public).err
+    assert command("team", "remove", "bob").status == 0  # which encrypts a new team key to the others
+    for key in keys:
+        assert age_opens(command, key)
+        assert read_token(command, key).out == b"made-up\n"
+    assert command("set", "token", "--store", "team", stdin=b"new").status == 0
+    assert command("team", "remove", "carol").status == 0
+    for key in keys:
+        assert not age_opens(command, key)
+        assert "not a member" in read_token(command, key).err
+    assert b"to rotate" in command("team", "add", "carol", public).out  # the other key may have been lost
+
+
+@pytest.mark.parametrize("contents", ["", f"{team.SOMEBODY[:-1]}q", format_rsa_key(1024)], ids=["empty", "typo", "RSA"])
+def test_a_list_that_age_rejects_adds_nobody(command: CommandLine, contents: str) -> None:
+    (command.directory / "list").write_text(contents)
+    assert run_age("-R", command.directory / "list").returncode != 0
+    done = command("team", "add", "carol", "list")
+    assert (done.status, done.err.startswith("error: list: ")) == (2, True), done.err
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("form", ["PEM", "PKCS8"])
+def test_an_rsa_key_in_another_format(command: CommandLine, form: str) -> None:
+    key = command.directory / "id"
+    assert command("team", "add", "carol", create_ssh_key(key, "-t", "rsa", "-b", "2048", "-m", form)).status == 0
+    assert age_opens(command, key)
+    assert read_token(command, key).out == b"made-up\n"
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("kind", ["ssh", "age"])
+def test_the_passphrase_of_an_identity_file_is_asked_for_once(command: CommandLine, kind: str) -> None:
+    key = command.directory / "key"
+    if kind == "ssh":
+        public = create_ssh_key(key, "-a", "2", passphrase=PASSPHRASE)
+    else:
+        text, public = create_age_key()
+        protect_file(write_key(command, text))
+        key.chmod(0o600)
+    assert command("team", "add", "carol", public).status == 0
+    (command.directory / "factorywager.toml").write_text(
+        '[project]\nname = "p"\n[secrets.TOKEN]\n[sources.team]\nkind = "team"\n[defaults]\nchain = ["store", "team"]\n'
+    )
+    assert command("allow").status == command("set", "TOKEN", "--store", "team", stdin=b"shared").status == 0
+    for words in (("run", "--", "printenv", "TOKEN"), ("get", "TOKEN", "--store", "team")):
+        terminal = at_terminal(command, *words, FACTORYWAGER_TEAM_IDENTITY_FILE=str(key))
+        terminal.expect("Passphrase for ")
+        terminal.type(f"{PASSPHRASE}\n")
+        assert terminal.end() == 0, terminal.screen
+        assert (terminal.screen.count("Passphrase for "), "shared" in terminal.screen) == (1, True)
+    done = command("team", "list", env={"FACTORYWAGER_TEAM_IDENTITY_FILE": str(key)})
+    assert (done.status, "protected by a passphrase, but prompting is not possible" in done.err) == (7, True)
