@@ -10,9 +10,11 @@ from pathlib import Path
 import pytest
 
 from factorywager.detection.tokens import TOKENS
+from factorywager.formats.classification import suspect
 from factorywager.scan import unknown
 from factorywager.scan.scan import Report
 from factorywager.scan.unknown import ASSIGNED
+from harness.planted.credentials import drawn
 
 Search = Callable[..., Report]
 
@@ -114,3 +116,30 @@ def test_a_secret_at_the_end_of_a_part_of_a_file_is_read_as_a_whole(search: Sear
     found = search(tmp_path, unknown=True).findings
     assert len({each.fingerprint for each in found}) == 1
     assert sum(1 + each.more for each in found) == 4 * lines
+
+
+# The Azure layouts are those of github.com/microsoft/security-utilities: unused fields are filled with "A".
+_RECENT = [
+    ("Azure DevOps token", r"[A-Za-z0-9]{52}JQQJ99BLACAAAAAAAAAAAAAAAZDO[A-Za-z0-9]{4}"),
+    ("Azure DevOps token", r"[A-Za-z0-9]{52}JQQJ99CAACAAAAA[A-Za-z0-9]{5}AAASAZDO[A-Za-z0-9]{4}"),
+    ("Azure key", r"[A-Za-z0-9]{52}JQQJ9DBLAAAAAAAAAAAAAAAAAZEG[A-Za-z0-9]{4}"),
+    ("Age secret key", r"AGE-SECRET-KEY-PQ-1[QPZRY9X8GF2TVDW0S3JN54KHCE6MUA7L]{58}"),
+    ("Datadog access token", r"ddpat_[A-Za-z0-9]{22}_[A-Za-z0-9]{46}"),
+    ("Datadog application key", r"ddapp_[A-Za-z0-9]{34}"),
+    ("GitLab runner token", r"glrtr-[A-Za-z0-9]{27}\.01\.[a-z0-9]{9}"),
+    ("HubSpot token", r"pat-ap1-[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}"),
+    ("Netlify token", r"nfb_[A-Za-z0-9]{36}"),
+    ("OpenAI key", r"sk-None-[A-Za-z0-9]{20}T3BlbkFJ[A-Za-z0-9]{20}"),
+    ("Sentry application token", r"sntryi_[a-f0-9]{64}"),
+    ("Stripe organization key", r"sk_org_live_[A-Za-z0-9]{60}"),
+    ("Supabase token", r"sbp_v0_[a-f0-9]{40}"),
+]
+
+
+@pytest.mark.long
+def test_formats_issued_since_2024(search: Search, tmp_path: Path) -> None:
+    chance = random.Random(47)
+    values = [drawn(shape, chance) for _, shape in _RECENT]
+    (tmp_path / "f").write_text("".join(f"use {value} here\n" for value in values))
+    assert _kinds(search(tmp_path, unknown=True)) == [(line, kind) for line, (kind, _) in enumerate(_RECENT, 1)]
+    assert all(suspect("X", value) for value in values)

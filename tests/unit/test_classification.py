@@ -384,3 +384,38 @@ def test_a_long_value_takes_linear_time(piece: str) -> None:
     began = time.process_time()
     suspect("X", piece * (1_000_000 // len(piece)))
     assert time.process_time() - began < 20
+
+
+@pytest.mark.parametrize(
+    "url",
+    [
+        "https://hooks.example.com/trigger/door/with/key/Zk3vQ9xLm2Rt7YwB4nHc12",
+        "https://maker.ifttt.com/trigger/door/json/with/key/dKqvZxLmRtYwBnHcJsPfGu?value1=open",
+        "https://hooks.example.com/services/T0001/B0001/Zk3vQ9xLm2Rt7YwB4nHc12aB",
+        "http://homeassistant.local:8123/api/webhook/-Zk3vQ9xLm2Rt7YwB4nHc12",
+        "http://10.0.0.5:5678/webhook/7c1e4b9a-52d8-4f36-a0b7-e93d61c8f245/orders",
+        "https://chat.internal/hooks/8kq3zx7ybw5r1m9dn4tfc6hj2e",
+        "https://hc-ping.com/7c1e4b9a-52d8-4f36-a0b7-e93d61c8f245/start",
+        "https://status.shop.dev/api/push/Zk3vQ9xLm2Rt7YwB4nHc12?status=up&msg=OK",
+        "https://api.cloudflare.com/client/v4/pages/webhooks/deploy_hooks/7c1e4b9a-52d8-4f36-a0b7-e93d61c8f245",
+        "https://ci.example.org/api/key/Zk3vQ9xLm2Rt7YwB4nHc12/build.json",
+    ],
+)
+def test_a_webhook_with_its_key_in_the_path_is_a_secret(url: str) -> None:
+    assert suspect("TARGET_URL", url) is not None
+
+
+@pytest.mark.parametrize(
+    "url",
+    [
+        "https://hooks.example.com/trigger/door/with/key/YOUR_KEY_GOES_HERE_PLEASE",
+        "http://localhost:3000/api/webhooks/stripe-checkout-completed",
+        "http://localhost:5678/webhook/00000000-0000-0000-0000-000000000000",
+        "https://example.com/hooks/useSyncExternalStore",
+        "https://example.com/orders/7c1e4b9a-52d8-4f36-a0b7-e93d61c8f245/webhook",
+        "https://login.example.com/7c1e4b9a-52d8-4f36-a0b7-e93d61c8f245/oauth2/v2.0/token",
+        "https://github.com/shop/hooks/commit/9f2c47e1b08d35a6c4e7f1092b8d3a5c6e4f7a10",
+    ],
+)
+def test_a_webhook_without_a_key_is_a_setting(url: str) -> None:
+    assert suspect("TARGET_URL", url) is None

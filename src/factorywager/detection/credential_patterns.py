@@ -81,6 +81,7 @@ Azure  OpenAI key  JQQJ99  [A-Za-z0-9]{52}JQQJ99[A-Za-z0-9]{2}AC[A-Za-z0-9]{22}
 Azure  search key  AzSe  [A-Za-z0-9]{42}AzSe[A-Z][A-Za-z0-9]{5}
 Azure  shared access signature  sig=  sig=[A-Za-z0-9%+/]{43,70}(?:%3D|=)
 Azure  storage key  +ASt  [A-Za-z0-9+/]{76}\+ASt[A-Za-z0-9+/]{5,6}==
+Azure  key  JQQJ99,JQQJ9D,JQQJ9H  [A-Za-z0-9]{52}JQQJ9[9DH][A-Za-z0-9][A-L][A-Za-z0-9]{24}(?:[A-Za-z0-9]{2}==)?
 Bitbucket  data center token  BBDC-  BBDC-[A-Za-z0-9+/=]{40,64}
 Bitwarden  access token  0.  0\.%UUID%\.[A-Za-z0-9]{30}:[A-Za-z0-9+/]{22}==
 Brave  search key  BSA  BSA[A-Za-z0-9_-]{28}
@@ -119,6 +120,8 @@ Convex  deploy key  |eyJ2MiI6  (?:prod|dev|preview|project):[a-z0-9:-]{3,80}\|ey
 Cursor  key  crsr_,key  (?:crsr|key)_[a-f0-9]{64}
 Databricks  OAuth secret  dose  dose[a-f0-9]{32}
 Databricks  token  dapi,dkea,ddbc  (?:dapi|dkea|ddbc)[a-f0-9]{32}(?:-[0-9])?
+Datadog  access token  ddpat_,ddsat_  dd[ps]at_[A-Za-z0-9]{20,24}_[A-Za-z0-9]{40,52}
+Datadog  application key  ddapp_  ddapp_[A-Za-z0-9]{34}
 DataStax  token  AstraCS:  AstraCS:[A-Za-z0-9]{20,30}(?::[a-f0-9]{64})?
 Daytona  key  dtn_  dtn_[a-f0-9]{64}
 dbt  Cloud token  dbtc_,dbtu_  dbt[cu]_[A-Za-z0-9_-]{30,64}
@@ -184,7 +187,7 @@ HashiCorp  Boundary token  at_  at_[A-Za-z0-9]{10}_[A-Za-z0-9]{60,200}
 Helicone  key  sk-helicone-  sk-helicone-(?:[a-z]{2}-)?[a-z0-9]{7}-[a-z0-9]{7}-[a-z0-9]{7}-[a-z0-9]{7}
 Heroku  key  HRKU-  HRKU-[A-Za-z0-9_-]{36,64}
 Honeycomb  ingest key  ik_,ic_  hc[a-z]i[ck]_[a-z0-9]{58}
-HubSpot  token  pat-  pat-(?:na|eu)[12]-%UUID%
+HubSpot  token  pat-  pat-(?:na|eu|ap)[1-9]-%UUID%
 Hugging Face  organization token  api_org_  api_org_[A-Za-z]{34}
 Infracost  key  ico-  ico-[A-Za-z0-9]{32}
 Inngest  signing key  signkey-  signkey-[a-z0-9_]{2,40}-[a-f0-9]{64}
@@ -219,7 +222,7 @@ Mollie  key  live_  live_[A-Za-z0-9]{30}
 MongoDB  Atlas secret  mdb_sa_sk_  mdb_sa_sk_[A-Za-z0-9_-]{40,60}
 NATS  seed  SU,SA,SO,SC,SN  S[UAOCN][A-Z2-7]{56}
 Neon  key  napi_  napi_[A-Za-z0-9]{64}
-Netlify  token  nfp_,nfo_,nfc_  nf[poc]_[A-Za-z0-9]{36,40}
+Netlify  token  nfp_,nfo_,nfc_,nfu_,nfb_  nf[pocub]_[A-Za-z0-9]{36,40}
 New Relic  admin key  NRAA-  NRAA-[a-f0-9]{27}
 New Relic  browser key  NRJS-,NRBR-  NR(?:JS|BR)-[a-f0-9]{19}
 New Relic  ingest key  NRII-,NRIQ-  NRI[IQ]-[A-Za-z0-9_-]{32}
@@ -281,6 +284,7 @@ Scaleway  access key  SCW  SCW[A-Z0-9]{17}
 Scalingo  token  tk-us-  tk-us-[A-Za-z0-9_-]{48}
 Scrapfly  key  scp-live-  scp-live-[a-f0-9]{32}
 Segment  token  sgp_  sgp_[A-Za-z0-9]{64}
+Sentry  application token  sntrya_,sntryi_  sntry[ai]_[a-f0-9]{64}
 Sentry  organization token  sntrys_  sntrys_eyJ[A-Za-z0-9+/=]{40,500}_[A-Za-z0-9+/]{43}
 Sentry  user token  sntryu_  sntryu_[a-f0-9]{64}
 SettleMint  token  sm_  sm_[aps]at_[A-Za-z0-9]{16}
@@ -298,9 +302,10 @@ Spectral  token  spu-  spu-[a-f0-9]{32}
 Square  OAuth secret  sq0csp-  sq0csp-[A-Za-z0-9_-]{43}
 Square  token  EAAA,sq0atp-  (?:EAAA[A-Za-z0-9_-]{22,64}|sq0atp-[A-Za-z0-9_-]{22,60})
 StackHawk  key  hawk.  hawk\.[A-Za-z0-9_-]{20}\.[A-Za-z0-9_-]{20}
+Stripe  organization key  sk_org_  sk_org_(?:live_|test_)?[A-Za-z0-9]{20,255}
 Stripe  production key  sk_prod_,rk_prod_  [rs]k_prod_[A-Za-z0-9]{10,255}
 Stytch  secret  secret-live-,secret-test-  secret-(?:live|test)-[A-Za-z0-9_-]{35}=
-Supabase  token  sbp_,sb_secret_  (?:sbp_[a-z0-9]{40}|sb_secret_[A-Za-z0-9_-]{22,40})
+Supabase  token  sbp_,sb_secret_  (?:sbp_(?:oauth_|v0_)?[a-z0-9]{40}|sb_secret_[A-Za-z0-9_-]{22,40})
 Tableau  token  ==:  [A-Za-z0-9+/]{22}==:[A-Za-z0-9]{32}
 Tailscale  key  tskey-  tskey-[a-z]{2,10}-[A-Za-z0-9_]{5,40}(?:-[A-Za-z0-9_]{4,60})?
 Tavily  key  tvly-  tvly-(?:dev-|prod-)?[A-Za-z0-9]{32}

@@ -56,6 +56,8 @@ _HEX: Final = MarkedPattern(r"(?:0x)?(?:[0-9a-f]+|[0-9A-F]+)")
 _LICENCE: Final = MarkedPattern(r"(?=.*[0-9].*[0-9])(?=.*[A-Z].*[A-Z])([A-Z0-9]{4,8})(?:-[A-Z0-9]{4,8}){2,8}")
 _BASE64: Final = MarkedPattern(r"[A-Za-z0-9+/]{6,400}={0,2}")
 _WITHOUT_SEPARATORS: Final = MarkedPattern(r"[A-Za-z0-9!#$%^&*?+]+")
+# Only the first part of an Azure key is random; the fields after its signature are mostly "A".
+_AZURE_KEY: Final = MarkedPattern(r"([A-Za-z0-9]{52})JQQJ9[9DH]", "JQQJ9")
 _PERCENT: Final = MarkedPattern(r"%[0-9A-Fa-f]{2}", "%")
 
 
@@ -66,6 +68,8 @@ def entropy(text: str) -> float:
 
 def is_specimen(text: str) -> bool:
     """Whether a text of a known shape only shows the shape: ``ghp_xxxxxxxx``, ``AKIAIOSFODNN7EXAMPLE``."""
+    if (azure := _AZURE_KEY.match(text)) is not None:
+        text = azure[1]
     if lookalikes.is_specimen(text) or "AAAAAAAA" in text:  # zeros in base64
         return True
     tail = text[-16:]

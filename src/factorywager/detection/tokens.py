@@ -82,7 +82,7 @@ _MARKED: Final = (
     Token("GitHub fine-grained token", ("github_pat_",), r"github_pat_[A-Za-z0-9_]{59,255}", _GITHUB),
     Token("GitLab token", ("glpat-",), r"glpat-[A-Za-z0-9_.-]{20,255}", _GITLAB),
     Token("GitLab deploy token", ("gldt-",), r"gldt-[A-Za-z0-9_-]{20,64}", _GITLAB),
-    Token("GitLab runner token", ("glrt-",), r"glrt-[A-Za-z0-9_.-]{20,255}", _GITLAB),
+    Token("GitLab runner token", ("glrt-", "glrtr-"), r"glrtr?-[A-Za-z0-9_.-]{20,255}", _GITLAB),
     Token(
         "GitLab job token", ("glcbt-",), r"glcbt-[A-Za-z0-9_-]{20,255}", "It expires with its CI job; cancel the job."
     ),
@@ -126,8 +126,8 @@ _MARKED: Final = (
     Token("Google access token", ("ya29.",), r"ya29\.[A-Za-z0-9_-]{20,1024}", "Revoke it with `gcloud auth revoke`."),
     Token(
         "OpenAI key",
-        ("sk-proj-", "sk-svcacct-", "sk-admin-", "T3BlbkFJ"),
-        r"sk-(?:(?:proj|svcacct|admin)-[A-Za-z0-9_-]{20,255}|[A-Za-z0-9]{20}T3BlbkFJ[A-Za-z0-9]{20})",
+        ("sk-proj-", "sk-svcacct-", "sk-admin-", "sk-None-", "T3BlbkFJ"),
+        r"sk-(?:(?:proj|svcacct|admin|None)-[A-Za-z0-9_-]{20,255}|[A-Za-z0-9]{20}T3BlbkFJ[A-Za-z0-9]{20})",
         "Delete it on OpenAI's API keys page.",
     ),
     Token(
@@ -173,8 +173,8 @@ _MARKED: Final = (
     ),
     Token(
         "Age secret key",
-        ("AGE-SECRET-KEY-1",),
-        r"AGE-SECRET-KEY-1[A-Z0-9]{58}",
+        ("AGE-SECRET-KEY-1", "AGE-SECRET-KEY-PQ-1"),
+        r"AGE-SECRET-KEY-(?:PQ-)?1[A-Z0-9]{58}",
         "Generate a new key and re-encrypt your files with it.",
     ),
 )

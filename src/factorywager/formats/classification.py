@@ -127,6 +127,15 @@ _KEY_IN_PATH: Final = MarkedPattern(
     r"|[^\s?#]{0,300}/private-(?P<calendar>[0-9a-f]{32})/[a-z]+\.ics)",
     "://",
 )
+# On any host, also one's own: the path after a word that marks a webhook or a heartbeat, or the part after "key".
+_HOOK_WORDS: Final = r"(?:[a-z]{1,12}[_-]?)?hooks?(?:-test)?|triggers?|(?:hc-)?ping|push|heartbeat"
+_HOOK_URL: Final = MarkedPattern(
+    rf"(?i)https?://(?:(?:{_HOOK_WORDS})\.[^\s/?#]{{1,253}}|[^\s?#]{{1,300}}?/(?:{_HOOK_WORDS}))/([^\s?#]{{16,600}})"
+    r"|https?://[^\s?#]{1,300}/(?:key|token)/([^\s/?#]{16,200})",
+    "://",
+    ("hook", "trigger", "ping", "push", "heartbeat", "/key/", "/token/"),
+)
+_PATH_KEY: Final = MarkedPattern(r"[A-Za-z0-9_=-]{16,200}")
 _COMMIT: Final = MarkedPattern(r"[0-9a-f]{40}")
 _OPAQUE: Final = MarkedPattern(r"[A-Za-z0-9+/=_.~!@#$%^&*-]{16,4096}")
 
@@ -349,7 +358,18 @@ def _inside(text: str) -> str | None:
     user = _URL_USER.match(text)
     if user is not None and _is_random(user[1]):
         return "URL with a token"
-    return "URL with a key" if _has_key_in_path(text) else None
+    return "URL with a key" if _has_key_in_path(text) or _is_webhook(text) else None
+
+
+def _is_webhook(text: str) -> bool:
+    """Whether this is the URL of a webhook, with its key in the path."""
+    url = _HOOK_URL.match(text)
+    if url is None:
+        return False
+    from ..detection.heuristics import Look, look
+
+    parts = (part for part in (url[1] or url[2]).split("/") if _PATH_KEY.fullmatch(part))
+    return any((look(part) is Look.RANDOM or _is_random(part)) and not _COMMIT.fullmatch(part) for part in parts)
 
 
 def _has_key_in_path(text: str) -> bool:
