@@ -6,6 +6,7 @@ import copy
 import json
 import os
 import pickle
+import re
 import sys
 import traceback
 from collections import Counter, OrderedDict, defaultdict, deque, namedtuple
@@ -352,3 +353,16 @@ def test_threads_share_a_redactor(redactor: Redactor) -> None:
     for thread in threads:
         thread.join()
     assert not wrong
+
+
+@pytest.mark.parametrize("value", ["abc-4711-xyz", "pw.1.True.22", "4711"])
+def test_a_value_that_rich_highlights(value: str) -> None:
+    from rich.console import Console
+
+    console = Console(force_terminal=True, color_system="standard", width=200)
+    with console.capture() as captured:
+        console.print(f"login {value} failed after 3 tries")
+    assert "\x1b[1;36m3\x1b[0m" in captured.get()
+    text = Redactor({"KEY": value}).text(captured.get())
+    assert re.sub("\x1b\\[[0-9;]*m", "", text) == "login [masked:KEY] failed after 3 tries\n"
+    assert "\x1b[1;36m3\x1b[0m" in text

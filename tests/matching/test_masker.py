@@ -251,3 +251,30 @@ def test_the_engine_of_scan_finds_the_same(make: MakeFinder) -> None:
 def test_texts_that_the_engine_has_for_its_speed_are_not_found() -> None:
     found = MaskEngine([Piece(b"made-up")])
     assert found(b"made-up" + b"".join(_filler(number).text for number in range(300))) == [(0, 7)]
+
+
+_COLORED = {
+    "a number": b"abc-\x1b[1;36m4711\x1b[0m-xyz",
+    "true color": b"abc-\x1b[38;2;255;255;255;48;2;100;100;100;1m4711\x1b[39;49;00m-xyz",
+    "grep": b"abc-\x1b[01;31m\x1b[K4711\x1b[m\x1b[K-xyz",
+    "tput sgr0": b"abc-\x1b[1m4711\x1b(B\x1b[m-xyz",
+    "every character": b"\x1b[31m".join(bytes([each]) for each in b"abc-4711-xyz"),
+    "a link": b"abc-\x1b]8;id=1;https://example.com/a/long/address\x1b\\4711\x1b]8;;\x1b\\-xyz",
+}
+_COLORS = re.compile(rb"\x1b\[[0-9;]*m")
+
+
+@pytest.mark.parametrize("colored", _COLORED.values(), ids=_COLORED)
+def test_a_value_that_colors_interrupt_is_hidden_and_the_colors_stay(colored: bytes) -> None:
+    values = hidden({"KEY": b"abc-4711-xyz", "PIN": b"m0815"})
+    text = b"\x1b[31mred\x1b[0m " + colored + b" \x1b[1mm0815\x1b[0m x\x1b[1mm0815 m0815\x1b[0mx\n"
+    whole = _masker(values).whole(text)
+    assert _COLORS.findall(whole) == _COLORS.findall(text)
+    assert re.sub(rb"\x1b\[[0-9;]*[mK]|\x1b\(B|\x1b\]8;;\x1b\\", b"", whole).startswith(
+        b"red [masked:KEY] [masked:PIN] xm0815 "
+    )
+    for at in range(len(text) + 1):
+        assert _through(_masker(values), [text[:at], text[at:]], [False, False]) == whole, at
+    single = [text[at : at + 1] for at in range(len(text))]
+    assert _through(_masker(values), single, [False] * len(text)) == whole
+    assert b"4711" not in _through(_masker(values), single, [True] * len(text))

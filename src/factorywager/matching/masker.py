@@ -10,6 +10,7 @@ The result depends on the bytes only, never on how they are cut or on time:
    the secret, beyond its public part.  It is still remembered: if the rest of the value comes, the rest is hidden.  A
    longer beginning waits for the next byte: 32 bits of a secret do not occur by chance.
 4. At the end of the stream a beginning of at least `SHORTEST` secret bytes is hidden.
+5. A value is also found where color codes interrupt it.  The codes follow the mask, so the colors after it stay.
 
 A `Finder` finds pieces of the forms: the engine of `scan`, which finds thousands in one pass, or else `Plain`.
 """
@@ -17,8 +18,10 @@ A `Finder` finds pieces of the forms: the engine of `scan`, which finds thousand
 from __future__ import annotations
 
 import re
+from bisect import bisect_right
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from itertools import accumulate
 from typing import Final, NamedTuple, Protocol, TypeAlias
 
 from .anchors import Anchor, Piece
@@ -104,6 +107,46 @@ def bracketed(name: str) -> bytes:
     return f"[masked:{name}]".encode()
 
 
+# What takes no room on a terminal: colors and erased lines (ECMA-48), the reset of `tput sgr0`, and links (OSC 8).
+_COLOR: Final = rb"\[[0-9;:]{0,64}[mK]|\(B"
+_INVISIBLE: Final = rb"\x1b(?:%b|\]8;[^\x07\x1b]{0,2048}(?:\x07|\x1b\\))" % _COLOR
+# What stays of them within a value.  Of a link only its end does, because its target may contain the value.
+_STYLE: Final = re.compile(rb"\x1b(?:%b|\]8;;(?:\x07|\x1b\\))" % _COLOR)
+_CUT_OFF: Final = rb"\x1b(?:\[[0-9;:]{0,64}|\(|\](?:8(?:;[^\x07\x1b]{0,2048}\x1b?)?)?)?\Z"
+_ESCAPES: Final = re.compile(b"(%b|%b)" % (_INVISIBLE, _CUT_OFF))
+_IS_COMPLETE: Final = re.compile(_INVISIBLE)
+_MOST_ESCAPED: Final = 1 << 16  # bytes of escapes within one value, which bounds what a stream holds back
+
+
+class _Visible:
+    """Data as a terminal shows it.
+
+    Attributes:
+        text: the data without invisible escape sequences.
+        cut_off: the position of an unfinished sequence at the end of the data, or else its length.
+    """
+
+    def __init__(self, data: bytes) -> None:
+        self._parts = parts = _ESCAPES.split(data)  # text and escapes by turns
+        self.text = b"".join(parts[::2])
+        is_cut = len(parts) > 1 and not _IS_COMPLETE.fullmatch(parts[-2])
+        self.cut_off = len(data) - (len(parts[-2]) if is_cut else 0)
+        self._in_data = list(accumulate(map(len, parts), initial=0))
+        self._in_text = list(accumulate(map(len, parts[::2]), initial=0))
+
+    def locate_byte(self, at: int) -> int:
+        """The position in the data of a byte of `text`."""
+        part = bisect_right(self._in_text, at) - 1
+        return self._in_data[2 * part] + at - self._in_text[part]
+
+    def split_at(self, at: int) -> tuple[int, bytes]:
+        """The last position up to this one that is not inside a sequence, and the visible byte before it, if any."""
+        part = min(bisect_right(self._in_data, at), len(self._parts)) - 1
+        at = self._in_data[part] if part % 2 else at
+        count = self._in_text[(part + 1) // 2] + at - self._in_data[part]
+        return at, self.text[count - 1 : count] if count else b""
+
+
 class _Span(NamedTuple):
     """An occurrence.  Sorted as tuples are: the first, and of those the longest."""
 
@@ -111,6 +154,7 @@ class _Span(NamedTuple):
     minus_end: int
     name: str
     codec: str = ""
+    keeps_styles: bool = False
 
     @property
     def end(self) -> int:
@@ -127,6 +171,17 @@ def _add(same: list[Hidden], each: Hidden) -> None:
     other = next((known for known in same if known.is_word == each.is_word), None)
     if other is None or other.public > each.public:
         same[:] = [*(known for known in same if known is not other), each]
+
+
+def _is_apart(data: bytes, before: bytes, begin: int, end: int, *, ended: bool) -> bool:
+    after = data[end : end + 1]
+    return _begins_word(data, before, begin) and (after[0] not in _WORD if after else ended)
+
+
+def _begins_word(data: bytes, before: bytes, begin: int) -> bool:
+    """Whether a word may begin here; ``before`` is the byte before the data."""
+    last = data[begin - 1 : begin] if begin else before
+    return not last or last[0] not in _WORD
 
 
 class Masker:
@@ -174,6 +229,7 @@ class Masker:
         self._find = finder(list(by_piece))
         self._find_far = finder([Piece(head) for head in far])
         self._before = b""  # the byte before `_held`
+        self._visible_before = b""  # the same without escape sequences
         self._held = b""  # from the first byte that may still be part of an occurrence
         self._written = 0  # bytes of it that were written, or that a mask already hides
         self._masked = 0  # bytes of it that the last mask hides
@@ -186,10 +242,14 @@ class Masker:
     def feed(self, chunk: bytes) -> list[Written]:
         """Take in the next bytes, and return everything that can be written now."""
         data = self._held + chunk if self._held else chunk
-        upto = next((at for at, _, _ in self._beginnings(data)), len(data))
-        written = self._write(data, self._spans(data), upto)
+        visible = self._find_visible(data)
+        upto = next((at for at, _, _ in self._beginnings(data, visible)), len(data))
+        last = data[upto - 1 : upto] if upto else b""
+        if visible is not None:
+            upto, last = visible.split_at(upto)
+        written = self._write(data, self._spans(data, visible), upto)
         if upto:
-            self._before = data[upto - 1 : upto]
+            self._before, self._visible_before = data[upto - 1 : upto], last or self._visible_before
         self._held = data[upto:]
         self._written = max(0, self._written - upto)
         self._masked = max(0, self._masked - upto)
@@ -198,22 +258,25 @@ class Masker:
     def pause(self) -> list[Written]:
         """Return everything that can be written although more may come (rule 3)."""
         data = self._held
-        upto = next((at for at, secret, _ in self._beginnings(data) if secret >= SHORTEST), len(data))
-        return self._write(data, self._spans(data), upto)
+        visible = self._find_visible(data)
+        upto = next((at for at, secret, _ in self._beginnings(data, visible) if secret >= SHORTEST), len(data))
+        return self._write(data, self._spans(data, visible), upto)
 
     def end(self) -> list[Written]:
         """Return the rest: nothing more comes."""
         data = self._held
-        spans = self._spans(data, ended=True)
-        spans += [_Span(at, -len(data), name) for at, secret, name in self._beginnings(data) if secret >= SHORTEST]
+        visible = self._find_visible(data)
+        spans = self._spans(data, visible, ended=True)
+        begun = self._beginnings(data, visible)
+        spans += [_Span(at, -len(data), name) for at, secret, name in begun if secret >= SHORTEST]
         written = self._write(data, sorted(spans), len(data))
         self._held, self._written, self._masked = b"", 0, 0
         return written
 
     def whole(self, text: bytes) -> bytes:
         """Mask a text by itself, instead of a stream: its end is no beginning of a value."""
-        self._before, self._held, self._written, self._masked = b"", b"", 0, 0
-        written = b"".join(self._write(text, self._spans(text, ended=True), len(text)))
+        self._before, self._visible_before, self._held, self._written, self._masked = b"", b"", b"", 0, 0
+        written = b"".join(self._write(text, self._spans(text, self._find_visible(text), ended=True), len(text)))
         self._written = self._masked = 0
         return written
 
@@ -233,6 +296,8 @@ class Masker:
                 self.hidden[span.name] += 1
             elif span.codec and span.end > masked and (span.end - masked) % 2:
                 out.append(b"\0")  # the other byte order matches one byte later; the rest must stay aligned
+            if span.keeps_styles:
+                out += _STYLE.findall(data, max(at, span.begin), span.end)
             masked = max(masked, span.end)
             at = max(at, masked)
         if at < upto:
@@ -241,30 +306,43 @@ class Masker:
         self._written, self._masked = at, masked
         return out
 
-    def _spans(self, data: bytes, *, ended: bool = False) -> list[_Span]:
+    def _find_visible(self, data: bytes) -> _Visible | None:
+        """The data without escape sequences; ``None`` if there are none in it or just before it."""
+        return _Visible(data) if b"\x1b" in data or self._before != self._visible_before else None
+
+    def _spans(self, data: bytes, visible: _Visible | None, *, ended: bool = False) -> list[_Span]:
         """Every occurrence that no further byte can undo, in order."""
-        spans = set()
+        spans = set(self._find_spans(data, self._before, ended=ended))
+        if visible is not None:
+            for span in self._find_spans(visible.text, self._visible_before, ended=ended):
+                begin, end = visible.locate_byte(span.begin), visible.locate_byte(span.end - 1) + 1
+                spans.add(span._replace(begin=begin, minus_end=-end))
+        return sorted(spans)
+
+    def _find_spans(self, data: bytes, before: bytes, *, ended: bool) -> Iterator[_Span]:
         with memoryview(data) as view:
             for number, end in self._find(data):
                 for form, anchor in self._anchors[number]:
                     place = whole(view, form.text, form.manner, anchor.until, end - anchor.behind)
                     if place is None:
                         continue
-                    if form.is_word and not self._is_apart(data, place.begin, place.end, ended=ended):
+                    if form.is_word and not _is_apart(data, before, place.begin, place.end, ended=ended):
                         continue
-                    spans.add(_Span(place.begin, -place.end, form.name, form.codec if self._keeps_utf_16 else ""))
-        return sorted(spans)
+                    codec = form.codec if self._keeps_utf_16 else ""
+                    yield _Span(place.begin, -place.end, form.name, codec, b"\x1b" not in form.text)
 
-    def _is_apart(self, data: bytes, begin: int, end: int, *, ended: bool) -> bool:
-        after = data[end : end + 1]
-        return self._begins_word(data, begin) and (after[0] not in _WORD if after else ended)
-
-    def _begins_word(self, data: bytes, begin: int) -> bool:
-        before = data[begin - 1 : begin] if begin else self._before
-        return not before or before[0] not in _WORD
-
-    def _beginnings(self, data: bytes) -> Iterator[tuple[int, int, str]]:
+    def _beginnings(self, data: bytes, visible: _Visible | None) -> Iterable[tuple[int, int, str]]:
         """Each position where an occurrence may begin, the number of secret bytes in it, and the value's name."""
+        plain = self._find_beginnings(data, self._before)
+        if visible is None:
+            return plain
+        found = self._find_beginnings(visible.text, self._visible_before)
+        styled = [(visible.locate_byte(at), secret, name) for at, secret, name in found]
+        if visible.cut_off < len(data):
+            styled.append((visible.cut_off, 0, ""))
+        return sorted([*plain, *(each for each in styled if len(data) - each[0] <= self._longest + _MOST_ESCAPED)])
+
+    def _find_beginnings(self, data: bytes, before: bytes) -> Iterator[tuple[int, int, str]]:
         by_head, begin, near = self._by_head, max(0, len(data) - self._longest), max(0, len(data) - _NEAR)
         places = [at for at in range(max(begin, near), len(data)) if data[at : at + HEAD] in by_head]
         if begin < near:
@@ -275,7 +353,7 @@ class Masker:
             for form in self._by_head.get(data[at : at + HEAD], ()):
                 size = len(data) - at
                 secret = form.begun(data, at) if size >= HEAD else size - form.public
-                if secret is None or (form.is_word and not self._begins_word(data, at)):
+                if secret is None or (form.is_word and not _begins_word(data, before, at)):
                     continue
                 if here is None or secret > here[1]:
                     here = at, secret, form.name
