@@ -118,12 +118,10 @@ EXPECTED = {
 
 
 @pytest.mark.parametrize("op", ["get", "list", "set", "create_many", "delete"])
-def test_ecs_expects_the_type_for_one_of_the_categories(op: str) -> None:
-    """As elastic-package checks it."""
+def test_ecs_expects_the_type_for_every_category(op: str) -> None:
     sent = event()
     said = json.loads(FORMS["ecs"](sent._replace(record=sent.record._replace(op=op)), "laptop"))["event"]
-    assert "iam" in said["category"]
-    assert set(said["type"]) <= set.union(*(EXPECTED[each] for each in said["category"]))
+    assert set(said["type"]) <= set.intersection(*(EXPECTED[each] for each in said["category"]))
 
 
 @pytest.mark.parametrize("form", ["ecs", "ocsf", "otlp"])

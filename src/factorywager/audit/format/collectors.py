@@ -140,7 +140,7 @@ def _field(name: str, value: str) -> bytes:
 def ecs(event: AuditEvent, host: str) -> bytes:
     """The Elastic Common Schema 8, one document a line.
 
-    Its `iam` has no event of the type `access`.  Elastic's own integration for 1Password calls a read one of `file`.
+    The category `iam` does not allow the type `access`, so a read is a `file` event, as Elastic has it for 1Password.
     """
     who, act = event.who, _act(event)
     return _line(
@@ -150,7 +150,7 @@ def ecs(event: AuditEvent, host: str) -> bytes:
             "message": _sentence(event),
             "event": {
                 "kind": "event",
-                "category": ["iam", "file"] if act == "access" else ["iam"],
+                "category": ["file" if act == "access" else "iam"],
                 "type": [act],
                 "action": event.record.op,
                 "outcome": "failure" if event.failed else "success",
