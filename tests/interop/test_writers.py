@@ -11,6 +11,8 @@ from factorywager.errors import ConflictError
 from factorywager.flow import asynchronous, blocking
 from factorywager.migration import adopt
 from factorywager.operations import Operations
+from factorywager.stores.credential_manager import advapi
+from factorywager.stores.credential_manager import foreign as windows_foreign
 from factorywager.stores.secret_service.foreign import recognise
 from factorywager.stores.secret_service.store import SecretServiceStore
 from harness.command_line import CommandLine, Done
@@ -193,14 +195,19 @@ def test_an_empty_value_is_skipped(daemon: GnomeKeyring, command: CommandLine) -
 
 
 @pytest.mark.long
-def test_a_password_without_a_user_name_stays_and_is_named(daemon: GnomeKeyring, command: CommandLine) -> None:
-    """python-keyring keeps one; here an entry has a name."""
-    Peer("python-keyring", daemon.bus.env).set(SERVICE, "", "made-up")
+@pytest.mark.parametrize("writer", ["python-keyring", "go-keyring"])
+def test_a_password_without_a_user_name_stays_and_is_named(
+    writer: str, daemon: GnomeKeyring, command: CommandLine
+) -> None:
+    """gh stores its active token like this; here an entry needs a name."""
+    python_keyring = Peer("python-keyring", daemon.bus.env)
+    (GoKeyring(daemon.bus) if writer == "go-keyring" else python_keyring).set(SERVICE, "", "made-up")
+    assert python_keyring.get(SERVICE, "") == "made-up"  # as the note suggests
     (listed,) = json.loads(command("list", "--all", "--all-writers", "--json").out)
-    assert (listed["service"], listed["name"], listed["writer"]) == (SERVICE, "", "python-keyring")
+    assert (listed["service"], listed["name"], listed["writer"]) == (SERVICE, "", writer)
     done = command("adopt", "--all", "--json", "--remove")
     assert _adopted(done) == {}
-    assert [(each["service"], each["writer"]) for each in json.loads(done.out)["left"]] == [(SERVICE, "python-keyring")]
+    assert [(each["service"], each["writer"]) for each in json.loads(done.out)["left"]] == [(SERVICE, writer)]
     assert f"Skipped a password in {SERVICE}: the entry has no user name" in done.err
     assert len(json.loads(command("list", "--all-writers", "--json").out)) == 1
 
@@ -303,7 +310,7 @@ def test_in_asyncio(daemon: GnomeKeyring) -> None:
     [
         ({"application": "rust-keyring", "service": "s", "username": "n", "target": "default"}, "any", "keyring-rs"),
         ({"application": "Python keyring library", "service": "s", "username": "n"}, "any", "python-keyring"),
-        ({"application": "rust-keyring", "service": "s", "username": ""}, "any", None),
+        ({"application": "rust-keyring", "service": "", "username": "n"}, "any", None),
         ({"application": "other", "service": "s", "username": "n"}, "Password for 'n' on 's'", None),
         ({"xdg:schema": "org.freedesktop.Secret.Generic", "service": "s", "account": "n"}, "s/n", "keytar"),
         ({"xdg:schema": "org.freedesktop.Secret.Generic", "service": "s", "account": "n"}, "n", None),
@@ -316,3 +323,10 @@ def test_in_asyncio(daemon: GnomeKeyring) -> None:
 )
 def test_what_is_recognised(attributes: dict[str, str], label: str, whose: str | None) -> None:
     assert recognise(attributes, label) == (None if whose is None else (whose, "s", "n"))
+
+
+def test_a_windows_credential_without_a_user_name_is_recognised() -> None:
+    """The structure is made here, as go-keyring's ``keyring_windows.go`` fills it for gh."""
+    credential = advapi.Credential(type=advapi.GENERIC, target="gh:github.com:")
+    assert windows_foreign.recognise(credential) == ("go-keyring", "gh:github.com", "")
+    assert windows_foreign.recognise(advapi.Credential(type=advapi.GENERIC, target=".other")) is None

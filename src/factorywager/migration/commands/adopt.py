@@ -59,7 +59,10 @@ def run(session: Session, options: Options) -> Result[Adoptions]:
     nameless = [adoption.entry for adoption in adoptions if not adoption.entry.name]
     if nameless:
         services = ", ".join(dict.fromkeys(entry.service for entry in nameless))
-        notes.append(f'Skipped a password in {services}: {_NAMELESS}. To copy it, run: keyring get SERVICE "" | {_SET}')
+        # python-keyring finds the other libraries' entries only in the Secret Service
+        is_readable = all(entry.writer == "python-keyring" or entry.store == "secret-service" for entry in nameless)
+        source = 'keyring get SERVICE ""' if is_readable else "COMMAND-THAT-PRINTS-IT"
+        notes.append(f"Skipped a password in {services}: {_NAMELESS}. To copy it, run: {source} | {_SET}")
     left = [{"service": entry.service, "writer": entry.writer, "why": _NAMELESS} for entry in nameless]
     return Result(
         lambda: cast(

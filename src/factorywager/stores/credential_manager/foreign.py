@@ -25,21 +25,24 @@ from .translate import STORE
 
 
 def recognise(credential: advapi.Credential) -> tuple[str, str, str] | None:
-    """Writer, service and name of a credential in one of the forms above; ``None`` for any other."""
+    """Writer, service and name of a credential in one of the forms above; ``None`` for any other.
+
+    The name may be empty: gh, for example, stores its active token without a user.
+    """
     target, name, comment = credential.target or "", credential.user or "", credential.comment or ""
-    if credential.type != advapi.GENERIC or not name or not encodable(target):
+    if credential.type != advapi.GENERIC or not encodable(target):
         return None
     if comment == entry.KEYRING_COMMENT:
         found = ("python-keyring", target.removeprefix(f"{name}@"), name)
     elif entry.ref(credential) is not None or (comment and not comment.startswith("keyring-rs ")):
         return None
-    elif target.startswith(f"{name}."):
+    elif name and target.startswith(f"{name}."):
         found = ("keyring-rs", target[len(name) + 1 :], name)
     elif target.endswith(f":{name}") and not comment:
         found = ("go-keyring", target[: -len(name) - 1], name)
     else:
         return None
-    return found if Ref.possible(*found[1:]) else None
+    return found if Ref.possible(found[1], name or found[0]) else None
 
 
 def list_foreign(service: str | None) -> list[Foreign]:

@@ -38,7 +38,7 @@ _SERVICES: Final = ("service", "Title")  # the attributes that hold a service
 def recognise(attributes: Mapping[str, str], label: str) -> tuple[str, str, str] | None:
     """Writer, service and name of an item in one of the forms above; ``None`` for any other item.
 
-    python-keyring's name may be empty: it stores passwords without a user, too.
+    The name may be empty: gh, for example, stores its active token without a user.
     """
     application = attributes.get("application")
     service = attributes.get("service") or ""
@@ -54,7 +54,7 @@ def recognise(attributes: Mapping[str, str], label: str) -> tuple[str, str, str]
     else:
         return None
     writer, service, name = found
-    return found if Ref.possible(service, name or (writer if writer == "python-keyring" else "")) else None
+    return found if Ref.possible(service, name or writer) else None
 
 
 def list_foreign(conversation: Conversation, service: str | None) -> Flow[list[Foreign]]:
