@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import json
 import os
+import subprocess
 import sys
+from ast import literal_eval
 from pathlib import Path
 
 import pytest
@@ -221,3 +223,28 @@ def test_a_text_that_cannot_be_stored_is_not_lost(token: CommandLine) -> None:
     terminal.type("y\n")
     assert terminal.end() == 0
     assert token("get", "token").out == b"newtext\n"
+
+
+@pytest.mark.external
+def test_an_editor_that_returns_at_once_is_reported(token: CommandLine) -> None:
+    done = token("edit", "token", env={"EDITOR": "true"})
+    assert done.status == 0
+    assert "warning: true exited immediately" in done.err
+    assert "--wait" in done.err
+    _editor(token, NEW)
+    assert "warning" not in token("edit", "token").err
+
+
+@pytest.mark.external
+@pytest.mark.parametrize("line", ["~/vim", '"$HOME/vim" -u ~/rc', "LANG=C ${HOME}/vim", "~/vim '$HOME'"])
+def test_editor_is_expanded_as_git_does(line: str, token: CommandLine) -> None:
+    (git,) = require("git")
+    log = _editor(token, NEW, f"{os.environ['HOME']}/vim")
+    token.env["EDITOR"] = line
+    (token.directory / "file").touch()
+    env = {name: value for name, value in token.env.items() if name != "GIT_EDITOR"} | {"TMPDIR": str(token.directory)}
+    subprocess.run([git, "config", "--file", "file", "--edit"], cwd=token.directory, env=env, check=True, timeout=60)
+    expected = literal_eval(log.read_text())[0][:-1]
+    assert token("edit", "token").status == 0
+    assert token("get", "token").out == f"{NEW}\n".encode()
+    assert literal_eval(log.read_text())[0][: len(expected) + 3] == [*expected, "-n", "-i", "NONE"]

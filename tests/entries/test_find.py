@@ -62,3 +62,9 @@ def test_nothing_is_status_3_and_values_are_not_searched(filled: CommandLine) ->
     assert (done.status, done.out) == (3, b"")
     assert "no secret's name or service contains" in done.err
     assert json.loads(filled("find", "smtp", "--json").out)[0]["reference"] == "fw://com.example.blog/smtp"
+
+
+@pytest.mark.parametrize(("name", "text"), [("médico", "medico"), ("me\u0301dico", "MÉDICO"), ("Łódź-søk", "lodz_sok")])
+def test_accents_are_ignored(name: str, text: str, command: CommandLine) -> None:
+    assert command("set", name, stdin=b"made-up").status == 0
+    assert [each["name"] for each in json.loads(command("find", text, "--json").out)] == [name]

@@ -13,6 +13,7 @@ import sys
 from codecs import BOM_UTF16_BE, BOM_UTF16_LE
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from time import monotonic
 from typing import Final
 
 from ..errors import ArgumentValueError, PlatformError, TooLongError
@@ -23,6 +24,10 @@ from ..transports.supervision.private_folder import open_private_folder
 
 _LONGEST: Final = 1 << 20  # bytes, as on standard input
 _MOST_AROUND: Final = 5  # bytes: a byte-order mark, and the line end of Windows
+
+_QUICK: Final = 1.0  # seconds; nobody edits faster.  chezmoi's `edit.minDuration` has the same default
+_NEEDS_SHELL: Final = re.compile(r"[~$`|&;<>()*?\[]|^\s*\w+=")  # quotes and spaces alone need none
+_ASSIGNMENT: Final = re.compile(r"\w+=")
 
 _VIM: Final = "silent! set noswapfile nobackup nowritebackup noundofile"
 _EMACS: Final = "(setq make-backup-files nil auto-save-default nil auto-save-list-file-prefix nil create-lockfiles nil)"
@@ -52,6 +57,10 @@ class Editor:
     Args:
         confirm_disk: see `open_private_folder`.
 
+    Attributes:
+        program: the editor's command, without its arguments.
+        was_quick: whether it last exited too soon for anyone to have edited, as editors do that detach.
+
     Raises:
         PlatformError: this system has no folder in memory.
         ArgumentValueError: EDITOR cannot be read.
@@ -66,6 +75,11 @@ class Editor:
         except ValueError:
             raise ArgumentValueError("EDITOR contains an unclosed quote") from None
         self._environment = environment
+        self.program, self.was_quick = self._words[0], False
+        if os.name != "nt" and _NEEDS_SHELL.search(line) and not os.path.isfile(line):
+            word = next((each for each in self._words if not _ASSIGNMENT.match(each)), line)
+            self.program = os.path.expanduser(os.path.expandvars(word))
+            self._words = ["/bin/sh", "-c", f'{line.strip()} "$@"', "sh"]  # as git runs it
         self._name = re.sub(r"[^\w.]+", "-", name)[-100:].lstrip("-.") or "value"
         if sys.platform == "win32":
             from ..transports.supervision.windows_folder import delete_leftovers
@@ -87,16 +101,18 @@ class Editor:
         """
         path = self._files.put(self._name, as_written(value), 0o600)
         folder = os.path.dirname(path)
+        started = monotonic()
         try:
             status = _run_editor([*self._words, *self._options(folder), path], self._environment, folder)
         except NotStartedError as error:
             raise PlatformError(str(error), hint="set VISUAL or EDITOR to your editor's command") from None
+        self.was_quick = monotonic() - started < _QUICK
         if status:
-            raise PlatformError(f"{self._words[0]} exited with an error; nothing was changed")
+            raise PlatformError(f"{self.program} exited with an error; nothing was changed")
         try:
             text = read_found(path, _LONGEST + _MOST_AROUND + 1)
         except OSError:
-            raise PlatformError(f"{self._words[0]} moved or deleted the temporary file; nothing was changed") from None
+            raise PlatformError(f"{self.program} moved or deleted the temporary file; nothing was changed") from None
         is_cut, text = len(text) > _LONGEST + _MOST_AROUND, _extract_value(text, value)
         if is_cut or len(text) > _LONGEST:
             raise TooLongError(f"the text is longer than {_LONGEST:,} bytes; nothing was changed")
@@ -105,7 +121,7 @@ class Editor:
     def _options(self, folder: str) -> Sequence[str]:
         from shutil import which
 
-        program = which(self._words[0], path=self._environment.get("PATH")) or self._words[0]
+        program = which(self.program, path=self._environment.get("PATH")) or self.program
         names = [os.path.normcase(os.path.basename(each)) for each in (program, os.path.realpath(program))]
         known = (make for name in names for begin, make in _OPTIONS.items() if name.startswith(begin))
         make = next(known, None)

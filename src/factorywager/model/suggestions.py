@@ -1,8 +1,19 @@
-"""Find the name that a mistyped word was meant to be, for "did you mean …?"."""
+"""Match names loosely: for searches, and for "did you mean …?"."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
+
+_STROKES = str.maketrans("đħłøı", "dhloi")
+
+
+def fold_text(text: str) -> str:
+    """The text as a search compares it: without case and accents."""
+    if text.isascii():
+        return text.lower()
+    from unicodedata import combining, normalize
+
+    return "".join(each for each in normalize("NFKD", text).casefold() if not combining(each)).translate(_STROKES)
 
 
 def suggest_name(word: str, candidates: Iterable[str], *, cutoff: float = 0.6) -> str | None:

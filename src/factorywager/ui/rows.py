@@ -17,6 +17,7 @@ from ..cli.terminal.width import width as width_of
 from ..cli.terminal.width import wrapped
 from ..health.attention import AttentionReason, Needy
 from ..model import Info, Ref
+from ..model.suggestions import fold_text
 from ..overview.overview import Overview
 from .actions import split_fix
 
@@ -130,8 +131,8 @@ def entry_rows(overview: Overview, width: int, service: str = EVERYTHING, text: 
     """
 
     def is_wanted(ref: Ref) -> bool:
-        names = f"{ref.name}\n{overview.get_name(ref)}\n{_named(overview, ref.service)}".casefold()
-        return service in (EVERYTHING, ref.service) and text.casefold() in names
+        names = fold_text(f"{ref.name}\n{overview.get_name(ref)}\n{_named(overview, ref.service)}")
+        return service in (EVERYTHING, ref.service) and fold_text(text) in names
 
     first: dict[Ref, Needy] = {}
     for each in overview.needy:
@@ -152,7 +153,7 @@ def entry_rows(overview: Overview, width: int, service: str = EVERYTHING, text: 
             cells = partial(_cells, overview, info, width - 2 - column)
             rows += _name_rows(ref, _NO_MARK, overview.get_name(ref), [cells], column, width)
         sections.append(rows)
-    absent = [name for name in overview.absent if text.casefold() in name.casefold()]
+    absent = [name for name in overview.absent if fold_text(text) in fold_text(name)]
     if absent and service in (EVERYTHING, *overview.services):
         rows = [row for name in absent for row in _wrap_row(name, _NO_MARK, (name, Tone.QUIET), width)]
         sections.append([*_heading("Required but not in this store", width), *rows])

@@ -74,6 +74,11 @@ def run(session: Session, options: Options) -> Result[Edited]:
                 session.output.error(error)
                 if not session.prompts.confirm("Edit again?"):
                     raise CanceledError("nothing was changed") from None
+    if outcome == "unchanged" and editor.was_quick:
+        session.output.warning(
+            f"{os.path.basename(editor.program)} exited immediately, so anything that you type in it now is not saved; "
+            f"add its option for waiting, such as --wait, to VISUAL or EDITOR"
+        )
     past = {"stored": options.done("stored", "store"), "deleted": options.done("deleted", "delete")}
     return Result(
         lambda: {

@@ -1,7 +1,7 @@
 """Search all services for secrets whose name or service contains TEXT, and print references to them.
 
 You can use a reference wherever a name is expected, for example `fw get "$(fw find stripe)"`. The search ignores case
-and treats `_` and `-` as equal. In a project, it also matches variable names and descriptions.
+and accents, and treats `_` and `-` as equal. In a project, it also matches variable names and descriptions.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ from ...cli.spans import iso
 from ...errors import FactoryWagerError, NotFoundError
 from ...model import Ref
 from ...model.reference import written
+from ...model.suggestions import fold_text
 from ...project import current
 
 if TYPE_CHECKING:
@@ -48,7 +49,7 @@ def run(session: Session, options: Options) -> Result[list[FoundEntry]]:
 
 
 def _folded(text: str) -> str:
-    return text.casefold().replace("_", "-")
+    return fold_text(text).replace("_", "-")
 
 
 def _described(session: Session) -> Mapping[Ref, str]:

@@ -2,7 +2,7 @@
 
 A pipe has one content, however many read it.  So as soon as a reader has opened it, the path gets a new pipe, and the
 reader has the old one to itself.  A process of its own does that and nothing else: a program that opens the path before
-it has, some microseconds after another, shares that one's answer.
+it has, which can take milliseconds on a busy machine, shares the previous reader's answer.
 """
 
 # pathlib has no calls on descriptors
