@@ -1,72 +1,216 @@
-"""Files that the real encrypted with sops are left as they are, so that it can still decrypt them."""
+"""Files that the real sops has encrypted: `import` and `migrate` get the values of ``sops exec-env``."""
 
 from __future__ import annotations
 
+import json
+import os
+import shlex
 import subprocess
+import sys
+from pathlib import Path
 
 import pytest
 
 from harness.backups import KEY
-from harness.command_line import CommandLine
+from harness.command_line import CommandLine, Done
 from harness.parts import require_from_conda
+from harness.terminal import at_terminal
 
 pytestmark = pytest.mark.long
 
-_DOTENV = "# database\nDB_PASSWORD=Xk29 #fjq8Zm\nTLS_KEY=one\\ntwo\nAPI_TOKEN_unencrypted=Vx8Rm2Kq9TzLw4\n"
-_FILES = {
-    ".env": _DOTENV,
-    "secrets.yaml": "db:\n    password: Xk29fjq8Zm\n    token_unencrypted: Vx8Rm2Kq9TzLw4\n",
-    "secrets.json": '{\n\t"db": {\n\t\t"password": "Xk29fjq8Zm"\n\t}\n}\n',
-    "cluster.yaml": "kind: Secret\nstringData:\n    password: Xk29fjq8Zm\n---\nkind: ConfigMap\ndata:\n    env: dev\n",
-}
+_DUMP = [sys.executable, "-Ic", "import json, os; print(json.dumps(dict(os.environ)))"]
+_DOTENV = (
+    "# database\nDB_PASSWORD=Xk29 #fjq8Zm\nTLS_KEY=one\\ntwo\nQUOTED=\"Xk29'\nBUILT=${HOME} $x \nEMPTY=\nPORT=1\n"
+    "PORT=3000\nTOKEN_unencrypted='Vx8Rm2Kq9TzLw4 #1\n"
+)
+_YAML = "DB_PASSWORD: 'Xk29 #fjq8Zm'\nPORT: 3000\nBIG: 1000000.0\nFLAG: true\nWIN: C:\\new\nTLS_KEY: |\n    a\n    b\n"
+_JSON = json.dumps({"DB_PASSWORD": "Xk29 #fjq8Zm", "PORT": 3000, "WIN": "C:\\new\n", "NAME": "é\u2028<"})
+_NESTED = "db:\n    password: Xk29fjq8Zm\n"
+_CLUSTER = "kind: Secret\nfirst: Xk29fjq8Zm\n---\nkind: Secret\nsecond: Rk3vQ9xLm2\n"
+
+
+@pytest.fixture(autouse=True)
+def with_sops(command: CommandLine) -> None:
+    """sops is on the PATH, and finds its key where it looks by default."""
+    keys = Path(command.env["HOME"]) / "sops-config/sops/age/keys.txt"
+    keys.parent.mkdir(parents=True)
+    keys.write_text(f"{KEY}\n")
+    command.env["XDG_CONFIG_HOME"] = str(keys.parents[2])
+    command.env["PATH"] = f"{os.path.dirname(require_from_conda('sops'))}{os.pathsep}{command.env['PATH']}"
 
 
 def _sops(command: CommandLine, *arguments: str) -> bytes:
-    environment = {"HOME": command.env["HOME"], "SOPS_AGE_KEY": str(KEY)}
     argv = [require_from_conda("sops"), *arguments]
-    return subprocess.run(argv, cwd=command.directory, env=environment, capture_output=True, check=True).stdout
+    return subprocess.run(argv, cwd=command.directory, env=command.env, capture_output=True, check=True).stdout
 
 
-def _encrypt(command: CommandLine, name: str, *options: str) -> bytes:
-    (command.directory / name).write_text(_FILES[name])
-    _sops(command, "encrypt", "--in-place", "--age", str(KEY.public), *options, name)
+def _encrypt(command: CommandLine, name: str, text: str) -> bytes:
+    (command.directory / name).write_text(text)
+    _sops(command, "encrypt", "--in-place", "--age", str(KEY.public), name)
     return (command.directory / name).read_bytes()
 
 
+def _read_added(command: CommandLine, printed: bytes) -> dict[str, str]:
+    variables = json.loads(printed)
+    return {name: variables[name] for name in variables.keys() - command.env.keys() - {"PWD", "LC_CTYPE", "SHLVL", "_"}}
+
+
+def _run(command: CommandLine, *options: str) -> dict[str, str]:
+    done = command("run", *options, "--", *_DUMP)
+    assert (done.status, done.err) == (0, "")
+    return _read_added(command, done.out)
+
+
+def _succeed(done: Done) -> str:
+    assert done.status == 0, done.err
+    assert "Xk29" not in done.out.decode() + done.err
+    return done.out.decode() + done.err
+
+
 @pytest.mark.parametrize(
-    ("name", "options", "line"),
+    ("encrypted_as", "name", "text"),
     [
-        (".env", (), "migrate .env --all --replace"),
-        (".env", (), "migrate .env --secrets --blank"),
-        (".env", (), "import --all"),
-        (".env", (), "import"),
-        ("secrets.yaml", (), "migrate secrets.yaml --all --replace"),
-        ("secrets.json", (), "migrate secrets.json --all --blank"),
-        ("cluster.yaml", ("--encrypted-regex", "^stringData$"), "migrate cluster.yaml --all --replace"),
+        pytest.param(".env", ".env", _DOTENV, marks=pytest.mark.smoke),
+        (".env", ".env.enc", _DOTENV),
+        ("a.yaml", "secrets.enc.yaml", _YAML),
+        ("a.json", "secrets.json", _JSON),
+    ],
+    ids=["dotenv", "renamed", "yaml", "json"],
+)
+def test_run_gives_the_values_of_exec_env(command: CommandLine, encrypted_as: str, name: str, text: str) -> None:
+    before = _encrypt(command, encrypted_as, text)
+    expected = _read_added(command, _sops(command, "exec-env", encrypted_as, shlex.join(_DUMP)))
+    assert expected["DB_PASSWORD"] == "Xk29 #fjq8Zm"
+    file = (command.directory / encrypted_as).rename(command.directory / name)
+    words = ["import"] if name == ".env" else ["import", name]
+    _succeed(command(*words, "--dry-run"))
+    assert os.listdir(command.directory) == [name]
+    _succeed(command(*words))
+    assert _run(command) == expected
+    assert file.read_bytes() == before
+    written = [*command.directory.rglob("*"), *Path(command.env["HOME"]).rglob("*")]
+    assert not any(b"Xk29" in path.read_bytes() for path in written if path.is_file())
+    assert "Nothing was changed" in _succeed(command(*words))
+    _succeed(command("import", "--undo"))
+    assert (os.listdir(command.directory), file.read_bytes()) == ([name], before)
+    assert b"db-password" not in command("list", "--all", "--json").out
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "profile"),
+    [
+        ("secrets.ini", "DB_PASSWORD = Xk29fjq8Zm\n", "default"),
+        (".env.production.enc", 'DB_PASSWORD="Xk29fjq8Zm" # encrypted as one value\n', "production"),
     ],
 )
-def test_an_encrypted_file_stays(command: CommandLine, name: str, options: tuple[str, ...], line: str) -> None:
-    before = _encrypt(command, name, *options)
-    done = command(*line.split())
-    assert (command.directory / name).read_bytes() == before
-    assert b"Xk29" in _sops(command, "decrypt", name)
-    assert "encrypted with sops" in done.out.decode() + done.err
-    assert done.status == (20 if b"Vx8Rm2Kq9TzLw4" in before else 0), done.err
+def test_files_that_exec_env_cannot_use(command: CommandLine, name: str, text: str, profile: str) -> None:
+    _encrypt(command, name, text)
+    assert f"fw import {name}" in command("import").err
+    _succeed(command("import", name))
+    assert _run(command, "--profile", profile) == {"DB_PASSWORD": "Xk29fjq8Zm"}
 
 
-def test_import_takes_the_other_files_of_the_project(command: CommandLine) -> None:
-    before = _encrypt(command, ".env")
-    (command.directory / ".env.local").write_text("DB_PASSWORD=Rk3vQ9xLm2Rt7YwB\nAPI_TOKEN_unencrypted=Wk3vQ9xLm2Rt7\n")
-    command("import", "--all")
-    assert "Rk3vQ9xLm2Rt7YwB" not in (command.directory / ".env.local").read_text()
+def test_an_empty_value_does_not_stop_production(command: CommandLine) -> None:
+    _encrypt(command, ".env.production", "DB_PASSWORD=Xk29\nEMPTY=\n")
+    assert "EMPTY is empty" in _succeed(command("import", ".env.production"))
+    assert _run(command, "--profile", "production") == {"DB_PASSWORD": "Xk29"}
+
+
+def test_a_changed_file_needs_force_and_undo_restores_the_value(command: CommandLine) -> None:
+    _encrypt(command, ".env", "DB_PASSWORD=Xk29old\nPORT=1\n")
+    _succeed(command("import", "--except", "PORT"))
+    _encrypt(command, ".env", "DB_PASSWORD=Xk29new\n")
+    assert "--force" in command("import").err
+    _succeed(command("import", "--force"))
+    assert _run(command) == {"DB_PASSWORD": "Xk29new"}
+    _succeed(command("import", "--undo"))
+    assert _run(command) == {"DB_PASSWORD": "Xk29old"}
+    _succeed(command("import", "--undo"))  # the file no longer has this value, so the store keeps it
+    assert b"db-password" in command("list", "--all", "--json").out
+
+
+def test_variables_that_cannot_be_delivered_are_named(command: CommandLine) -> None:
+    _encrypt(command, ".env", "GOOD=Xk29\nexport BAD=Xk29\nTOKEN=op://dev/shop/token\n")
+    done = command("import", "--json")
+    assert done.status == 20
+    assert [each["variable"] for each in json.loads(done.out)["left"]] == ["export BAD", "TOKEN"]
+    assert _run(command) == {"GOOD": "Xk29"}
+
+
+def test_beside_plain_files(command: CommandLine) -> None:
+    before = _encrypt(command, ".env", "DB_PASSWORD=Xk29 #fjq8Zm\n")
+    (command.directory / ".env.local").write_text("API_TOKEN=Rk3vQ9xLm2Rt7YwB\n")
+    assert "separately" in command("import", ".env", ".env.local").err
+    assert "fw import .env" in _succeed(command("import"))
+    _succeed(command("import", ".env"))
+    assert _run(command) == {"DB_PASSWORD": "Xk29 #fjq8Zm", "API_TOKEN": "Rk3vQ9xLm2Rt7YwB"}
     assert (command.directory / ".env").read_bytes() == before
 
 
-def test_piping_decrypted_values(command: CommandLine) -> None:
-    _encrypt(command, ".env")
-    done = command("migrate", "-", "--format", "dotenv", "--all", "--dry-run", stdin=_sops(command, "decrypt", ".env"))
-    assert "--output-type json" in done.out.decode() + done.err
-    exact = _sops(command, "decrypt", "--output-type", "json", ".env")
-    assert command("migrate", "-", "--format", "json", "--all", stdin=exact).status == 0
+@pytest.mark.parametrize("verb", ["import", "migrate"])
+@pytest.mark.parametrize(
+    ("fault", "message"), [("sops", "not found in PATH"), ("key", "no key that opens it"), ("mac", "MAC mismatch")]
+)
+def test_failures_change_nothing(command: CommandLine, verb: str, fault: str, message: str) -> None:
+    raw = _encrypt(command, ".env", _DOTENV)
+    if fault == "mac":
+        (command.directory / ".env").write_bytes(raw.replace(b"Vx8Rm2", b"Vx8Rm3"))
+    done = command(verb, ".env", env={"sops": {"PATH": "/none"}, "key": {"XDG_CONFIG_HOME": "/none"}}.get(fault))
+    assert done.status not in (0, 20)
+    assert message in done.err
+    assert os.listdir(command.directory) == [".env"]
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "count"),
+    [("a.yaml", _NESTED, 1), ("a.yaml", _CLUSTER, 4), ("a.ini", "[db]\npassword = Xk29fjq8Zm\n", 1)],
+    ids=["nested", "documents", "sections"],
+)
+def test_nested_values_are_for_migrate(command: CommandLine, name: str, text: str, count: int) -> None:
+    _encrypt(command, name, text)
+    assert f"`fw migrate {name}`" in command("import", name).err
+    entries = json.loads(_succeed(command("migrate", name, "--json", "--service", "com.example.a", "--quiet")))[
+        "entries"
+    ]
+    values = [command("get", each["name"], "--service", "com.example.a").out for each in entries]
+    assert len(values) == count
+    assert b"Xk29fjq8Zm\n" in values
+
+
+@pytest.mark.parametrize("source", [".env", "-"])
+def test_migrate_copies_the_values(command: CommandLine, source: str) -> None:
+    before = _encrypt(command, ".env", _DOTENV)
+    assert "plaintext" not in _succeed(command("migrate", source, "--all", stdin=before))
     assert command("get", "db-password").out == b"Xk29 #fjq8Zm\n"
     assert command("get", "tls-key").out == b"one\ntwo\n"
+    assert command("get", "sops-mac").status != 0
+
+
+@pytest.mark.parametrize("line", ["migrate .env --all --replace", "migrate --blank", "run --env-file .env -- true"])
+def test_commands_that_need_plaintext_reject_the_file(command: CommandLine, line: str) -> None:
+    before = _encrypt(command, ".env", _DOTENV)
+    done = command(*line.split())
+    assert done.status != 0
+    assert "encrypted with sops" in done.err
+    assert (command.directory / ".env").read_bytes() == before
+
+
+@pytest.mark.parametrize("value", ["Xk29 #fjq8Zm", "Xk29 # fjq", '"Xk29"', "Xk29\\nfjq", "Xk29 ", "Xk29${HOME}"])
+def test_piped_values_that_are_misread_get_a_warning(command: CommandLine, value: str) -> None:
+    _encrypt(command, ".env", f"PLAIN=Rk3vQ9\nDB_PASSWORD={value}\n")
+    done = command("migrate", "-", "--format", "dotenv", "--all", stdin=_sops(command, "decrypt", ".env"))
+    assert "DB_PASSWORD" in done.err
+    assert "if this is sops output" in done.err or command("get", "db-password").status != 0
+    assert "PLAIN" not in done.err
+
+
+def test_sops_can_prompt_at_the_terminal(command: CommandLine) -> None:
+    _encrypt(command, ".env", "DB_PASSWORD=Xk29\n")
+    asking = "sh -c 'printf Key: >/dev/tty; head -n1 /dev/tty'"
+    terminal = at_terminal(command, "import", XDG_CONFIG_HOME="/none", SOPS_AGE_KEY_CMD=asking)
+    terminal.expect("Key:")
+    terminal.type(f"{KEY}\n")
+    terminal.expect("[Y/n]")
+    terminal.type("\n")
+    assert terminal.end() == 0
+    assert _run(command) == {"DB_PASSWORD": "Xk29"}

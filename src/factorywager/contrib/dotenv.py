@@ -82,9 +82,19 @@ class _DotEnv(main.DotEnv):
             for name, value in values.items()
             if value and (self.override or os.environ.get(name, value) == value)  # what stays as it is needs no store
         }
+        if any(b"op://" in value for value in wanted.values()):
+            _warn_of_op(wanted)
         for name, value in _followed(wanted).items():
             values[os.fsdecode(name)] = os.fsdecode(value)
         return values
+
+
+def _warn_of_op(variables: dict[bytes, bytes]) -> None:
+    from ..errors import BestPracticeWarning, warn
+    from ..model.op_references import describe_unresolved, has_op_reference
+
+    if names := [os.fsdecode(name) for name, value in variables.items() if has_op_reference(os.fsdecode(value))]:
+        warn(f"{describe_unresolved(names, 'the .env file')}; run `fw import`, or use `op run`", BestPracticeWarning)
 
 
 def _followed(variables: dict[bytes, bytes]) -> dict[bytes, bytes]:

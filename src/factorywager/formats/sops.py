@@ -8,17 +8,19 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from typing import Final
+from typing import Any, Final
 
+from ..errors import CorruptError
 from .found import Found, ValueOrigin
 
 ENCRYPTED: Final = "the file is encrypted with sops"
 
 _MAC: Final = re.compile(rb"""(?:\bsops_|\b)mac["']?\s{0,80}[:=]\s{0,80}["']?ENC\[AES256_GCM,""")
 _METADATA: Final = re.compile(r"(?:\A|\.)sops[._]")
-_GLUED_COMMENT: Final = re.compile(rb"[ \t]+#\S")
+_TYPES: Final = {"yaml": rb"^sops:[ \t]*\r?$", "ini": rb"^\[sops\]", "dotenv": rb"^sops_mac="}
 _PIPED: Final = (
-    "if this is sops output, # and \\n may be misread; use `sops decrypt --output-type json` with `--format json`"
+    "if this is sops output, the value was misread, because sops treats quotes and # as part of a value and \\n as a "
+    "newline; pass the encrypted file to `fw migrate` instead"
 )
 
 
@@ -32,17 +34,66 @@ def pin_values(founds: Sequence[Found]) -> list[Found]:
     return [found._replace(origin=ValueOrigin(ENCRYPTED, bool(_METADATA.search(found.key)))) for found in founds]
 
 
-def flag_ambiguous(raw: bytes, founds: Sequence[Found]) -> list[Found]:
-    """Add a remark to the values of a piped dotenv file that sops means differently.
+def detect_type(raw: bytes) -> str | None:
+    """The ``--input-type`` of an encrypted file, which its name need not show; ``None`` for any other file."""
+    if not is_encrypted(raw):
+        return None
+    if (root := _parse_json(raw)) is not None:
+        return "json" if isinstance(root.get("sops"), dict) else None
+    return next((name for name, mark in _TYPES.items() if re.search(mark, raw, re.MULTILINE)), None)
 
-    Nothing marks its output.  It writes quotes and ``#`` as plain characters, and a newline as ``\\n``.
+
+def is_whole_file(raw: bytes, file: str) -> bool:
+    """Whether sops has encrypted a file as one value, as it does if it does not know the name's ending."""
+    return not file.lower().endswith(".json") and set(_parse_json(raw) or ()) == {"data", "sops"}
+
+
+def count_documents(raw: bytes) -> int:
+    """The number of documents in an encrypted YAML file; each has its own metadata."""
+    return len(re.findall(_TYPES["yaml"], raw, re.MULTILINE))
+
+
+def strip_marker(file: str) -> str:
+    """A file's name without the part that marks it as encrypted: ``.env.production`` for ``.env.production.enc``."""
+    return re.sub(r"(?i)(?<=[^/\\])[.-](?:enc|encrypted|sops)(?=\.[^/\\]*\Z|\Z)", "", file)
+
+
+def read_dotenv(plain: bytes, file: str) -> dict[str, str]:
+    """The variables of sops's dotenv output.  Quotes, ``#`` and spaces are part of a value, and ``\\n`` is a newline.
+
+    Raises:
+        CorruptError: it is not such output.
     """
+    try:
+        lines = [line.partition("=") for line in plain.decode().split("\n") if line and not line.startswith("#")]
+    except UnicodeDecodeError:
+        raise CorruptError(f"{file}: a value is not UTF-8 text", hint="encode binary values with base64") from None
+    if not all(sign for _, sign, _ in lines):
+        raise CorruptError(f"{file}: expected NAME=VALUE on every line that sops printed")
+    return {name: value.replace("\\n", "\n") for name, _, value in lines}
 
-    def is_ambiguous(found: Found) -> bool:
-        return any(
-            raw[place.begin : place.begin + 1] not in (b"'", b'"')  # quoted values are too common for a remark
-            and (b"\\n" in raw[place.begin : place.end] or _GLUED_COMMENT.match(raw, place.end))
-            for place in found.places
-        )
 
-    return [found._replace(remarks=(*found.remarks, _PIPED)) if is_ambiguous(found) else found for found in founds]
+def flag_ambiguous(raw: bytes, founds: Sequence[Found]) -> list[Found]:
+    """Add a remark to the values of a piped dotenv file that sops means differently.  Nothing marks its output."""
+    if b"\n\n" in raw:  # sops prints no empty lines
+        return list(founds)
+    try:
+        theirs = read_dotenv(raw, "")
+    except CorruptError:
+        return list(founds)
+    return [
+        found._replace(remarks=(*found.remarks, _PIPED))
+        if theirs.get(found.key, found.value).removesuffix("\r") != found.value
+        else found
+        for found in founds
+    ]
+
+
+def _parse_json(raw: bytes) -> dict[str, Any] | None:
+    import json
+
+    try:
+        root = json.loads(raw)
+    except (ValueError, RecursionError):
+        return None
+    return root if isinstance(root, dict) else None

@@ -21,7 +21,7 @@ from . import drafts, notes
 from .kept import keep_move, read_values
 from .leftovers import matches, pair, settle
 from .notes import FileNote
-from .plan import Edit, MigrationStep, Rewrite, planned, value_of
+from .plan import Edit, MigrationStep, Rewrite, Treatment, planned, value_of
 from .transaction import MigrationContext, draft_all, finish
 
 
@@ -117,6 +117,10 @@ def _again(file: FileNote, operations: Operations) -> Flow[ValueFile]:
     if file.batch is not None:  # the values are in the journal
         return ValueFile(file.given, file.path, None, (yield from value_files.raw(file.path, deadline)), ())
     found = yield from value_files.read(file.path, file.format, deadline)
+    if found.is_encrypted and file.treatment is Treatment.KEEP:
+        from ..project.decrypting import decrypt_file
+
+        found = (yield from decrypt_file(found, operations.timeout)).source
     return found._replace(given=file.given)
 
 

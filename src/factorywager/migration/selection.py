@@ -16,6 +16,7 @@ from ..formats.classification import PLACEHOLDER, Judgement, judged
 from ..formats.document import OTHERS_STAY
 from ..formats.found import Found, ValueOrigin
 from ..model import standard_names
+from ..model.op_references import OP_UNRESOLVED, has_op_reference
 from ..model.reference import is_reference, parse
 from ..model.shell import quote_argument
 from ..model.suggestions import suggest_name
@@ -170,7 +171,11 @@ def judgement_of(source: ValueFile, found: Found) -> Judgement:
 
     .. versionadded:: 1.4
     """
-    return judged(found, example=is_example(source.given or ""))
+    judgement = judged(found, example=is_example(source.given or ""))
+    is_variable = source.format is None or source.format.name in ("dotenv", "shell")
+    if is_variable and not judgement.stays and has_op_reference(found.value):  # `op run` resolves it within a text too
+        return Judgement(judgement.suspicion, OP_UNRESOLVED, stays=True)
+    return judgement
 
 
 def _proposal(source: ValueFile, found: Found, distinct: Sequence[str]) -> Proposal:

@@ -35,6 +35,8 @@ def unparsed_secrets(source: ValueFile) -> list[UnparsedSecret]:
     """
     if source.format is None or source.format.name in _SEALED or len(source.raw) > _LONGEST:
         return []
+    if source.is_encrypted:
+        return []
     rest = bytearray(source.raw)
     for found in source.found:
         if found.origin is None and instruction(found.value.strip()) is not None:

@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING
 from ..errors import (
     AccessDeniedError,
     ArgumentValueError,
+    BestPracticeWarning,
     ExpiredWarning,
     FactoryWagerError,
     UnreadableWarning,
@@ -197,6 +198,8 @@ class Resolver:
             value = outcomes[name].value
             if value is not None and not self._sources.may_set(declaration, value):
                 outcomes[name] = _not_allowed(outcomes[name])
+            elif value is not None:
+                _warn_of_op(outcomes[name], value)
         for name, outcome in outcomes.items():
             if name not in wanted and outcome.value is not None:
                 outcome.value.wipe()
@@ -378,6 +381,20 @@ def _warn_of_end(declaration: Declaration, value: Secret) -> None:
     if ends is not None and ends - time.time() < _SOON:
         day = time.strftime("%Y-%m-%d", time.gmtime(ends))
         warn(f"{declaration.variable} is a JWT that expires on {day}", ExpiredWarning)
+
+
+def _warn_of_op(outcome: ValueOutcome, value: Secret) -> None:
+    """Warn of a 1Password reference.  It is delivered all the same, because the command may be ``op run``."""
+    with value.bytes as view:
+        if bytes(view[:5]) != b"op://":
+            return
+    from ..model.op_references import describe_unresolved
+
+    warn(
+        f"{describe_unresolved([outcome.name], outcome.source)}; store the value with `fw set {outcome.name}`, or use "
+        f"`op run`",
+        BestPracticeWarning,
+    )
 
 
 def _may_refer(value: Secret) -> bool:

@@ -7,7 +7,7 @@ import sys
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ..errors import NotFoundError
+from ..errors import CorruptError, NotFoundError
 from ..flow import Deadline, Flow, Work
 from ..formats import keepass, registry, sops
 from ..formats.found import Found
@@ -47,6 +47,11 @@ class ValueFile(NamedTuple):
     def __repr__(self) -> str:
         return f"ValueFile({self.given!r})"
 
+    @property
+    def is_encrypted(self) -> bool:
+        """Whether it is a sops file."""
+        return sops.detect_type(self.raw) is not None
+
     def by_key(self) -> dict[str, Found]:
         """The values by their names in the file; every call makes a new dict."""
         return {found.key: found for found in self.found}
@@ -82,6 +87,12 @@ def read(
 
     path, raw = yield Work(work, deadline)
     title = named(given)
+    if (encrypted := sops.detect_type(raw)) is not None:
+        kind = registry.by_name(encrypted)
+        try:
+            return ValueFile(title, path, kind, raw, kind.read(raw, title, os.environ))
+        except CorruptError:  # sops accepts lines that other parsers reject; see `project.decrypting`
+            return ValueFile(title, path, kind, raw, ())
     kind = registry.chosen(wanted or recognized(raw, title), columns)
     if password is not None and kind.name == keepass.name and keepass.is_database(raw):
         from .unlocking import unlocked

@@ -14,7 +14,7 @@ from .preparation import Prepared, Wish, prepare
 from .references import unread
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
     from ..project.manifest.compiled import File
     from ..project.project import Project
@@ -83,6 +83,8 @@ def build_plan(resources: RunResources) -> RunPlan:
         warnings += _check_unread(parent)
     wish = Wish(request.env_file, request.only, request.besides, not request.no_inherit, given)
     prepared, of_npm = _prepare(resources, command.argv[0], parent, wish, declared)
+    if any(b"op://" in value for value in prepared.environment.values()):
+        warnings += _check_op(prepared, command.argv, request.env_file, () if declared is None else declared.known)
     is_chosen = request.env_file or request.only or request.besides or command.scope
     is_given = prepared.secret or (declared is not None and (declared.values or declared.files or declared.is_imported))
     overriding = {} if declared is None or broker is not None else declared.overriding
@@ -208,6 +210,35 @@ def _check_unread(parent: Mapping[bytes, bytes]) -> list[str]:
     return (
         ["the references in .env were not resolved; use `fw run --env-file .env` to resolve them"] if referring else []
     )
+
+
+def _check_op(prepared: Prepared, argv: Sequence[str], files: Sequence[str], declared: Collection[bytes]) -> list[str]:
+    """The warning about 1Password references that the command inherits.  The resolver warns of declared ones.
+
+    Raises:
+        ArgumentValueError: an env file has one.
+    """
+    from ..model.op_references import describe_unresolved, has_op_reference, runs_op
+    from ..model.shell import quote_argument
+
+    if runs_op(argv):
+        return []
+    if written := [
+        os.fsdecode(name) for name, value in prepared.written.items() if has_op_reference(os.fsdecode(value))
+    ]:
+        raise ArgumentValueError(
+            describe_unresolved(written, "the env file"),
+            hint=f"run `fw import {' '.join(map(quote_argument, files))}` to store the values, or let op resolve them: "
+            f"`fw run --env-file FILE -- op run -- COMMAND`",
+        )
+    names = [
+        os.fsdecode(name)
+        for name, value in prepared.environment.items()
+        if value.startswith(b"op://") and name not in declared
+    ]
+    if not names:
+        return []
+    return [f"{describe_unresolved(names, 'the environment')}; use `op run` to resolve references"]
 
 
 def _prepare(

@@ -134,6 +134,8 @@ def _variables(path: str, parent: Mapping[bytes, bytes], deadline: Deadline) -> 
         )
     kind = FileKind("a .env file", 1 << 24, hint="specify a file of NAME=value lines, such as .env")
     raw = (yield from reading_named(path, kind, deadline)).raw
+    if b"ENC[AES256_GCM," in raw:
+        _reject_encrypted(raw, path)
     ambient = {
         name.decode("utf-8", "surrogateescape"): value.decode("utf-8", "surrogateescape")
         for name, value in parent.items()
@@ -144,6 +146,17 @@ def _variables(path: str, parent: Mapping[bytes, bytes], deadline: Deadline) -> 
         asked = re.findall(r"\$\{([^}:]*)", raw.decode(errors="replace"))
         ambient |= {name: ambient[name.upper()] for name in asked if name.upper() in ambient}
     return read_values(raw, path, ambient)
+
+
+def _reject_encrypted(raw: bytes, path: str) -> None:
+    from ..formats.sops import detect_type
+    from ..model.shell import quote_argument
+
+    if detect_type(raw) is not None:
+        raise ArgumentValueError(
+            f"{path} is encrypted with sops, so --env-file cannot read it",
+            hint=f"run `fw import {quote_argument(path)}` once, then use `fw run` without --env-file",
+        )
 
 
 def _withheld(wish: Wish, given: Collection[bytes], parent: Mapping[bytes, bytes]) -> frozenset[bytes]:

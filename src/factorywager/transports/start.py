@@ -73,13 +73,33 @@ def run_at_terminal(command: Command) -> int:
     Raises:
         PlatformError: it cannot be started.
     """
+    return _run_in_foreground(command, None).returncode
+
+
+def capture_at_terminal(command: Command, given: bytes) -> subprocess.CompletedProcess[bytes]:
+    """Run a program to its end with pipes for its standard streams; it can still open the terminal to prompt.
+
+    Raises:
+        PlatformError: it cannot be started.
+    """
+    return _run_in_foreground(command, given)
+
+
+def _run_in_foreground(command: Command, given: bytes | None) -> subprocess.CompletedProcess[bytes]:
     environment = command.environment
     if sys.platform == "win32":
         from .windows_environment import restore_case
 
         environment = restore_case(environment)
     try:
-        return subprocess.run(command.argv, env=environment, cwd=command.directory, check=False).returncode  # noqa: S603
+        return subprocess.run(  # noqa: S603
+            command.argv,
+            env=environment,
+            cwd=command.directory,
+            input=given,
+            capture_output=given is not None,
+            check=False,
+        )
     except OSError as error:
         why = (error.strerror or "unknown error").lower()
         raise PlatformError(f"cannot run {os.path.basename(command.argv[0])}: {why}") from None

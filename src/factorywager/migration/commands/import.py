@@ -7,6 +7,9 @@ Afterwards, start your app with `fw run -- COMMAND`. `import` checks that the ap
 every mode (such as development, test and production). If a secret cannot be moved safely, it stays in its file, and
 the command explains why and exits with status 20.
 
+A file that is encrypted with sops is decrypted with `sops`, and stays unchanged. 1Password references (`op://…`) are
+read with `op`, after you confirm them.
+
 `--undo` undoes the latest import, and `--undo --all` puts every secret back. For other file formats, such as JSON,
 `import` is the same as `fw migrate --replace --declare`.
 """
@@ -23,8 +26,9 @@ from ...cli.options import RehearsedOptions, flag, remaining, repeated
 from ...cli.results import Result
 from ...cli.session import Session
 from ...cli.terminal import progress as line
-from ...errors import NotFoundError
+from ...errors import ArgumentValueError, NotFoundError
 from ...flow import Deadline
+from ...formats import sops
 from ...formats.recognition import recognized
 from ...model.suggestions import suggest_name
 from ...project import value_files
@@ -33,11 +37,12 @@ from ...stores.provider import AUTO
 from ..importing.batch import Batch, carry_out, plan_batch
 from ..importing.choosing import Wishes
 from ..importing.gathering import Gathered, gather
+from ..importing.onepassword import OpValue, find_op_values, read_op_values
 from ..importing.planning import Context
 from ..importing.targets import Services
 from ..migrations import Migrations
 from . import migrate
-from .import_prompts import ask_to_move, ask_to_replace
+from .import_prompts import ask_to_move, ask_to_replace, ask_to_resolve
 from .import_report import ImportReport
 
 if TYPE_CHECKING:
@@ -48,13 +53,14 @@ if TYPE_CHECKING:
 
 
 class Options(RehearsedOptions):
-    EXCLUSIVE = (("undo", "only"), ("undo", "without"), ("all", "only"))
+    EXCLUSIVE = (("undo", "only"), ("undo", "without"), ("undo", "resolve_op"), ("all", "only"))
 
     files: tuple[str, ...] = remaining("FILES", "files to import (default: .env and .env.local)")
     all: bool = flag("--all", help="move settings too; with --undo, undo every import")
     only: tuple[str, ...] = repeated("--only", "VARIABLE", "move only this variable (repeatable)")
     without: tuple[str, ...] = repeated("--except", "VARIABLE", "keep this variable in the file (repeatable)")
     force: bool = flag("--force", help="overwrite stored secrets that have a different value")
+    resolve_op: bool = flag("--resolve-op", help="read 1Password references (op://…) with op, without asking")
     undo: bool = flag("--undo", help="undo the latest import of this project")
 
 
@@ -64,7 +70,9 @@ def run(session: Session, options: Options) -> Result[Migrated | Reverted | Forg
 
         return cast("Result[Any]", undo_import(session, options))
     deadline = Deadline(options.timeout)
-    if not all(_is_dotenv(session, file, deadline) for file in options.files):
+    if not all(_is_importable(session, file, deadline) for file in options.files):
+        if options.resolve_op:
+            raise ArgumentValueError("--resolve-op can be used only with dotenv files", hint="remove --resolve-op")
         given = {name: getattr(options, name) for name in options._given}
         session.options = migrate.Options(**given, replace=True, declare=True)
         return cast("Result[Any]", migrate.run(session, session.options))
@@ -76,24 +84,32 @@ def run(session: Session, options: Options) -> Result[Migrated | Reverted | Forg
         migrations.close()
 
 
-def _is_dotenv(session: Session, file: str, deadline: Deadline) -> bool:
-    return os.path.isfile(file) and recognized(session.run(value_files.raw(file, deadline)), file).name == "dotenv"
+def _is_importable(session: Session, file: str, deadline: Deadline) -> bool:
+    if not os.path.isfile(file):
+        return False
+    raw = session.run(value_files.raw(file, deadline))
+    return sops.detect_type(raw) is not None or recognized(raw, file).name == "dotenv"
 
 
 def _import(session: Session, options: Options, named: Sequence[ValueFile], migrations: Migrations) -> Result[Any]:
     journals = session.run(migrations.journals())
     services = Services(session.settings.service, session.has_named_service, journals)
+    if any(source.is_encrypted for source in named):
+        return _import_encrypted(session, options, named, migrations, services)
     gathered = session.run(gather(named, services, Deadline(options.timeout)))
+    if all(file.source.is_encrypted for file in gathered.files):
+        return _import_encrypted(session, options, [file.source for file in gathered.files], migrations, services)
     migrate.heed_interrupted(session, {file.source.path or "" for file in gathered.files}, journals)
-    _check_names(session, options, gathered)
+    _check_names(session, options, [file.source for file in gathered.files])
+    may_ask = session.at_terminal and not (options.dry_run or options.json)
     context = _make_context(session, options, gathered)
+    context = context._replace(op_values=_resolve_op(session, options, gathered, may_ask=may_ask))
 
     def plan(context: Context) -> Batch:
         return session.run(plan_batch(context, gathered.root, gathered.folders, session.settings.service))
 
     report = ImportReport(session, options, gathered, plan(context))
     report.announce()
-    may_ask = session.at_terminal and not (options.dry_run or options.json)
     if may_ask and not (options.all or options.only) and (chosen := ask_to_move(session, report.batch)) is not None:
         context = context._replace(wishes=context.wishes._replace(only=chosen))
         report = ImportReport(session, options, gathered, plan(context), is_answered=True)
@@ -114,21 +130,59 @@ def _import(session: Session, options: Options, named: Sequence[ValueFile], migr
     return report.conclude()
 
 
+def _import_encrypted(
+    session: Session, options: Options, sources: Sequence[ValueFile], migrations: Migrations, services: Services
+) -> Result[Any]:
+    from .import_encrypted import decrypt_all, import_encrypted
+
+    if plain := [source.given for source in sources if not source.is_encrypted]:
+        raise ArgumentValueError(
+            f"{plain[0]} is not encrypted, so it cannot be imported together with sops files",
+            hint="import the encrypted files and the other files separately",
+        )
+    if options.resolve_op:
+        raise ArgumentValueError("--resolve-op cannot be used with sops files", hint="remove --resolve-op")
+    migrate.heed_interrupted(session, {source.path or "" for source in sources}, services.journals)
+    sources = decrypt_all(session, sources)
+    _check_names(session, options, sources)
+    wishes, profile = _read_wishes(options), _get_profile(session)
+    return import_encrypted(session, migrations, sources, services, wishes, profile=profile, force=options.force)
+
+
+def _resolve_op(session: Session, options: Options, gathered: Gathered, *, may_ask: bool) -> list[OpValue]:
+    """The values with 1Password references; those that the user wants and agrees to are read."""
+    values = list(find_op_values([file for _, files in gathered.folders for file in files], os.environ))
+    wanted = [
+        each
+        for each in values
+        if each.file.takes and each.problem is None and each.name not in options.without
+        if each.name in options.only or not options.only
+    ]
+    if not wanted or not (options.resolve_op or (may_ask and ask_to_resolve(session, wanted))):
+        return values
+    return [*values, *session.run(read_op_values(wanted, options.timeout, at_terminal=session.at_terminal))]
+
+
+def _read_wishes(options: Options) -> Wishes:
+    return Wishes(options.all, frozenset(options.only) or None, frozenset(options.without))
+
+
+def _get_profile(session: Session) -> str | None:
+    return next((each for each in reversed(session.settings.profiles) if each != DEFAULT), None)
+
+
 def _make_context(session: Session, options: Options, gathered: Gathered) -> Context:
     other = session.other_store
     provider = None if other == AUTO or "://" in (other or "") else other  # a comment has no room for an address
-    profiles = [each for each in session.settings.profiles if each != DEFAULT and gathered.root.file is not None]
-    wishes = Wishes(options.all, frozenset(options.only) or None, frozenset(options.without))
+    profile = None if gathered.root.file is None else _get_profile(session)
     survey = gathered.survey
-    return Context(
-        session.operations, wishes, survey.top, survey.files, provider, profiles[-1] if profiles else None, options.only
-    )
+    return Context(session.operations, _read_wishes(options), survey.top, survey.files, provider, profile, options.only)
 
 
-def _check_names(session: Session, options: Options, gathered: Gathered) -> None:
+def _check_names(session: Session, options: Options, sources: Sequence[ValueFile]) -> None:
     """Reject `--only` with a variable that no file has, and warn of such an `--except`."""
-    there = {found.key for file in gathered.files for found in file.source.found}
-    files = ", ".join(file.shown for file in gathered.files)
+    there = {found.key for source in sources for found in source.found}
+    files = ", ".join(source.given or "" for source in sources)
     if absent := [name for name in options.only if name not in there]:
         near = suggest_name(absent[0], sorted(there))
         raise NotFoundError(

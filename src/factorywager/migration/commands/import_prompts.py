@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ...cli.output import say, shown
 from ...model import Ref
 from ..importing.cautions import join_names
 from ..reference_warnings import warn_of_sharing
@@ -11,9 +12,12 @@ from .import_report import name_store
 from .labels import describe_kind
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from ...cli.session import Session
     from ..importing.batch import Batch
-    from ..migrations import Migrations
+    from ..importing.onepassword import OpValue
+    from ..migrations import Job, Migrations
 
 
 def ask_to_move(session: Session, batch: Batch) -> frozenset[str] | None:
@@ -51,8 +55,21 @@ def _choose(session: Session, proposed: dict[str, str | None], others: dict[str,
 
 def ask_to_replace(session: Session, migrations: Migrations, batch: Batch, *, may_ask: bool) -> bool:
     """Whether the user agrees to replace stored values by those of the files."""
+    is_declared = any(plan.target.file is not None for plan in batch.plans)
+    return (may_ask or is_declared) and confirm_overwriting(session, migrations, batch.jobs, may_ask=may_ask)
+
+
+def ask_to_resolve(session: Session, values: Sequence[OpValue]) -> bool:
+    """Whether the user agrees to read these items.  The file may come from a clone, and can name any item."""
+    for each in values:  # unlike a note, --quiet does not hide these
+        say(shown(f"  {each.name}  {', '.join(each.references)}"))
+    return session.prompts.confirm("Read these from 1Password, and give them to this project?")
+
+
+def confirm_overwriting(session: Session, migrations: Migrations, jobs: Sequence[Job], *, may_ask: bool) -> bool:
+    """Warn of stored values that other projects share, and ask whether to overwrite those that differ."""
     names = []
-    for job in batch.jobs if may_ask or any(plan.target.file is not None for plan in batch.plans) else ():
+    for job in jobs:
         replaces = () if job.edit is None else job.edit.replaces
         steps = session.run(migrations.plan(job)).steps
         others = [step for step in steps if step.state == "conflict" and step.name not in replaces]

@@ -15,6 +15,7 @@ from ...flow import Deadline
 from ...formats.document import OTHERS_STAY
 from ...formats.found import Found
 from ...ledger.fingerprints import SHOWN
+from ...model.op_references import OP_UNRESOLVED
 from ...model.ref import describe_store
 from ...model.shell import join_arguments, quote_argument
 from ..importing.cautions import join_names, list_cautions
@@ -41,6 +42,8 @@ _DONE: Final = {"new": "migrated", "conflict": "replaced"}
 _PLAIN: Final = {
     OTHERS_STAY: "its value is overridden and was not stored; delete that line",
     STRAY: "a comment or command there seems to contain a secret; remove it by hand",
+    OP_UNRESOLVED: "1Password references (op://) are read only with your consent; review them in the file, then run "
+    "`fw import` in a terminal, or add --resolve-op",
 }
 
 
@@ -81,8 +84,8 @@ class ImportReport:
         if self._moved:
             files = join_names(move.file.shown for move in self._moved)
             settings = sum(each.reason is None for each in self._left)
-            staying = f" ({_count(settings, 'setting')} will stay)" if settings else ""
-            self._session.output.note(f"Found {_count(len(self._moved), 'secret')} in {files}{staying}:")
+            staying = f" ({count_things(settings, 'setting')} will stay)" if settings else ""
+            self._session.output.note(f"Found {count_things(len(self._moved), 'secret')} in {files}{staying}:")
             self._session.output.note(f"  {join_names(move.found.key for move in self._moved)}")
         self.warn()
 
@@ -127,7 +130,7 @@ class ImportReport:
         batch, dry_run, store = self.batch, self._dry_run, name_store(self._session)
         updated = [move.found.key for plan in batch.plans for move in plan.moves if move.text and not move.is_new]
         if self._moved:
-            secrets = _count(len(self._moved), "secret")
+            secrets = count_things(len(self._moved), "secret")
             yield (
                 f"Would move {secrets} to {store}."
                 if dry_run
@@ -153,8 +156,11 @@ class ImportReport:
             )
             yield f"Would write {what}." if dry_run else f"Wrote {what}. {rest}"
         others = self._session.run(find_other_files(self._gathered, Deadline(self._session.options.timeout)))
+        encrypted = [file.shown for file in self._gathered.files if file.source.is_encrypted]
         if batch.jobs and not dry_run:
             yield ""
+        if encrypted:
+            yield f"Encrypted with sops: fw import {join_arguments(encrypted[:_MOST])}"
         if others and not self._only:
             yield f"Import more files:   fw import {join_arguments(others[:_MOST])}"
         if batch.jobs and not dry_run:
@@ -191,15 +197,7 @@ class ImportReport:
                 for path, file in {step.source.path: step.source.given for _, step in steps}.items()
             ],
             "entries": [
-                {
-                    "file": step.source.given,
-                    "variable": step.found.key,
-                    "name": step.name,
-                    "line": step.found.line,
-                    "fingerprint": step.fingerprint[:SHOWN],
-                    "looks_like": reasons.get((id(step.source), step.found.key)),
-                    "outcome": self._name_outcome(tally, step),
-                }
+                describe_step(tally, step, reasons.get((id(step.source), step.found.key)), dry_run=self._dry_run)
                 for tally, step in steps
             ],
             "left": [
@@ -216,10 +214,19 @@ class ImportReport:
         }
         return cast("Migrated", document)
 
-    def _name_outcome(self, tally: Tally, step: MigrationStep) -> str:
-        if step.name in tally.stored and step.writes:
-            return _DONE[step.state]
-        return step.state if step.state != "new" or self._dry_run else "not-written"
+
+def describe_step(tally: Tally, step: MigrationStep, reason: str | None, *, dry_run: bool) -> dict[str, Any]:
+    """One of the ``entries`` of the document."""
+    outcome: str = step.state if step.state != "new" or dry_run else "not-written"
+    return {
+        "file": step.source.given,
+        "variable": step.found.key,
+        "name": step.name,
+        "line": step.found.line,
+        "fingerprint": step.fingerprint[:SHOWN],
+        "looks_like": reason,
+        "outcome": _DONE[step.state] if step.name in tally.stored and step.writes else outcome,
+    }
 
 
 def _find_strays(plan: FolderPlan) -> Iterator[Candidate]:
@@ -239,5 +246,6 @@ def name_store(session: Session) -> str:
     return describe_store(session.store).replace("the keyring", "your keyring")
 
 
-def _count(number: int, noun: str) -> str:
+def count_things(number: int, noun: str) -> str:
+    """A number with its noun."""
     return f"{number:,} {noun}{'' if number == 1 else 's'}"

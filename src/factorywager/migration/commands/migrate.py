@@ -367,7 +367,7 @@ def _sources(session: Session, options: Options) -> list[ValueFile]:
         for number, file in enumerate(options.files or (".env",)):
             password = partial(read_password, session)
             one = session.run(value_files.read(file, options.format, deadline, password, options.column))
-            found.setdefault(one.path or str(number), one)
+            found.setdefault(one.path or str(number), _decrypt(session, options, one) if one.is_encrypted else one)
         return list(found.values())
     if options.files:
         raise ArgumentValueError("FILES cannot be used with --from-env")
@@ -377,3 +377,17 @@ def _sources(session: Session, options: Options) -> list[ValueFile]:
             hint="specify the variables with --only or --map",
         )
     return [value_files.from_environment()]
+
+
+def _decrypt(session: Session, options: Options, source: ValueFile) -> ValueFile:
+    from ...model.shell import quote_argument
+    from ...project.decrypting import decrypt_file
+
+    given = quote_argument(source.given or "")
+    hint = f"run `fw import {given}` to set up the project, or `fw migrate {given}` to only copy the values"
+    if options.declare:  # the manifest's draft could quote a decrypted setting
+        session.output.warning(f"{source.given} is encrypted with sops, and --declare does not decrypt it; {hint}")
+        return source
+    if options.treatment is not Treatment.KEEP:
+        raise ArgumentValueError(f"cannot remove values from {source.given}: it is encrypted with sops", hint=hint)
+    return session.run(decrypt_file(source, options.timeout, at_terminal=session.at_terminal)).source

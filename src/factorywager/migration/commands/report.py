@@ -159,7 +159,7 @@ class MigrateReport:
                     "shell profile."
                 )
             for source in self._sources:
-                sealed = source.format is not None and source.format.name == "keepass"
+                sealed = source.is_encrypted or (source.format is not None and source.format.name == "keepass")
                 if source.given is not None and source.path not in self.tally.changed and not sealed:
                     deletion = "Delete those lines once your tools read from the store."
                     advice = (

@@ -139,9 +139,14 @@ def carry_out(
         for folder in dict.fromkeys([*plans, batch.root.folder]):
             yield from check_delivery(context.operations, folder, plans.get(folder), profiles, warn)
     except FactoryWagerError as error:
-        for tally in reversed(tallies):
-            if tally.journal is not None:
-                yield from migrations.undo(Which(run=tally.journal.identity))
-                tally.journal, tally.stored, tally.changed = None, set(), set()
-        error.message += "; the import was undone"
+        yield from undo_batch(migrations, tallies, error)
         raise
+
+
+def undo_batch(migrations: Migrations, tallies: Sequence[Tally], error: FactoryWagerError) -> Flow[None]:
+    """Undo an import that failed its verification, and say so in the error."""
+    for tally in reversed(tallies):
+        if tally.journal is not None:
+            yield from migrations.undo(Which(run=tally.journal.identity))
+            tally.journal, tally.stored, tally.changed = None, set(), set()
+    error.message += "; the import was undone"

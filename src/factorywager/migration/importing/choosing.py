@@ -7,9 +7,11 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ...formats import sops
 from ...formats.classification import PLACEHOLDER
+from ...model.op_references import OP_UNRESOLVED
 from ...model.reference import is_reference
 from ...project.dotenv.values import is_sample
 from ..selection import ChosenValue, judgement_of, propose
+from .onepassword import REASON, OpValue
 from .reading import ImportFile, Reading, has_own_secret, read_line
 
 if TYPE_CHECKING:
@@ -62,16 +64,21 @@ class Candidate(NamedTuple):
         return self.reading.value is None and bool(self.reading.parts)
 
 
-def list_candidates(target: Target, files: Sequence[ImportFile], layout: Layout, wishes: Wishes) -> list[Candidate]:
+def list_candidates(
+    target: Target, files: Sequence[ImportFile], layout: Layout, wishes: Wishes, op_values: Sequence[OpValue] = ()
+) -> list[Candidate]:
     """Every value that these files still have, in their order."""
     variables = {name for file in layout.imported for name in file.lines}
     indexed = {file.path: file.lines for file in layout.imported}
+    referring = {(each.file.path, each.name): each for each in op_values}
     made = []
     for file in files:
         loaders = file.loaders or layout.loaders
         for found in file.source.found:
             line = indexed.get(file.path, {}).get(found.key)
-            if line is None or line.form != "reference":
+            if (op_value := referring.get((file.path, found.key))) is not None:
+                made.append(_judge_op(file, found, op_value))
+            elif line is None or line.form != "reference":
                 judge = _pin if found.origin is not None and found.origin.what == sops.ENCRYPTED else _judge
                 candidate = judge(file, found, read_line(file, found, loaders, variables))
                 made.append(_heed_manifest(candidate, target, layout, line))
@@ -82,6 +89,15 @@ def list_candidates(target: Target, files: Sequence[ImportFile], layout: Layout,
 def _pin(file: ImportFile, found: Found, reading: Reading) -> Candidate:
     suspicion = judgement_of(file.source, found).suspicion
     return Candidate(file, found, reading, suspicion.reason if suspicion else None, sops.ENCRYPTED, is_fixed=True)
+
+
+def _judge_op(file: ImportFile, found: Found, op_value: OpValue) -> Candidate:
+    """Whatever its loaders make of the line, ``op run`` has set the variable before them."""
+    reading = Reading(found.value, op_value.value)
+    if op_value.value is None:
+        return Candidate(file, found, reading, REASON, op_value.problem or OP_UNRESOLVED, is_fixed=True)
+    found = found._replace(value=op_value.value, origin=None, remarks=())
+    return Candidate(file, found, reading, REASON, "not taken", is_fixed=False)
 
 
 def _judge(file: ImportFile, found: Found, reading: Reading) -> Candidate:

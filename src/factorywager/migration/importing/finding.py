@@ -4,15 +4,18 @@ from __future__ import annotations
 
 import os
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from ...errors import NotFoundError
 from ...flow import Deadline, Flow
+from ...formats import sops
 from ...model.home import user_home
 from ...model.shell import join_arguments
 from ...project.dotenv.file_names import is_copy, is_dotenv_name, is_example
-from ...project.dotenv.layout import is_within
+from ...project.dotenv.layout import LONGEST, is_within
 from ...project.manifest_file import manifest_in
+from ...transports.files.reading import read_found
 from ...transports.git import committed_at
 from ...transports.repositories import top_of
 from .readers import is_project_folder
@@ -65,6 +68,11 @@ def find_files(root: str, survey: Survey, known: Sequence[str], deadline: Deadli
     if found:
         return list(dict.fromkeys(found))
     others = [os.path.relpath(path) for path in survey.files if is_within(path, root) and may_be_loaded(path)]
+    if encrypted := _find_encrypted(root):
+        raise NotFoundError(
+            "no .env or .env.local found in this folder",
+            hint=f"specify the sops file to import: `fw import {join_arguments(encrypted[:1])}`",
+        )
     if others:
         raise NotFoundError(
             "no .env or .env.local found in this folder",
@@ -96,6 +104,18 @@ def may_be_loaded(path: str) -> bool:
     """Whether a dotenv file is neither an example nor an old copy."""
     name = os.path.basename(path)
     return not is_example(name) and not is_copy(name)
+
+
+def _find_encrypted(folder: str) -> list[str]:
+    """The sops files of a folder, as far as their names suggest one."""
+    found = []
+    with suppress(OSError):
+        for name in sorted(os.listdir(folder)):
+            path = os.path.join(folder, name)
+            if name != sops.strip_marker(name) or name.startswith("secrets."):
+                with suppress(OSError):
+                    found += [os.path.relpath(path)] if sops.detect_type(read_found(path, LONGEST)) else []
+    return found
 
 
 def _is_candidate(path: str, root: str) -> bool:

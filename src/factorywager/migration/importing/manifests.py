@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from ...errors import ConflictError
@@ -35,17 +35,44 @@ def draft_manifest(
     Raises:
         ConflictError: the manifest is written in a form that cannot be changed.
     """
-    file = target.file
-    text, below = (_begin_manifest(target), ()) if file is None else (file.text, file.below)
     listed = target.written.get("project", {}).get("members", [])
     new = [os.path.relpath(folder, target.folder).replace(os.sep, "/") for folder in members]
     project: dict[str, Any] = {"member": True} if is_member else {}
     if added := [each for each in new if each not in listed]:
         project["members"] = [*listed, *added]
-    try:
+
+    def edit(text: str, below: tuple[str, ...]) -> str:
         text = set_keys(text, (*below, "project"), project)
-        if plan is not None and plan.moves:
-            text = _add_secrets(text, below, plan)
+        return _add_secrets(text, below, plan) if plan is not None and plan.moves else text
+
+    return _edit_manifest(target, edit)
+
+
+def declare_variables(
+    target: Target, declarations: Mapping[str, Mapping[str, Any]], profiles: Sequence[str]
+) -> ManifestChange | None:
+    """The manifest with variables that no dotenv loader reads; ``None`` if it has them all.
+
+    Raises:
+        ConflictError: the manifest is written in a form that cannot be changed.
+    """
+    own = target.written.get("secrets", {})
+    new = {name: keys for name, keys in declarations.items() if name not in own}
+
+    def edit(text: str, below: tuple[str, ...]) -> str:
+        text = _add_profiles(text, below, target, profiles)
+        if new and "dotenv" in target.written and "variables" not in target.written["dotenv"]:
+            text = set_keys(text, (*below, "dotenv"), {"variables": list(own)})
+        return add_declarations(text, new, below, compact=True) if new else text
+
+    return _edit_manifest(target, edit)
+
+
+def _edit_manifest(target: Target, edit: Callable[[str, tuple[str, ...]], str]) -> ManifestChange | None:
+    file = target.file
+    text, below = (_begin_manifest(target), ()) if file is None else (file.text, file.below)
+    try:
+        text = edit(text, below)
         if file is None and os.path.isfile(os.path.join(target.folder, TEAM_FILE)):
             text = with_team(text)
     except UnwritableError as error:
@@ -65,6 +92,13 @@ def _begin_manifest(target: Target) -> str:
     return f"{_HEAD}[project]\nname = {value(name)}\n{service}"
 
 
+def _add_profiles(text: str, below: tuple[str, ...], target: Target, profiles: Sequence[str | None]) -> str:
+    for profile in dict.fromkeys(profiles):
+        if profile is not None and profile not in target.written.get("profiles", {}):
+            text = set_keys(text, (*below, "profiles", profile), {"inherits": ["default"]})
+    return text
+
+
 def _add_secrets(text: str, below: tuple[str, ...], plan: FolderPlan) -> str:
     target, table = plan.target, plan.table
     own, before = target.written.get("secrets", {}), target.written.get("dotenv")
@@ -77,9 +111,7 @@ def _add_secrets(text: str, below: tuple[str, ...], plan: FolderPlan) -> str:
     }
     if "variables" in (before or {}) or (before is None and own):  # what is declared already behaves as it did
         keys["variables"] = list(dict.fromkeys([*(before or {}).get("variables", ()), *declarations]))
-    for profile in dict.fromkeys(move.file.mode for move in plan.moves):
-        if profile is not None and profile not in target.written.get("profiles", {}):
-            text = set_keys(text, (*below, "profiles", profile), {"inherits": ["default"]})
+    text = _add_profiles(text, below, target, [move.file.mode for move in plan.moves])
     text = set_keys(
         text, (*below, "dotenv"), {key: said for key, said in keys.items() if said or key in (before or {})}
     )

@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from ...formats.found import Found
     from ...operations import Operations
     from ...project.manifest.compiled import DotenvTable
+    from .onepassword import OpValue
     from .targets import Target
 
 
@@ -92,6 +93,7 @@ class Context(NamedTuple):
         provider: the store that comments name; ``None`` for the usual one.
         profile: that of files without a mode, if the user chose one.
         forced: the variables that move even if they then override another file.
+        op_values: the values with 1Password references; the last one for a line counts.
     """
 
     operations: Operations
@@ -101,6 +103,7 @@ class Context(NamedTuple):
     provider: str | None
     profile: str | None
     forced: Collection[str] = ()
+    op_values: Sequence[OpValue] = ()
 
 
 def plan_folder(
@@ -136,7 +139,7 @@ class _Planner:
         self._cautions: dict[str, list[str]] = {}
         self._table = _draft_table(context, target, files)
         self._original = self._layout = Layout(self._table, context.top)
-        self._candidates = list_candidates(target, files, self._layout, context.wishes)
+        self._candidates = list_candidates(target, files, self._layout, context.wishes, context.op_values)
         self._readings = {each.name: each.reading for each in self._candidates if each.reading.parts}
         self._parts = {part for reading in self._readings.values() for part in reading.parts}
         self._plain = {each.name: each.found.value for each in self._candidates if each.file.mode is None}

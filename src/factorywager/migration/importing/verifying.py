@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from ...errors import ConflictError, NotFoundError
 from ...formats import dotenv
+from ...model.dangerous_variables import is_dangerous
 from ...project.delivery import visible
 from ...project.dotenv.delivery import Delivery, Request
 from ...project.dotenv.forms import encode_value
@@ -70,6 +71,38 @@ def check_delivery(
                     f"`fw run` would not give {move.found.key} the same value as {move.file.shown} does",
                     hint=f"check its declaration in factorywager.toml, or add `--except {move.found.key}`",
                 )
+
+
+def check_stored(
+    operations: Operations, folder: str, profiles: Sequence[str], values: Mapping[str, str], warn: Callable[[str], None]
+) -> Flow[None]:
+    """Resolve variables that no dotenv loader reads, and compare them with the values of their file.
+
+    Raises:
+        ConflictError: a value differs.
+    """
+    project = load_project(folder, profiles)
+    assert project is not None  # its manifest was just written
+    if project.manifest.needs_reason and operations.caller.reason is None:
+        return
+    environment = {name: value for name, value in os.environ.items() if name not in project.manifest.declarations}
+    resolver = Resolver(project, operations, environment=environment, timeout=operations.timeout)
+    try:
+        # without `fw allow`, those that can redirect a program are not resolved
+        outcomes = yield from resolver.resolve_all([name for name in values if not is_dangerous(name)])
+    finally:
+        resolver.close()
+    found = revealed(outcomes)
+    for name, outcome in outcomes.items():
+        if outcome.status is ValueStatus.MISSING_OPTIONAL and not values[name]:
+            warn(f"{name} is empty, so `fw run` leaves it unset in the profile {project.manifest.profiles[-1]}")
+        elif outcome.status is ValueStatus.FAILED:
+            warn(f"`fw run` cannot provide {name} yet; run `fw check` to see why")
+        elif found.get(name) != values[name]:
+            raise ConflictError(
+                f"`fw run` would not give {name} the same value as sops does",
+                hint=f"check its declaration in factorywager.toml, or add `--except {name}`",
+            )
 
 
 def _deliver(

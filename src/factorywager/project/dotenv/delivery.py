@@ -201,6 +201,7 @@ class Delivery:
         if TOX in layout.table.loaders:
             self._tox_folders += [layout.table.directory, layout.top]
         self.unset += [name for name in layout.table.variables if resolver.dotenv.is_stale(name)]
+        self.routing.check_unresolved(layout, plain)
         for file in layout.imported:
             lines = [line for line in file.lines.values() if line.form == "reference"]
             if file.mode is None or file.mode in resolver.manifest.profiles:

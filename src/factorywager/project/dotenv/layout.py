@@ -140,6 +140,8 @@ class Layout:
             text = text_of(read_found(real, LONGEST) if raw is None else raw)
         except OSError:
             return None
+        if "\nsops_mac=ENC[" in text:  # no loader can read it
+            text = ""
         return DotenvFile(path, real, parse_mode(os.path.basename(path)), index_lines(text))
 
     @cached_property

@@ -12,6 +12,7 @@ from ...formats.dotenv import read_values
 from ...transports.files.reading import read_found
 from .delivery import Delivery, Request
 from .layout import LONGEST, is_within
+from .values import is_unresolved
 
 if TYPE_CHECKING:
     from ...flow import Flow
@@ -40,12 +41,13 @@ def load_variables(
     outer = {name: value for name, value in environment.items() if name not in delivery.unset}
     for layout in reversed(resolver.dotenv.layouts):
         for file in layout.imported:
-            if file.mode is not None or not is_within(file.real, layout.top):
+            if file.mode is not None or not file.lines or not is_within(file.real, layout.top):
                 continue
             known = {**outer, **values, **made}
             for name, text in read_values(read_found(file.real, LONGEST), os.path.relpath(file.path), known).items():
                 is_left = any(delivery.routing.is_loaded(layout, each) for each in layout.find_rivals(name, file))
                 if not is_left and (override or name not in environment or name in delivery.unset):
                     is_secret = name in file.lines and file.lines[name].form == "reference"
-                    made.setdefault(name, values.get(name, text) if is_secret else text)
+                    if is_secret or not is_unresolved(text):  # `arrange` has warned of those
+                        made.setdefault(name, values.get(name, text) if is_secret else text)
     return made

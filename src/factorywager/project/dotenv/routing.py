@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from ...errors import ConflictError
 from .loaders import UNKNOWN
-from .values import collect_parts, is_sample, list_parts
+from .values import collect_parts, is_sample, is_unresolved, list_parts
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -87,6 +87,27 @@ class Routing:
             )
         elif layout.examples:
             self._advise(f"{missing}; run `fw setup` to create it from {_show(layout.examples[0])}")
+
+    def check_unresolved(self, layout: Layout, plain: Collection[str]) -> None:
+        """Warn of 1Password references that are still in the imported files, where a loader takes them for values.
+
+        Args:
+            plain: the variables that the program gets from the store.
+        """
+        for file in layout.imported:
+            names = [
+                name
+                for name, line in file.lines.items()
+                if is_unresolved(line.text) and name not in plain and name not in self._environment
+                if (layout.find_home(name) is file if file.mode is None else self.is_loaded(layout, file))
+            ]
+            if names:
+                from ...model.op_references import describe_unresolved, runs_op
+
+                if not runs_op(self._words):
+                    self._warn(
+                        f"{describe_unresolved(names, _show(file))}; run `fw import {_show(file)}`, or use `op run`"
+                    )
 
     def check_parts(self, layout: Layout, name: str, parts: Collection[str]) -> None:
         """Warn if another file sets a part of a stored template: the value is built before any loader runs."""

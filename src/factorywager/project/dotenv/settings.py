@@ -11,7 +11,7 @@ from ...model.dangerous_variables import is_dangerous
 from ...model.reference import SCHEME
 from ...model.settings import PREFIX
 from .layout import LONGEST, is_within
-from .values import Expander, collect_parts
+from .values import Expander, collect_parts, is_unresolved
 
 if TYPE_CHECKING:
     from .layout import DotenvFile, Layout
@@ -41,7 +41,7 @@ def read_settings(
             if value is None:
                 parsed = _parse(file, {**environment, **secrets}) if parsed is None else parsed
                 value = parsed.get(name)
-            if value is not None and "\0" not in value:
+            if value is not None and "\0" not in value and not is_unresolved(value):
                 found[name] = value
     return found
 

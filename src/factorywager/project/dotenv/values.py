@@ -32,6 +32,15 @@ def list_parts(text: str) -> list[str]:
     return re.findall(_PART, text) if "$" in text else []
 
 
+def is_unresolved(text: str) -> bool:
+    """Whether a value has a 1Password reference, which only ``op`` can resolve."""
+    if "op://" not in text:
+        return False
+    from ...model.op_references import has_op_reference
+
+    return has_op_reference(text)
+
+
 def collect_parts(layout: Layout, names: Iterable[str]) -> set[str]:
     """These variables, and all from which their lines are built, directly or not."""
     found, waiting = set(), list(names)
@@ -112,7 +121,8 @@ class Expander:
 
     def _read_line(self, file: DotenvFile, line: Line) -> str:
         template = unquote_template(line.text)
-        if template is None or not is_within(file.real, self._layout.top):  # a link may lead to any file
+        is_outside = not is_within(file.real, self._layout.top)  # a link may lead to any file
+        if template is None or is_outside or is_unresolved(template):
             raise _UncertainError
         return self._fill(template, line.name, file)
 

@@ -152,10 +152,13 @@ def _read_settings(session: Session, options: Options, secrets: Mapping[str, str
     is_whole = options.secrets and not options.only and options.scope is None
     if not is_whole or options.format == _GITHUB or not current.project(session).manifest.dotenvs:
         return {}
+    from ...project.dotenv.routing import Routing
     from ...project.dotenv.settings import read_settings
 
     resolver, found = current.resolver(session), dict[str, str]()
+    routing = Routing((), {}, resolver.manifest.profiles, session.output.warning, session.output.warning)
     for layout in resolver.dotenv.layouts:
+        routing.check_unresolved(layout, secrets)
         found |= read_settings(layout, {}, secrets, resolver.manifest.declarations)
     return found
 

@@ -74,6 +74,8 @@ def warn_of_other_values(output: Output, given: Mapping[bytes, bytes]) -> None:
             raw = read_found(file, 1 << 20)
         except OSError:
             continue
+        if b"\nsops_mac=ENC[" in raw:
+            continue
         lines = frozenset(raw.splitlines())
         maybe = {
             name: value

@@ -1,0 +1,183 @@
+"""`import` of files that are encrypted with sops."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, Any, cast
+
+from ...cli.output import name_program, shown
+from ...cli.results import Result
+from ...cli.spans import iso_of
+from ...cli.statuses import FOUND
+from ...cli.terminal import progress as line
+from ...errors import ArgumentValueError, FactoryWagerError
+from ...model.dangerous_variables import is_dangerous
+from ...project.decrypting import decrypt_file
+from ..importing.batch import undo_batch
+from ..importing.cautions import join_names
+from ..importing.encrypted import EncryptedPlan, check_encrypted, plan_encrypted, require_flat
+from ..importing.finding import find_owner, is_app, locate_file
+from ..importing.targets import find_target, load_project
+from ..transaction import Tally
+from .import_prompts import confirm_overwriting
+from .import_report import count_things, describe_step, name_store
+
+if TYPE_CHECKING:
+    from ...cli.session import Session
+    from ...project.value_files import ValueFile
+    from ..importing.choosing import Wishes
+    from ..importing.targets import Services
+    from ..migrations import Migrations
+    from .documents import Migrated
+
+
+def decrypt_all(session: Session, sources: Sequence[ValueFile]) -> list[ValueFile]:
+    """The files with their decrypted values, each once."""
+    timeout, unique = session.options.timeout, {source.path: source for source in sources}
+    return [
+        require_flat(session.run(decrypt_file(source, timeout, at_terminal=session.at_terminal)))
+        for source in unique.values()
+    ]
+
+
+def import_encrypted(
+    session: Session,
+    migrations: Migrations,
+    sources: Sequence[ValueFile],
+    services: Services,
+    wishes: Wishes,
+    *,
+    profile: str | None,
+    force: bool,
+) -> Result[Any]:
+    """Store the variables of decrypted files, and declare them."""
+    target = find_target(_find_folder(sources), (), services, ())
+    plan = session.run(plan_encrypted(session.operations, target, sources, wishes, profile, session.settings.service))
+    _announce(session, plan, sources)
+    may_ask = session.at_terminal and not (session.dry_run or session.options.json)
+    if may_ask and plan.jobs and not (wishes.every or wishes.only) and not _ask_to_copy(session):
+        return Result(text="Nothing was imported.")
+    force = force or confirm_overwriting(session, migrations, list(plan.jobs.values()), may_ask=may_ask)
+    jobs = [job._replace(force=force) for job in plan.jobs.values()]
+    tallies = [Tally() for _ in jobs]
+    failure = None
+    try:
+        for job, tally in zip(jobs, tallies, strict=True):
+            session.run(migrations.rehearse(job, tally))
+        if not session.dry_run:
+            with line.of_steps(session.output) as progress:
+                for job, tally in zip(jobs, tallies, strict=True):
+                    session.run(migrations.migrate(job, tally, progress=progress))
+            try:
+                session.run(check_encrypted(session.operations, plan, session.output.warning))
+            except FactoryWagerError as error:
+                session.run(undo_batch(migrations, tallies, error))
+                raise
+    except BaseException as error:  # Ctrl-C too: the report must say what was written
+        if all(tally.plan is None for tally in tallies):
+            raise
+        failure = error
+    lines = [] if failure is not None else _summarize(session, plan, sources, tallies)
+    return Result(
+        lambda: _make_document(session, plan, sources, tallies),
+        text=name_program("\n".join(map(shown, lines))) or None,
+        failure=failure,
+        status=FOUND if any(each.is_stuck for each in plan.skipped) else 0,
+    )
+
+
+def _find_folder(sources: Sequence[ValueFile]) -> str:
+    """The folder of the manifest.
+
+    Raises:
+        ArgumentValueError: the files belong to several apps.
+    """
+    here = os.path.realpath(os.curdir)
+    project = load_project(here)
+    root = here if project is None else project.directory
+    folders = {find_owner(locate_file(source.given or ""), here) for source in sources}
+    if len(folders) > 1:
+        raise ArgumentValueError("these sops files belong to different apps", hint="import each app's files separately")
+    folder = folders.pop()
+    return folder if is_app(folder) else root
+
+
+def _announce(session: Session, plan: EncryptedPlan, sources: Sequence[ValueFile]) -> None:
+    output, names = session.output, [one.found.key for one in plan.chosen]
+    if names:
+        output.note(f"Found {count_things(len(names), 'variable')} in {_name_files(sources)} (encrypted with sops):")
+        output.note(f"  {join_names(names)}")
+    reasons: dict[str, list[str]] = {}
+    for each in plan.skipped:
+        if each.is_stuck:
+            reasons.setdefault(each.why, []).append(each.found.key)
+    for why, stuck in reasons.items():
+        output.warning(f"skipped {join_names(stuck)}: {why}")
+    if risky := [name for name in names if is_dangerous(name)]:
+        output.warning(
+            f"{join_names(risky)} can change which commands run or where they connect; review the manifest and run "
+            f"`fw allow` before `fw run`"
+        )
+
+
+def _ask_to_copy(session: Session) -> bool:
+    while True:
+        answer = session.prompts.line(f"Copy them to {name_store(session)}? [Y/n]", "").strip().lower()
+        if answer in ("", "y", "yes", "n", "no"):
+            return not answer.startswith("n")
+
+
+def _summarize(
+    session: Session, plan: EncryptedPlan, sources: Sequence[ValueFile], tallies: Sequence[Tally]
+) -> Iterator[str]:
+    files, dry_run = _name_files(sources), session.dry_run
+    if not any(tally.plan is not None and tally.plan.changes_something for tally in tallies):
+        yield f"No new values to copy from {files}. Nothing was changed."
+        return
+    what = f"{count_things(len(plan.chosen), 'variable')} to {name_store(session)}"
+    yield f"Would copy {what}." if dry_run else f"Copied {what}, and left {files} unchanged."
+    if plan.manifest is not None:
+        path = os.path.relpath(plan.manifest.path)
+        yield f"Would write {path}." if dry_run else f"Wrote {path}. It contains no secrets, so commit it."
+    if dry_run:
+        return
+    option, folder = session.store_option, os.path.relpath(plan.target.folder)
+    profile = "" if None in plan.jobs else f" --profile {next(iter(plan.jobs))}"
+    where = "" if set(folder.split(os.sep)) <= {os.curdir, os.pardir} else f"  (in {folder})"
+    yield ""
+    yield f"Start your app:      fw run{option}{profile} -- COMMAND{where}"
+    yield f"Undo (for 30 days):  fw import --undo{option}"
+
+
+def _name_files(sources: Sequence[ValueFile]) -> str:
+    return join_names(source.given or "" for source in sources)
+
+
+def _make_document(
+    session: Session, plan: EncryptedPlan, sources: Sequence[ValueFile], tallies: Sequence[Tally]
+) -> Migrated:
+    journals = [tally.journal for tally in tallies if tally.journal is not None]
+    document = {
+        "source": sources[0].given if len(sources) == 1 else None,
+        "service": next((job.service for job in plan.jobs.values()), plan.target.service),
+        "store": session.store,
+        "dry_run": session.dry_run,
+        "treatment": "keep",
+        "undo_until": iso_of(journals[0].undo_until) if journals else None,
+        "files": [
+            {"file": each.given, "format": each.format and each.format.name, "outcome": "kept"} for each in sources
+        ],
+        "entries": [
+            describe_step(tally, step, "the file's format", dry_run=session.dry_run)
+            for tally in tallies
+            if tally.plan is not None
+            for step in tally.plan.steps
+        ],
+        "left": [
+            {"file": each.source.given, "variable": each.found.key, "line": None, "looks_like": None, "why": each.why}
+            for each in plan.skipped
+        ],
+        "starts": [],
+    }
+    return cast("Migrated", document)

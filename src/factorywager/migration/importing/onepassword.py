@@ -1,0 +1,189 @@
+"""Resolve the 1Password references in dotenv files through ``op``, as ``op run --env-file`` would."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from ...errors import (
+    AuthenticationError,
+    CorruptError,
+    FactoryWagerError,
+    NotFoundError,
+    PlatformError,
+    UnavailableError,
+)
+from ...formats import sops
+from ...formats.classification import suspect
+from ...model.op_references import OP_REFERENCE, has_op_reference
+from ...model.shell import quote_argument
+
+if TYPE_CHECKING:
+    from ...flow import Flow
+    from ...formats.found import Found
+    from .reading import ImportFile
+
+REASON: Final = "a 1Password reference"
+
+_VARIABLE: Final = re.compile(r"\\([$\\\"])|\$\{([A-Za-z_]\w*)(?::-([^}]*))?\}|\$([A-Za-z_]\w*)")
+_COMPLETE: Final = re.compile(r"op://[^/?]+(?:/[^/?]+){2,3}(?:\?[^/]+)?")
+_ONE_TIME: Final = re.compile(r"[?&]attr(?:ibute)?=t?otp\b", re.IGNORECASE)
+# op exits with status 1 after any error, so only its message tells them apart
+_SIGNED_OUT: Final = re.compile(
+    r"not (?:currently )?signed in|no accounts? (?:configured|found)|session (?:expired|token)|no active session"
+    r"|authoriz|authenticat|desktop app|op signin"
+)
+_NOT_FOUND: Final = re.compile(r"isn't an? (?:item|vault|field)|does not have a field|not found|no item matched")
+
+
+class OpValue(NamedTuple):
+    """A value that is, or contains, references.
+
+    Attributes:
+        text: the value, with its variables filled in.
+        problem: why it cannot be imported, as a clause.
+        value: the real value, once it is read.
+    """
+
+    file: ImportFile
+    name: str
+    text: str
+    problem: str | None = None
+    value: str | None = None
+
+    def __repr__(self) -> str:
+        return f"OpValue({self.name!r})"
+
+    @property
+    def references(self) -> list[str]:
+        """The references in it."""
+        return [match[match.lastgroup or 0] for match in OP_REFERENCE.finditer(self.text)]
+
+
+def find_op_values(files: Sequence[ImportFile], environment: Mapping[str, str]) -> Iterator[OpValue]:
+    """The values with references, in the order of the files."""
+    for file in files:
+        if b"op://" not in file.source.raw or sops.is_encrypted(file.source.raw):
+            continue
+        known = dict(environment)
+        for found in file.source.found:
+            text, parts = _expand(file, found, known)
+            written = _read_written(file, found).strip("'\"")
+            # a line that is built from ${NAME} can stay in the file, but not every loader expands $NAME
+            if has_op_reference(written if "${" in written else text):
+                made = OpValue(file, found.key, text)
+                yield made._replace(problem=_find_problem(made, parts))
+            known[found.key] = text
+
+
+def read_op_values(values: Sequence[OpValue], timeout: float | None, *, at_terminal: bool) -> Flow[list[OpValue]]:
+    """The same, with their real values.  Each reference is read once.
+
+    Raises:
+        UnavailableError: op is not installed.
+        AuthenticationError: it is signed out, or the user did not authorize it.
+        NotFoundError, CorruptError, PlatformError, DeadlineError: a reference cannot be read.
+    """
+    from ...transports.user_programs import is_installed, run_user_program
+
+    if not is_installed("op"):
+        raise UnavailableError(
+            f"cannot read {values[0].name} from 1Password: the 1Password CLI (op) was not found in PATH",
+            hint="install it (https://developer.1password.com/docs/cli) and sign in, then run this command again",
+        )
+    read: dict[str, str] = {}
+    for each in values:
+        for reference in each.references:
+            if reference in read:
+                continue
+            done = yield from run_user_program(
+                ["op", "read", "--no-newline", reference], timeout, at_terminal=at_terminal
+            )
+            if done.status:
+                raise _explain_failure(each.name, reference, done.status, done.errors)
+            try:
+                read[reference] = done.output.decode()
+            except UnicodeDecodeError:
+                raise CorruptError(
+                    f"the value of {each.name} in 1Password is not UTF-8 text",
+                    hint=f"add `--except {each.name}` to import the other secrets",
+                ) from None
+    filled = [
+        each._replace(value=OP_REFERENCE.sub(lambda at: read[at[at.lastgroup or 0]], each.text)) for each in values
+    ]
+    return [_check_value(each) for each in filled]
+
+
+def _check_value(read: OpValue) -> OpValue:
+    if not read.value:
+        return read._replace(value=None, problem="its field in 1Password is empty")
+    if read.value.startswith(("op://", "fw://")):
+        return read._replace(value=None, problem="its field in 1Password contains another reference")
+    return read
+
+
+def _read_written(file: ImportFile, found: Found) -> str:
+    if not found.places:
+        return found.value
+    return file.source.raw[found.places[-1].begin : found.places[-1].end].decode().replace("\r\n", "\n")
+
+
+def _expand(file: ImportFile, found: Found, known: Mapping[str, str]) -> tuple[str, dict[str, str | None]]:
+    """A value as ``op run`` reads it, and the variables that it is built from; ``None`` for one that is not set."""
+    written, parts = _read_written(file, found), dict[str, str | None]()
+    if "$" not in written:
+        return found.value, parts
+    if written.startswith("'"):
+        return written[1:-1], parts
+
+    def replace(match: re.Match[str]) -> str:
+        if match[1]:
+            return match[1]
+        name = match[2] or match[4]
+        parts[name] = known.get(name) if match[3] is None else known.get(name) or match[3]
+        value = parts[name] or ""
+        whole = OP_REFERENCE.fullmatch(value)
+        return f"{{{{ {value} }}}}" if whole and whole["whole"] else value
+
+    return _VARIABLE.sub(replace, written[1:-1] if written.startswith('"') else written), parts
+
+
+def _find_problem(made: OpValue, parts: Mapping[str, str | None]) -> str | None:
+    from ...project.needs.declaration_drafts import is_declarable
+
+    if not is_declarable(made.name):
+        return "its name is not valid in factorywager.toml"
+    references = made.references
+    for name, value in parts.items():
+        if value is None:
+            return f"its 1Password reference needs ${name}, which is not set; set it, then import again"
+        # a reference is shown to the user, and is an argument of op
+        if any(value in each for each in references) and suspect(name, value) is not None:
+            return f"its 1Password reference is built from ${name}, which looks like a secret"
+    if not references or not all(each.isprintable() and _COMPLETE.fullmatch(each) for each in references):
+        return "its 1Password reference is invalid; expected op://VAULT/ITEM/FIELD or op://VAULT/ITEM/SECTION/FIELD"
+    if any(map(_ONE_TIME.search, references)):
+        return "it refers to a one-time code in 1Password, which expires; keep using `op run` for it"
+    return None
+
+
+def _explain_failure(name: str, reference: str, status: int, errors: str) -> FactoryWagerError:
+    failed = f"cannot read {name} from 1Password"
+    said = errors.replace(reference, "").lower()
+    if _NOT_FOUND.search(said):
+        return NotFoundError(
+            f"{failed}: {reference} was not found",
+            hint=f"check the reference and the account (OP_ACCOUNT), or add `--except {name}`",
+        )
+    if _SIGNED_OUT.search(said):
+        sign_in = "op signin" if os.name == "nt" else "eval $(op signin)"
+        return AuthenticationError(
+            f"{failed}: op is not signed in, or was not authorized",
+            hint=f"unlock the 1Password app or run `{sign_in}`, then run this command again",
+        )
+    return PlatformError(
+        f"{failed}: op exited with status {status}",
+        hint=f"run `op read {quote_argument(reference)}` to see its error message",
+    )

@@ -1,0 +1,46 @@
+"""`run_user_program`: run a program that may ask its user to unlock something, such as sops or op."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from typing import Final
+
+from ..errors import PlatformError
+from ..flow import Deadline, Flow, Work
+from ..model.settings import PREFIX
+from .processes import Command, Finished, Run, find
+from .start import capture_at_terminal
+
+_LONGEST: Final = 16 << 20  # bytes of output
+
+
+def is_installed(name: str) -> bool:
+    """Whether a program is on the user's ``PATH``."""
+    try:
+        find(name, os.environ)
+    except PlatformError:
+        return False
+    return True
+
+
+def run_user_program(
+    argv: Sequence[str], timeout: float | None, *, at_terminal: bool, given: bytes = b""
+) -> Flow[Finished]:
+    """Run a program from ``PATH`` in the current directory, with the user's environment.
+
+    Args:
+        at_terminal: whether it shares the user's terminal.  It can then ask for a passphrase, and has no deadline.
+        given: its standard input.
+
+    Raises:
+        PlatformError: it cannot be started.
+        DeadlineError: it did not end in time.
+    """
+    environment = {name: text for name, text in os.environ.items() if not name.startswith(f"{PREFIX}VAULT_")}
+    command = Command([find(argv[0], environment), *argv[1:]], environment)
+    if not at_terminal:
+        finished: Finished = yield Run(command, Deadline(timeout), given=given, longest=_LONGEST)
+        return finished
+    done = yield Work(lambda: capture_at_terminal(command, given), Deadline(None))
+    return Finished(done.returncode, done.stdout, "", done.stderr.decode(errors="replace"))

@@ -1,0 +1,200 @@
+"""1Password references (``op://``) in dotenv files.
+
+The real ``op`` needs an account, so these tests use a mock.  It follows the documentation of ``op read``, and has the
+error messages that users of op 2 have published.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import sys
+from pathlib import Path
+
+import pytest
+
+from harness.command_line import CommandLine
+from harness.terminal import at_terminal
+
+pytestmark = pytest.mark.long
+
+_FIELDS = {
+    "op://dev/shop/token": "Xk29 #fjq'8Zm$",
+    "op://dev/shop/db/password": "Rk3vQ9xLm2",
+    "op://dev/my server/private key?ssh-format=openssh": "-----BEGIN-----\nabc\n",
+    "op://dev/shop/empty": "",
+}
+_MOCK = f"""#!{sys.executable} -I
+import os, sys
+*words, reference = sys.argv[1:]
+with open(sys.argv[0] + ".log", "a") as log:
+    print(reference, file=log)
+if words[0] != "read":
+    sys.exit("[ERROR] unknown command")
+if "OP_SESSION_test" not in os.environ:
+    sys.exit("[ERROR] You are not currently signed in. Please run `op signin --help` for instructions")
+fields = {_FIELDS!r}
+if reference not in fields:
+    sys.exit(f"[ERROR] could not read secret '{{reference}}': \\"x\\" isn't an item in the \\"dev\\" vault.")
+print(fields[reference], end="" if "--no-newline" in words else "\\n")
+"""
+_DUMP = [sys.executable, "-Ic", "import json, os; print(json.dumps(dict(os.environ)))"]
+_SIMPLE = "TOKEN=op://dev/shop/token\nPORT=3000\n"
+_MIXED = f"{_SIMPLE}API_KEY=Vx8Rm2Kq9TzLw4Hn\nURL=https://a:${{TOKEN}}@example.com\n"
+
+
+@pytest.fixture(autouse=True)
+def log(command: CommandLine, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The references that the mock on the PATH was asked for."""
+    program = tmp_path_factory.mktemp("bin") / "op"
+    program.write_text(_MOCK)
+    program.chmod(0o755)
+    command.env |= {"PATH": f"{program.parent}{os.pathsep}{command.env['PATH']}", "OP_SESSION_test": "1"}
+    return program.with_suffix(".log")
+
+
+def _write(command: CommandLine, text: str) -> Path:
+    (command.directory / ".env").write_text(text)
+    return command.directory / ".env"
+
+
+def _run(command: CommandLine) -> dict[str, str]:
+    done = command("run", "--", *_DUMP)
+    assert (done.status, done.err) == (0, "")
+    return json.loads(done.out)
+
+
+@pytest.mark.parametrize("package", [None, "next", "dotenv"])
+def test_import_stores_the_values_and_undo_restores_the_references(
+    command: CommandLine, log: Path, package: str | None
+) -> None:
+    text = (
+        "VAULT=dev\nTOKEN=op://dev/shop/token # a comment\nexport SAME='op://dev/shop/token'\n"
+        'SSH = "op://dev/my server/private key?ssh-format=openssh"\nBARE=op://$VAULT/${ITEM}/db/password\n'
+        'DEFAULT="op://${UNSET:-dev}/shop/db/password"\nURL=postgres://app:op://dev/shop/db/password@db/shop\n'
+        'BRACES="Bearer {{ op://dev/shop/db/password }}"\nLINK=desktop://open/a/b\n'
+        "GLUED=$BARE-x\nBUILT=https://app:${BARE}@example.com\n"
+    )
+    file = _write(command, text)
+    if package:
+        (command.directory / "package.json").write_text(json.dumps({"dependencies": {package: "*"}}))
+    done = command("import", "--resolve-op", env={"ITEM": "shop"})
+    assert done.status == 0, done.err
+    assert len(log.read_text().splitlines()) == 3
+    token, password, key, _ = _FIELDS.values()
+    expected = {"TOKEN": token, "SAME": token, "SSH": key, "BARE": password, "DEFAULT": password}
+    expected |= {"URL": f"postgres://app:{password}@db/shop", "BRACES": f"Bearer {password}"}
+    expected |= {"GLUED": f"{password}-x"} | ({} if package else {"BUILT": f"https://app:{password}@example.com"})
+    assert expected.items() <= _run(command).items()
+    assert password not in file.read_text() + done.err + done.out.decode()
+    assert command("import", "--undo", *(["--all"] if package else [])).status == 0
+    assert file.read_text() == text
+
+
+def test_nothing_is_read_without_consent(command: CommandLine, log: Path) -> None:
+    file = _write(command, _MIXED)
+    done = command("import", "--all")
+    assert done.status == 20
+    assert "--resolve-op" in done.err
+    assert "TOKEN=op://dev/shop/token" in file.read_text()
+    assert command("allow").status == 0  # it covers the manifest, and a pull can change .env alone
+    assert command("import").status == 20
+    command("run", "--", "true")
+    assert not log.exists()
+
+
+@pytest.mark.parametrize(("answer", "status"), [("y", 0), ("", 20)])
+def test_the_user_confirms_the_references(command: CommandLine, log: Path, answer: str, status: int) -> None:
+    _write(command, "VAULT=dev\nTOKEN=op://$VAULT/shop/token\n")
+    terminal = at_terminal(command, "import", "--quiet")
+    terminal.expect("TOKEN  op://dev/shop/token")
+    terminal.expect("[y/N]")
+    assert not log.exists()
+    terminal.type(f"{answer}\n")
+    if answer:
+        terminal.expect("choose]")
+        terminal.type("\n")
+    assert (terminal.end(), log.exists()) == (status, bool(answer))
+
+
+@pytest.mark.parametrize(
+    ("reference", "message"),
+    [
+        ("op://dev/shop/code?attribute=otp", "one-time code"),
+        ("op://$UNSET/shop/token", "$UNSET, which is not set"),
+        ("op://dev/${API_KEY}/token", "looks like a secret"),
+        ("op://dev/shop", "invalid"),
+        ("op://dev/shop/empty", "empty"),
+    ],
+)
+def test_references_that_stay(command: CommandLine, reference: str, message: str) -> None:
+    file = _write(command, f"TOKEN={reference}\n")
+    done = command("import", "--resolve-op", env={"API_KEY": "Vx8Rm2Kq9TzLw4Hn"})
+    assert (done.status, file.read_text()) == (20, f"TOKEN={reference}\n")
+    assert message in done.err
+
+
+@pytest.mark.parametrize(
+    ("fault", "message"), [("missing", "not found in PATH"), ("signed out", "op signin"), ("item", "was not found")]
+)
+def test_failures_change_nothing(command: CommandLine, fault: str, message: str) -> None:
+    text = _MIXED + "OTHER=op://dev/sign in/token\n"
+    file = _write(command, text)
+    if fault == "signed out":
+        del command.env["OP_SESSION_test"]
+    done = command("import", "--resolve-op", env={"PATH": "/none"} if fault == "missing" else None)
+    assert done.status not in (0, 20)
+    assert message in done.err
+    assert (os.listdir(command.directory), file.read_text()) == ([".env"], text)
+
+
+@pytest.mark.parametrize(
+    "words", [["run", "--", *_DUMP], ["export", "--secrets"], ["export", "--secrets", "--format", "json"]]
+)
+def test_a_reference_that_stayed_is_not_passed_on(command: CommandLine, words: list[str]) -> None:
+    _write(command, _MIXED)
+    command("import")
+    done = command(*words)
+    assert b"Vx8Rm2Kq9TzLw4Hn" in done.out
+    assert b"op://" not in done.out
+    assert "TOKEN in .env is a 1Password reference" in done.err
+
+
+@pytest.mark.parametrize(
+    ("code", "is_set"),
+    [
+        ("import factorywager as f; f.load()", False),
+        ("import factorywager.contrib.dotenv as f; f.load_dotenv('.env')", True),
+    ],
+)
+def test_the_library_warns(command: CommandLine, code: str, is_set: bool) -> None:
+    _write(command, _MIXED)
+    command("import")
+    done = command.shell(f'"$PYTHON" -c "{code}; import os; print(\'TOKEN\' in os.environ)"')
+    assert done.out == f"{is_set}\n".encode()
+    assert "1Password reference" in done.err
+
+
+def test_an_env_file_is_rejected_unless_op_runs_next(command: CommandLine, log: Path) -> None:
+    _write(command, _SIMPLE)
+    done = command("run", "--env-file", ".env", "--", *_DUMP)
+    assert done.status != 0
+    assert (done.out, "fw import .env" in done.err) == (b"", True)
+    assert command("run", "--env-file", ".env", "--except", "TOKEN", "--", "true").status == 0
+    command("run", "--env-file", ".env", "--", "op", "run", "next")
+    assert log.read_text() == "next\n"
+
+
+@pytest.mark.parametrize("is_declared", [False, True])
+def test_an_inherited_reference_gets_a_warning(command: CommandLine, is_declared: bool) -> None:
+    if is_declared:
+        (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n[secrets]\nTOKEN = {}\n')
+    done = command("run", "--", "true", env={"TOKEN": "op://dev/shop/token"})
+    assert (done.status, done.err.count("1Password reference")) == (0, 1)
+
+
+@pytest.mark.parametrize("value", ["op://dev/shop/token", "postgres://a:op://dev/shop/token@db"])
+def test_migrate_does_not_store_a_reference(command: CommandLine, value: str) -> None:
+    _write(command, f"TOKEN={value}\n")
+    assert "1Password" in command("migrate", "--all").err
+    assert command("get", "token").status != 0
