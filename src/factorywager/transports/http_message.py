@@ -1,4 +1,7 @@
-"""HTTP/1.1 as bytes (RFC 9112): the head of a request, and the parts of a reply as they come."""
+"""HTTP/1.1 as bytes (RFC 9112): the head of a request, and the parts of a reply as they come.
+
+The grammar of responses is that of h11, which the tests compare it with.
+"""
 
 from __future__ import annotations
 
@@ -7,11 +10,15 @@ import time
 from collections.abc import ItemsView, Mapping
 from typing import Final, Protocol
 
+from .. import __version__
+
 _RECEIVED: Final = 1 << 16  # bytes at a time
 _LONGEST_LINE: Final = 1 << 16  # bytes; this limit and the next are those of `http.client`
 _MOST_FIELDS: Final = 100
-_STATUS: Final = re.compile(rb"HTTP/1\.([0-9]) ([1-9][0-9]{2})(?: .*)?")
-_SIZE: Final = re.compile(rb"([0-9A-Fa-f]{1,15})[ \t]*(?:;.*)?")  # of a chunk, and extensions
+_STATUS: Final = re.compile(rb"HTTP/([0-9]\.[0-9]) ([1-9][0-9]{2})(?: [^\x00\n-\r]*)?")
+_FIELD: Final = re.compile(r"([-!#$%&'*+.^_`|~0-9A-Za-z]+):([^\x00\n-\r]*)")
+_LENGTH: Final = re.compile(r"[0-9]{1,20}")
+_SIZE: Final = re.compile(rb"([0-9A-Fa-f]{1,20})(?:;.*|[ \t]*)\r\n")  # of a chunk, and extensions
 _TARGET: Final = re.compile(r"[!-~]+")
 _UNSENDABLE: Final = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
 _HAVE_BODIES: Final = ("PATCH", "POST", "PUT")
@@ -87,7 +94,11 @@ class Incoming:
         return size > 0
 
     def line(self) -> bytearray:
-        """The next line, without its end."""
+        """The next line, without its end, which is CRLF or a bare LF (RFC 9112 §2.2)."""
+        return self.whole_line()[:-1].removesuffix(b"\r")
+
+    def whole_line(self) -> bytearray:
+        """The next line, with its end."""
         searched = 0
         while (end := self._data.find(b"\n", searched)) < 0:
             searched = len(self._data)
@@ -95,7 +106,7 @@ class Incoming:
                 raise NotHttpError
             if not self._receive():
                 raise EndedEarlyError
-        return self.take(end + 1).rstrip(b"\r\n")
+        return self.take(end + 1)
 
     def take(self, size: int) -> bytearray:
         """Exactly so many bytes."""
@@ -132,24 +143,25 @@ class Head:
                 raise NotHttpError
             fields = _fields(incoming)
             self.status = int(found[2])
-            if self.status == 101 or self.status >= 200:
+            if self.status == 101:  # no request asks to switch protocols
+                raise NotHttpError
+            if self.status >= 200:
                 break
         self.headers = Headers(fields)
-        self.ends = found[1] == b"0" or "close" in fields.get("connection", "").lower()
+        self.ends = found[1] != b"1.1" or "close" in fields.get("connection", "").lower()
 
     def body(self, incoming: Incoming, largest: int) -> bytearray:
         """The bytes that follow (RFC 9112 §6.3).  Nobody asks with HEAD here."""
         if self.status in _HAVE_NONE:
             return bytearray()
         coding, length = self.headers.get("transfer-encoding"), self.headers.get("content-length")
-        if coding.lower() == "chunked":
+        if coding:
+            self.ends |= bool(length)  # an intermediary may have believed the length (RFC 9112 §6.1)
             return _chunks(incoming, largest)
-        if coding or not length:
+        if not length:
             self.ends = True
             return incoming.rest(largest)
-        if not (length.isascii() and length.isdecimal()):
-            raise NotHttpError
-        if len(length) > len(str(largest)) or int(length) > largest:
+        if int(length) > largest:
             raise TooLargeError
         return incoming.take(int(length))
 
@@ -164,7 +176,11 @@ def request_head(method: str, target: str, host: str, headers: Mapping[str, str]
     Raises:
         ValueError: it has characters that cannot be sent.
     """
-    fields = {"host": f"Host: {host}", "accept-encoding": "Accept-Encoding: identity"}
+    fields = {
+        "host": f"Host: {host}",
+        "user-agent": f"User-Agent: factorywager/{__version__}",  # web application firewalls require one
+        "accept-encoding": "Accept-Encoding: identity",
+    }
     if size is not None or method in _HAVE_BODIES:
         fields["content-length"] = f"Content-Length: {size or 0}"
     for name, value in headers.items():
@@ -177,19 +193,33 @@ def request_head(method: str, target: str, host: str, headers: Mapping[str, str]
 def _fields(incoming: Incoming) -> dict[str, str]:
     """Header fields, or those after the last chunk, by name in small letters."""
     fields: dict[str, str] = {}
-    name = ""
+    for line in _read_field_lines(incoming):
+        found = _FIELD.fullmatch(line)
+        if found is None:
+            raise NotHttpError
+        name, value = found[1].lower(), found[2].strip(" \t")
+        fields[name] = f"{fields[name]}, {value}" if name in fields else value
+    if fields.get("transfer-encoding", "chunked").lower() != "chunked":
+        raise NotHttpError
+    if "content-length" in fields:  # it may be repeated, with the same value (RFC 9110 §8.6)
+        length, *others = {each.strip(" \t") for each in fields["content-length"].split(",")}
+        if others or not _LENGTH.fullmatch(length):
+            raise NotHttpError
+        fields["content-length"] = length
+    return fields
+
+
+def _read_field_lines(incoming: Incoming) -> list[str]:
+    """The lines up to the next empty one, with continuation lines joined (RFC 9112 §5.2)."""
+    lines: list[str] = []
     for _ in range(_MOST_FIELDS + 1):
         line = incoming.line().decode("latin-1")
         if not line:
-            return fields
-        if line[0] in " \t" and name:  # a long value goes on (RFC 9112 §5.2)
-            fields[name] += f" {line.strip()}"
-            continue
-        name, colon, value = line.partition(":")
-        name, value = name.lower(), value.strip()
-        if not colon:
-            raise NotHttpError
-        fields[name] = f"{fields[name]}, {value}" if name in fields else value
+            return lines
+        if line[0] in " \t" and lines:
+            lines[-1] += " " + line.lstrip(" \t")
+        else:
+            lines.append(line)
     raise NotHttpError
 
 
@@ -197,7 +227,7 @@ def _chunks(incoming: Incoming, largest: int) -> bytearray:
     """A body in pieces, each with its size before it (RFC 9112 §7.1)."""
     body = bytearray()
     while True:
-        found = _SIZE.fullmatch(incoming.line())
+        found = _SIZE.fullmatch(incoming.whole_line())
         if found is None:
             raise NotHttpError
         size = int(found[1], 16)
@@ -207,5 +237,5 @@ def _chunks(incoming: Incoming, largest: int) -> bytearray:
         if len(body) + size > largest:
             raise TooLargeError
         body += incoming.take(size)
-        if incoming.line():
+        if incoming.take(2) != b"\r\n":
             raise NotHttpError
