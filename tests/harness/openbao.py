@@ -9,6 +9,7 @@ import re
 import signal
 import ssl
 import subprocess
+import tempfile
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
@@ -72,6 +73,7 @@ class Development:
     Attributes:
         prefix: of the product's environment variables: ``BAO`` or ``VAULT``.
         environment: what a program has that asks it as the root.
+        socket: the path of a Unix socket on which it listens too.
         authority: signed the certificate of a second address, which has TLS, and those of clients that it knows there.
     """
 
@@ -80,6 +82,8 @@ class Development:
         self.prefix = product.upper()
         self.authority = Authority(home, "signer")
         certificate, key = self.authority.issue("127.0.0.1")
+        self._sockets = tempfile.TemporaryDirectory()  # a socket's path is limited to about 100 bytes
+        self.socket = f"{self._sockets.name}/api.sock"
         for _ in range(5):  # somebody may take the port before it does
             self.port, secure = free_ports(2)
             self.secure_address = f"https://127.0.0.1:{secure}"
@@ -87,6 +91,7 @@ class Development:
             listener.write_text(
                 f'listener "tcp" {{\n address = "127.0.0.1:{secure}"\n tls_cert_file = "{certificate}"\n'
                 f' tls_key_file = "{key}"\n tls_client_ca_file = "{self.authority.file}"\n}}\n'
+                f'listener "unix" {{\n address = "{self.socket}"\n}}\n'
             )
             self.address = f"http://127.0.0.1:{self.port}"
             self.api = Api(self.port, TOKEN)
@@ -130,6 +135,7 @@ class Development:
 
     def stop(self) -> None:
         self.process.stop()
+        self._sockets.cleanup()
 
 
 class Cluster:

@@ -148,18 +148,18 @@ def _request(connection: socket.socket) -> bytes:
 
 
 class Authority:
-    """A certificate authority made for a test.
+    """A certificate authority made for a test; with a ``parent``, an intermediate one.
 
     Attributes:
         file: its own certificate, PEM.
     """
 
-    def __init__(self, directory: Path, name: str = "authority") -> None:
+    def __init__(self, directory: Path, name: str = "authority", parent: Authority | None = None) -> None:
         self._directory = directory
         self._key = ec.generate_private_key(ec.SECP256R1())
         self._name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
         self.file = directory / f"{name}.pem"
-        self.file.write_bytes(_pem(self._signed(self._name, self._key.public_key(), 1, None)))
+        self.file.write_bytes(_pem((parent or self)._signed(self._name, self._key.public_key(), 1, None)))
 
     def issue(self, host: str, *, days: int = 1) -> tuple[str, str]:
         """PEM files of a certificate for an address or a name, and of its key; ``days`` below zero: it has expired."""

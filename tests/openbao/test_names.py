@@ -6,13 +6,19 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from factorywager.errors import ArgumentValueError
+from factorywager.errors import ArgumentValueError, DeadlineError
+from factorywager.flow import Deadline
+from factorywager.flow.blocking import run
 from factorywager.model import Ref
+from factorywager.model.dangerous_variables import is_dangerous
 from factorywager.model.settings import Settings
+from factorywager.stores.openbao.access import access
 from factorywager.stores.openbao.answers import ahead
 from factorywager.stores.openbao.paths import path_of, ref_of
 from factorywager.stores.openbao.place import OpenBaoPlace, place
+from factorywager.stores.openbao.session import OpenBaoSession
 from factorywager.stores.registry import PROVIDERS, open_store
+from factorywager.stores.store import Terms
 
 
 @pytest.mark.parametrize(
@@ -22,7 +28,9 @@ from factorywager.stores.registry import PROVIDERS, open_store
         ("bao.example:443/team/kv/", "https://other", OpenBaoPlace(("https://bao.example:443",), "team/kv")),
         ("a,b:1,a:8200", None, OpenBaoPlace(("https://a:8200", "https://b:1"), "secret")),
         ("[::1]:5/x", None, OpenBaoPlace(("https://[::1]:5",), "x")),
-        ("", "https://a:1,https://b/", OpenBaoPlace(("https://a:1", "https://b:8200"), "secret")),
+        ("", "https://a:1,https://b/", OpenBaoPlace(("https://a:1", "https://b:443"), "secret")),
+        ("", "http://localhost,http://0.0.0.0:1", OpenBaoPlace(("http://localhost:80", "http://0.0.0.0:1"), "secret")),
+        ("", "https://vault_1:/a/", OpenBaoPlace(("https://vault_1:443/a",), "secret")),
         ("/kv", "http://127.0.0.1:8200/", OpenBaoPlace(("http://127.0.0.1:8200",), "kv")),
     ],
 )
@@ -50,6 +58,38 @@ def test_places_that_cannot_be(text: str) -> None:
         place(text, None)
     assert caught.value.hint
     assert "made-up" not in str(caught.value)
+
+
+@pytest.mark.parametrize(
+    ("environment", "message"),
+    [
+        ({"VAULT_ADDR": "http://vault.example"}, "VAULT_ADDR does not use TLS"),
+        ({"VAULT_ADDR": "https://a", "BAO_AGENT_ADDR": "http://127.0.0.256"}, "BAO_AGENT_ADDR does not use TLS"),
+        ({"VAULT_ADDR": "http://localhost", "VAULT_PROXY_ADDR": "http://proxy.example"}, "proxy in VAULT_PROXY_ADDR"),
+        ({"VAULT_ADDR": "https://a", "VAULT_HTTP_PROXY": "socks5://b"}, "unsupported proxy URL in VAULT_HTTP_PROXY"),
+        ({"VAULT_ADDR": "https://a", "VAULT_SRV_LOOKUP": "true"}, "VAULT_SRV_LOOKUP is not supported"),
+        ({"VAULT_ADDR": "https://[::1::2]"}, "VAULT_ADDR is invalid"),
+        ({"VAULT_ADDR": "https://a/b?c"}, "VAULT_ADDR is invalid"),
+        ({"BAO_ADDR": "unix://"}, "BAO_ADDR is invalid"),
+    ],
+)
+def test_unsupported_settings_are_named(environment: dict[str, str], message: str) -> None:
+    with pytest.raises(ArgumentValueError, match=message):
+        access("", environment)
+
+
+@pytest.mark.parametrize("name", ["CONFIG_PATH", "TOKEN_PATH", "HEADERS", "SRV_LOOKUP"])
+def test_an_untrusted_project_cannot_redirect_credentials(name: str) -> None:
+    assert is_dangerous(f"VAULT_{name}")
+    assert is_dangerous(f"BAO_{name}")
+
+
+def test_a_redirect_that_is_not_followed_is_named() -> None:
+    session = OpenBaoSession("", {"VAULT_ADDR": "https://standby.example"})
+    session.move_on(location="https://active.example:8200/v1/secret/data/a")
+    with pytest.raises(DeadlineError) as caught:
+        run(session.pause(1, Terms(Deadline(0), False)))
+    assert "redirects to https://active.example:8200" in caught.value.hint
 
 
 def test_only_a_remote_store_has_a_place() -> None:

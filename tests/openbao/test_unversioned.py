@@ -67,7 +67,10 @@ def test_openbaos_own_command_reads_and_writes_the_same_entries(store: Unversion
 def test_the_other_version_is_named(store: UnversionedStore, name: str, found: str, hint: str) -> None:
     """An engine answers the paths of the other version as if nothing were there."""
     secrets = Secrets(name, interactive=False)
-    for ask in (lambda: secrets.get(SERVICE, "none"), lambda: secrets.set(SERVICE, "none", "one")):
+    asks = [lambda: secrets.set(SERVICE, "none", "one"), lambda: secrets.delete(SERVICE, "none")]
+    if found == "2":  # version 1 can be read without the option
+        asks.append(lambda: secrets.get(SERVICE, "none"))
+    for ask in asks:
         with pytest.raises(UnavailableError, match=f"is KV version {found}") as caught:
             ask()
         assert f"specify the store as openbao://HOST/{hint}" in str(caught.value.hint)

@@ -90,3 +90,30 @@ def test_a_store_gets_out(company: Company, name: str, monkeypatch: pytest.Monke
         secrets.get("com.example.network", "token")
     assert company.proxy.asked[0] == place
     assert company.server.requests, "the certificate is trusted"
+    assert b"\r\nUser-Agent: factorywager/" in company.server.requests[0]
+
+
+@pytest.mark.parametrize(
+    ("name", "variable", "path"),
+    [
+        ("gcp", "CLOUDSDK_API_ENDPOINT_OVERRIDES_SECRETMANAGER", "v1/projects/"),
+        ("azure", "AZURE_KEYVAULT_URL", "secrets"),
+        ("infisical", "INFISICAL_DOMAIN", "api/v"),
+        ("doppler", "DOPPLER_API_HOST", "v3/"),
+        ("onepassword", "OP_CONNECT_HOST", "v1/"),
+        ("conjur", "CONJUR_APPLIANCE_URL", "authn/"),
+        ("openbao", "VAULT_ADDR", "v1/"),
+    ],
+)
+def test_a_path_prefix_is_kept(
+    company: Company, name: str, variable: str, path: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    store, _, environment, ca_variable = STORES[name]
+    settings = {**environment, variable: "https://gateway.example/a%20b/c/", ca_variable: str(company.authority.file)}
+    for key, text in settings.items():
+        monkeypatch.setenv(key, text)
+    store = store if name in ("gcp", "infisical") else name
+    with Secrets(store, interactive=False, timeout=20) as secrets, contextlib.suppress(StoreError):
+        secrets.get("com.example.network", "token")
+    assert company.proxy.asked[0] == "gateway.example:443"
+    assert company.server.requests[0].decode().split(" ")[1].startswith(f"/a%20b/c/{path}")

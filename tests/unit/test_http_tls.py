@@ -30,7 +30,7 @@ def test_a_certificate_that_is_not_to_be_trusted(serve, drive, tmp_path: Path, w
     server = serve(says(OK), authority.server(host, days=days))
     known = Authority(tmp_path, "another") if way == "unknown authority" else authority
     error = refused(PlatformError, drive, get(Client(authorities=str(known.file)), server.url))
-    assert error.message.startswith("the certificate of 127.0.0.1 is not trusted: ")
+    assert error.message.startswith(f"the certificate of 127.0.0.1:{server.port} is not trusted: ")
     assert server.requests == []
 
 

@@ -17,7 +17,7 @@ from ..flow import Flow
 from ..model import Secret
 from ..stores.google.login import CLOUD_PLATFORM, GoogleLogin
 from ..stores.google.translate import STORE, UNKNOWN_LOGIN
-from ..stores.origin import origin
+from ..stores.origin import parse_base_url
 from ..stores.rest import Access, Answer, Rest, ServiceErrors
 from ..stores.store import Terms
 from .lease import Granted, TimedLender
@@ -46,7 +46,9 @@ class _Identity:
         """No project is asked."""
 
     def access(self, terms: Terms) -> Flow[Access]:
-        url = origin(self._endpoint, 443, f"the {_SERVICE} endpoint", f"set {_OWN_ENDPOINT} to https://HOST[:PORT]")
+        url = parse_base_url(
+            self._endpoint, f"the {_SERVICE} endpoint", f"set {_OWN_ENDPOINT} to https://HOST[:PORT][/PATH]"
+        )
         return (yield from self._login.token(terms)).at(url)
 
 

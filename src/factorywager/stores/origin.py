@@ -1,15 +1,31 @@
-"""`origin`: scheme, host and port of a server that may be sent secrets."""
+"""`origin` and `parse_base_url`: the address of a server that may be sent secrets, always written in the same way."""
 
 from __future__ import annotations
 
+import posixpath
 import re
 from typing import Final
-from urllib.parse import urlsplit
+from urllib.parse import quote, urlsplit
 
 from ..errors import ArgumentValueError
 
-_HOST: Final = re.compile(r"(?:[A-Za-z0-9](?:[A-Za-z0-9.-]{0,252})|\[[0-9A-Fa-f:.]{2,45}\])(?::[0-9]{1,5})?")
-_THIS_MACHINE: Final = re.compile(r"localhost|127(?:\.[0-9]{1,3}){3}|::1")
+_HOST: Final = re.compile(r"(?:[A-Za-z0-9](?:[A-Za-z0-9._-]{0,252})|\[[0-9A-Fa-f:.]{2,45}\])(?::[0-9]{0,5})?")
+_THIS_MACHINE: Final = re.compile(r"localhost|127(?:\.(?:1?[0-9]{1,2}|2[0-4][0-9]|25[0-5])){3}|0\.0\.0\.0|::1")
+_NOT_A_PATH: Final = re.compile(r"[?#\x00-\x1f\x7f\ud800-\udfff]|%(?![0-9A-Fa-f]{2})")
+
+
+def parse_base_url(url: str, what: str, hint: str) -> str:
+    """The `origin` of a URL and its path prefix, without a trailing slash.  The port defaults to that of the scheme.
+
+    Raises:
+        ArgumentValueError: as for `origin`, or the URL has a query or a fragment.
+    """
+    scheme, _, rest = url.strip().partition("://")
+    host, _, path = rest.partition("/")
+    if _NOT_A_PATH.search(path):
+        raise ArgumentValueError(f"{what} is invalid", hint=hint)
+    prefix = quote(posixpath.normpath(f"/{path.lstrip('/')}"), safe="/%:@!$&'()*+,;=")
+    return origin(f"{scheme}://{host}", 80 if scheme.lower() == "http" else 443, what, hint) + prefix.rstrip("/")
 
 
 def origin(url: str, port: int, what: str, hint: str) -> str:
@@ -26,9 +42,13 @@ def origin(url: str, port: int, what: str, hint: str) -> str:
     .. versionadded:: 1.4
     """
     scheme, slashes, rest = url.strip().rstrip("/").partition("://")
+    scheme = scheme.lower()
     if scheme not in ("http", "https") or not slashes or not _HOST.fullmatch(rest):
         raise ArgumentValueError(f"{what} is invalid", hint=hint)
-    parts = urlsplit(f"{scheme}://{rest}")
+    try:
+        parts = urlsplit(f"{scheme}://{rest}")
+    except ValueError:  # brackets around something other than an IPv6 address
+        raise ArgumentValueError(f"{what} is invalid", hint=hint) from None
     host = parts.hostname or ""
     if scheme == "http" and not _THIS_MACHINE.fullmatch(host):
         raise ArgumentValueError(

@@ -152,9 +152,9 @@ def _openbao(settings: Settings) -> Store:
         from .openbao.unversioned import UnversionedStore
 
         return UnversionedStore(place)
-    from .openbao.store import OpenBaoStore
+    from .openbao.any_version import AnyVersionStore
 
-    return OpenBaoStore(place)
+    return AnyVersionStore(place)
 
 
 def _team(settings: Settings) -> Store:

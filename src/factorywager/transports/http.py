@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 import ssl
 import time
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Final
 from urllib.parse import urlsplit
 
@@ -17,7 +17,7 @@ from ..errors import ArgumentValueError, FactoryWagerError, PlatformError, Store
 from ..flow import Deadline, Request
 from .http_connection import Connection, Endpoint, RefusedByProxyError
 from .http_message import Headers, NotHttpError, TooLargeError
-from .http_network import Proxy, is_here, proxy_for, trust
+from .http_network import Proxy, is_here, load_client_certificate, proxy_for, trust
 from .sockets import TLS_ENDED, TLSSocket, tls_failure
 
 LARGEST_BODY: Final = 4 * 1024 * 1024  # a Secret of Kubernetes and an entry of OpenBao hold at most 1 MiB
@@ -61,10 +61,13 @@ class Client:
 
     Args:
         authorities: the certificate authorities to trust, in place of the system's; see `http_network.trust`.
-        certificate: PEM files of a client certificate and of its key, which must not be encrypted.
+        more_authorities: others to trust as well, in the same forms.
+        certificate: a client certificate and its unencrypted key; see `http_network.load_client_certificate`.
         proxy: host and port of a proxy that is asked to CONNECT; by default the one that the environment names.
         thorough: see `http_network.proxy_for`.
         name: for which the servers' certificates are, if not for the hosts of the URLs.
+        unix_socket: the path that all ``http://`` requests go to, whatever their host.
+        untrusted_hint: replaces the usual hint when a server's certificate is not trusted.
 
     .. versionadded:: 1.4
     """
@@ -73,12 +76,18 @@ class Client:
         self,
         *,
         authorities: str | None = None,
+        more_authorities: Sequence[str] = (),
         certificate: tuple[str, str] | None = None,
         proxy: tuple[str, int] | Proxy | None = None,
         thorough: bool = False,
         name: str | None = None,
+        unix_socket: str | None = None,
+        untrusted_hint: str | None = None,
     ) -> None:
         self.authorities = authorities
+        self.unix_socket = unix_socket
+        self.untrusted_hint = untrusted_hint
+        self._more_authorities = more_authorities
         self._certificate = certificate
         self._proxy = None if proxy is None else Proxy(*proxy)
         self._thorough = thorough
@@ -110,7 +119,7 @@ class Client:
                     return connection
                 connection.close()
         if not origin.secure:
-            return Connection(origin, None, self._proxy)
+            return Connection(origin, None, self._proxy, unix_socket=self.unix_socket)
         proxy = self._proxy or proxy_for(origin.host, origin.port, thorough=self._thorough)
         return Connection(origin, self._tls(), proxy, self._name)
 
@@ -127,9 +136,10 @@ class Client:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
             context.sslsocket_class = TLSSocket
             try:
-                trust(context, self.authorities)
+                for authorities in (self.authorities, *self._more_authorities):
+                    trust(context, authorities)
                 if self._certificate is not None:
-                    context.load_cert_chain(*self._certificate, password="")  # else OpenSSL prompts for it
+                    load_client_certificate(context, *self._certificate)
             except OSError as error:  # ssl.SSLError too
                 reason = error.strerror or type(error).__name__
                 raise ArgumentValueError(f"cannot load the TLS certificate files: {reason.lower()}") from None
@@ -205,11 +215,13 @@ class Http(Request[Reply]):
         self, error: Exception, sent: bool, proxy: Proxy | None
     ) -> FactoryWagerError:
         """The error to raise in place of the library's, whose text may quote what was sent or received."""
-        host = self._origin.host
+        host = self._client.unix_socket or str(self._origin)
         hint = None
         if proxy is not None:
             host += f" (through the proxy {proxy.host}:{proxy.port})"
             hint = "check the proxy in HTTPS_PROXY, or add the host to NO_PROXY to connect directly"
+            if proxy.variable not in ("", "HTTPS_PROXY"):
+                hint = f"check the proxy in {proxy.variable}"
         elif self._origin.secure and not sent and not is_here(self._origin.host):
             hint = "if your network requires a proxy, set HTTPS_PROXY=http://HOST:PORT"
         if isinstance(error, TimeoutError):
@@ -217,7 +229,7 @@ class Http(Request[Reply]):
         if isinstance(error, RefusedByProxyError):
             return error.explained(host, hint)
         if isinstance(error, ssl.SSLCertVerificationError):
-            hint = (
+            hint = self._client.untrusted_hint or (
                 "if the certificate is signed by a private CA, point to the CA's PEM file, for example with "
                 "SSL_CERT_FILE"
             )

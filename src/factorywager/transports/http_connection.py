@@ -1,4 +1,4 @@
-"""`Connection`: one HTTP/1.1 connection, plain, with TLS or through a proxy, whose every wait is under a deadline."""
+"""`Connection`: one HTTP/1.1 connection, direct or through a proxy, whose every wait is under a deadline."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from ..errors import FactoryWagerError, PlatformError, UnavailableError
 from ..flow import Deadline
 from .http_message import Head, Incoming, request_head
 from .http_network import Proxy
-from .sockets import Socket, dial, plain
+from .sockets import Socket, dial, dial_unix, plain
 
 _Selector: Final = getattr(
     selectors, "PollSelector", selectors.SelectSelector
@@ -25,6 +25,9 @@ class Endpoint(NamedTuple):
     secure: bool
     host: str
     port: int
+
+    def __str__(self) -> str:
+        return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
 
 
 class RefusedByProxyError(OSError):
@@ -51,13 +54,20 @@ class Connection:
         context: for TLS, whose `sslsocket_class` is `TLSSocket`.
         proxy: is asked to CONNECT.
         name: that the certificate is for; by default the host.
+        unix_socket: the path to connect to, instead of the host and port.
     """
 
     def __init__(
-        self, origin: Endpoint, context: ssl.SSLContext | None, proxy: Proxy | None, name: str | None = None
+        self,
+        origin: Endpoint,
+        context: ssl.SSLContext | None,
+        proxy: Proxy | None,
+        name: str | None = None,
+        unix_socket: str | None = None,
     ) -> None:
         self.proxy = proxy
         self.origin = origin
+        self._unix_socket = unix_socket
         self._name = name or origin.host
         self._host = origin.host if origin.host.isascii() else origin.host.encode("idna").decode()
         if ":" in self._host:
@@ -96,9 +106,12 @@ class Connection:
         return head, head.body(self._incoming, largest)
 
     def _connect(self) -> None:
-        host, port = (self.proxy or self.origin[1:])[:2]
-        sock = self._sock = dial(host, port, self._deadline)
-        sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if self._unix_socket is not None:
+            sock = self._sock = dial_unix(self._unix_socket, self._deadline)
+        else:
+            host, port = (self.proxy or self.origin[1:])[:2]
+            sock = self._sock = dial(host, port, self._deadline)
+            sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if self.proxy is not None:
             self._pass(self.proxy, sock)
         if self._context is not None:

@@ -6,7 +6,9 @@ machine (`stores.origin`).
 
 from __future__ import annotations
 
+import errno
 import os
+import re
 import ssl
 import sys
 from base64 import b64encode
@@ -21,6 +23,8 @@ from .system_cas import has_hashed_names, load_system_cas
 
 _BUNDLES: Final = ("REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE")
 _PORT: Final = 80
+_PEM: Final = "-----BEGIN"
+_CERTIFICATE: Final = r"-----BEGIN CERTIFICATE-----[\w\s+/=]*-----END CERTIFICATE-----"
 
 
 class Proxy(NamedTuple):
@@ -28,11 +32,13 @@ class Proxy(NamedTuple):
 
     Attributes:
         login: the value of the request's header; secret.
+        variable: the environment variable that it came from, for hints.
     """
 
     host: str
     port: int
     login: str | None = None
+    variable: str = ""
 
     def __repr__(self) -> str:
         return f"<proxy {self.host}:{self.port}>"
@@ -88,7 +94,7 @@ def parsed(url: str, variable: str) -> Proxy:
     if parts.username is not None:
         whole = f"{unquote(parts.username)}:{unquote(parts.password or '')}"
         login = f"Basic {b64encode(whole.encode()).decode()}"
-    return Proxy(host, port, login)
+    return Proxy(host, port, login, variable)
 
 
 def trust(context: ssl.SSLContext, authorities: str | None) -> None:
@@ -101,15 +107,35 @@ def trust(context: ssl.SSLContext, authorities: str | None) -> None:
     Raises:
         OSError: a file cannot be used.
     """
+    # A CA that the user has chosen needs no root, as in Go and curl.  Windows' own stores also cache intermediates.
+    if authorities is not None or any(map(os.environ.get, ("SSL_CERT_FILE", "SSL_CERT_DIR", *_BUNDLES))):
+        context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
     if authorities is None:
         load_system_cas(context)
         for path in filter(None, map(os.environ.get, _BUNDLES)):
             if os.path.exists(path):
                 _load(context, path)
-    elif authorities.lstrip().startswith("-----BEGIN"):
-        context.load_verify_locations(cadata=authorities)
+    elif _PEM in authorities:  # `cadata` takes ASCII only, and bundles have comments in any language
+        context.load_verify_locations(cadata="\n".join([*re.findall(_CERTIFICATE, authorities, re.ASCII), "\n"]))
     else:
         _load(context, authorities)
+
+
+def load_client_certificate(context: ssl.SSLContext, certificate: str, key: str) -> None:
+    """Load a client certificate and its key: the paths of two PEM files or, on Linux, their contents.
+
+    Raises:
+        OSError: they cannot be used.
+    """
+    if _PEM not in key:
+        context.load_cert_chain(certificate, key, password="")  # else OpenSSL prompts for it
+    elif sys.platform == "linux" and hasattr(os, "memfd_create"):  # `ssl` reads files only; the key stays off the disk
+        with open(os.memfd_create("client-certificate"), "wb") as file:
+            file.write(os.fsencode(f"{certificate}\n{key}\n"))
+            file.flush()
+            context.load_cert_chain(f"/proc/self/fd/{file.fileno()}", password="")
+    else:
+        raise OSError(errno.ENOTSUP, "the client certificate and its key must be files on this system")
 
 
 def _load(context: ssl.SSLContext, path: str) -> None:
@@ -119,9 +145,10 @@ def _load(context: ssl.SSLContext, path: str) -> None:
     if has_hashed_names(path):
         context.load_verify_locations(capath=path)
         return
-    for name in os.listdir(path):
-        with suppress(OSError):  # a key, or a note
-            context.load_verify_locations(f"{path}{os.sep}{name}")
+    for folder, _, names in os.walk(path):
+        for name in names:
+            with suppress(OSError):  # a key, or a note
+                context.load_verify_locations(f"{folder}{os.sep}{name}")
 
 
 def _for_all(named: Mapping[str, str]) -> str | None:

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import errno
 import socket
 import ssl
+import sys
 from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, Self
@@ -89,6 +91,27 @@ def dial(host: str, port: int, deadline: Deadline) -> Socket:
         else:
             return sock
     raise failure
+
+
+def dial_unix(path: str, deadline: Deadline) -> Socket:
+    """A connection to a Unix socket.  On Linux, a leading ``@`` stands for the abstract namespace.
+
+    Raises:
+        OSError: nothing listens there, or the deadline has passed.
+    """
+    if sys.platform == "win32":
+        raise OSError(errno.EAFNOSUPPORT, "Unix sockets are not supported on Windows")
+    sock = Socket(socket.AF_UNIX)
+    sock.deadline = deadline
+    try:
+        sock.limit()
+        sock.connect(f"\0{path[1:]}" if sys.platform == "linux" and path.startswith("@") else path)
+    except OSError as error:
+        sock.close()
+        if error.errno is None and not isinstance(error, TimeoutError):  # Python's own check of the length
+            raise OSError(errno.ENAMETOOLONG, "the socket's path is too long") from None
+        raise
+    return sock
 
 
 def plain(host: str) -> str | bytes:

@@ -10,7 +10,7 @@ from ...flow import Deadline, Flow
 from ...model import Secret
 from ...model.settings import Settings
 from ...stores import registry
-from ...stores.openbao.store import OpenBaoStore
+from ...stores.openbao.any_version import AnyVersionStore
 from ...stores.provider import BY_NAME
 from ...stores.store import Store, Terms
 
@@ -64,5 +64,5 @@ def opened(
     mount, _, service = said.get("path", "").replace("{profile}", profile).strip("/").partition("/")
     reached = {**environment, "BAO_ADDR": address} if address else environment
     place = f"/{mount}" if mount else ""
-    provider = BY_NAME["openbao"].replacing(lambda _: OpenBaoStore(place, reached, login if auth else None))
+    provider = BY_NAME["openbao"].replacing(lambda _: AnyVersionStore(place, reached, login if auth else None))
     return registry.opened(provider, Settings.current()), service or None

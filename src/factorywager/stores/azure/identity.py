@@ -7,7 +7,7 @@ import os
 from ...errors import UnavailableError
 from ...flow import Flow
 from ...transports.http import Client, Http
-from ..origin import origin
+from ..origin import parse_base_url
 from ..remote import KeptLogin, Quiet
 from ..rest import Access, Bearer, settled
 from ..store import Terms
@@ -67,4 +67,4 @@ class AzureIdentity:
         if not url:
             hint = "specify the store as azure://VAULT, or set AZURE_KEYVAULT_URL"
             raise UnavailableError("no Azure Key Vault is configured", hint=hint, store=STORE)
-        return origin(url, 443, "the Key Vault URL", "expected azure://VAULT or https://HOST[:PORT]")
+        return parse_base_url(url, "the Key Vault URL", "expected azure://VAULT or https://HOST[:PORT][/PATH]")

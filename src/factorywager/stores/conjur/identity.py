@@ -12,7 +12,7 @@ from ...errors import AuthenticationError, UnavailableError
 from ...flow import Flow
 from ...model.named_tuple import NamedTuple
 from ...transports.http import Client, Http
-from ..origin import origin
+from ..origin import parse_base_url
 from ..remote import KeptLogin, Quiet
 from ..rest import Access, settled
 from ..store import Terms
@@ -64,15 +64,8 @@ class ConjurIdentity:
 
     def _url(self) -> str:
         """The server's address, with the path that some have: ``https://HOST/api``."""
-        scheme, _, rest = _said("CONJUR_APPLIANCE_URL").partition("://")
-        host, _, path = rest.partition("/")
-        found = origin(
-            f"{scheme}://{host}",
-            80 if scheme == "http" else 443,
-            "the Conjur URL",
-            "set CONJUR_APPLIANCE_URL to https://HOST[:PORT][/PATH]",
-        )
-        return f"{found}/{quote(path)}".rstrip("/")
+        hint = "set CONJUR_APPLIANCE_URL to https://HOST[:PORT][/PATH]"
+        return parse_base_url(_said("CONJUR_APPLIANCE_URL"), "the Conjur URL", hint)
 
     def account(self) -> str:
         """The account, as it stands in paths."""

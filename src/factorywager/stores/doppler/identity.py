@@ -8,7 +8,7 @@ from typing import Final
 from ...errors import AuthenticationError, UnavailableError
 from ...flow import Flow
 from ...transports.http import Client
-from ..origin import origin
+from ..origin import parse_base_url
 from ..rest import Bearer
 from ..store import Terms
 from .translate import STORE
@@ -62,4 +62,4 @@ class DopplerIdentity:
 
     def _url(self) -> str:
         host = os.environ.get("DOPPLER_API_HOST") or _SERVICE
-        return origin(host, 443, "the Doppler API URL", "set DOPPLER_API_HOST to https://HOST[:PORT]")
+        return parse_base_url(host, "the Doppler API URL", "set DOPPLER_API_HOST to https://HOST[:PORT][/PATH]")

@@ -7,7 +7,7 @@ from typing import Final
 
 from ...errors import UnavailableError
 from ...flow import Flow
-from ..origin import origin
+from ..origin import parse_base_url
 from ..remote import KeptLogin
 from ..rest import Access
 from ..store import Terms
@@ -59,5 +59,7 @@ class GoogleIdentity:
             hint = "specify the store as gcp://PROJECT, or set GOOGLE_CLOUD_PROJECT"
             raise UnavailableError("no Google Cloud project is configured", hint=hint, store=STORE)
         service = os.environ.get(_OWN_ENDPOINT) or _SERVICE
-        url = origin(service, 443, "the Secret Manager endpoint", f"set {_OWN_ENDPOINT} to https://HOST[:PORT]")
+        url = parse_base_url(
+            service, "the Secret Manager endpoint", f"set {_OWN_ENDPOINT} to https://HOST[:PORT][/PATH]"
+        )
         return found.at(f"{url}/v1/projects/{project}")

@@ -9,7 +9,7 @@ from typing import Final
 from ...errors import AuthenticationError, UnavailableError
 from ...flow import Flow
 from ...transports.http import Client, Http
-from ..origin import origin
+from ..origin import parse_base_url
 from ..remote import KeptLogin, Quiet
 from ..rest import Access, Bearer, settled
 from ..store import Terms
@@ -69,8 +69,8 @@ class InfisicalIdentity:
 
     def _url(self) -> str:
         host = os.environ.get("INFISICAL_DOMAIN") or os.environ.get("INFISICAL_API_URL") or _SERVICE
-        hint = "set INFISICAL_DOMAIN to https://HOST[:PORT]"
-        return origin(host.rstrip("/").removesuffix("/api"), 443, "the Infisical URL", hint)
+        hint = "set INFISICAL_DOMAIN to https://HOST[:PORT][/PATH]"
+        return parse_base_url(host.rstrip("/").removesuffix("/api"), "the Infisical URL", hint)
 
     def _log_in(self, terms: Terms) -> Flow[Access]:
         url = self._url()

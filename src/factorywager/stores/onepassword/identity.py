@@ -7,7 +7,7 @@ import os
 from ...errors import UnavailableError
 from ...flow import Flow
 from ...transports.http import Client
-from ..origin import origin
+from ..origin import parse_base_url
 from ..rest import Access, Bearer
 from ..store import Terms
 from .translate import STORE
@@ -52,8 +52,7 @@ class OnePasswordIdentity:
         named = os.environ.get("OP_CONNECT_HOST")
         if not named:
             raise _unset("no 1Password Connect server is configured")
-        port = 80 if named.startswith("http:") else 443
-        return origin(named, port, "the Connect server URL", "set OP_CONNECT_HOST to https://HOST[:PORT]")
+        return parse_base_url(named, "the Connect server URL", "set OP_CONNECT_HOST to https://HOST[:PORT][/PATH]")
 
 
 def _unset(what: str) -> UnavailableError:

@@ -1,28 +1,32 @@
 """`OpenBaoAccess` and `LoginRequest`: servers, authorities, namespace and login, from the environment.
 
-``BAO_*`` is looked at first, then ``VAULT_*``, as OpenBao does.  ``BAO_SKIP_VERIFY`` is not among them: the server's
+``BAO_*`` is looked at first, then ``VAULT_*``, as OpenBao does.  ``BAO_SKIP_VERIFY`` is not followed: the server's
 certificate is always verified.
 """
 
 from __future__ import annotations
 
-import os
+import json
+import re
 from collections.abc import Mapping
 from typing import Final
 from urllib.parse import quote
 
 from ...errors import ArgumentValueError, AuthenticationError
-from ...model.home import user_home
 from ...model.named_tuple import NamedTuple
-from ...transports.files.private import read_private
 from ...transports.http import Client
-from ...transports.http_network import parsed
-from .place import OpenBaoPlace, place
+from ...transports.http_network import Proxy, is_here, parsed
+from .place import UNIX, OpenBaoPlace, place
 from .translate import STORE
 
-_LONGEST_TOKEN: Final = 65536  # bytes; a batch token has some hundred, a JWT thousands
+LONGEST_TOKEN: Final = 65536  # bytes; a batch token has some hundred, a JWT thousands
 _POD: Final = "/var/run/secrets/kubernetes.io/serviceaccount/token"  # which Kubernetes replaces before it ends
-_LEFT: Final = ".vault-token"  # in the home directory, where `bao login` and `vault login` write the token
+_DEFAULT_ADDRESS: Final = "https://127.0.0.1:8200"
+_CA_SETTINGS: Final = ("CACERT", "CACERT_BYTES", "CAPATH")
+_TRUE: Final = ("1", "t", "true")
+_HEADER_NAME: Final = r"[-!#$%&'*+.^_`|~0-9A-Za-z]+"
+# The HTTP client sets these itself.  Go's ignores the first four too.
+_OWN_HEADERS: Final = ("host", "content-length", "transfer-encoding", "trailer", "accept-encoding")
 
 
 class OpenBaoAccess(NamedTuple):
@@ -30,11 +34,18 @@ class OpenBaoAccess(NamedTuple):
 
     Attributes:
         namespace: whose engines are meant; ``None`` for the root.
+        headers: the user's additional headers; they may be secret.
+        address: the server's address as the user wrote it.
     """
 
     place: OpenBaoPlace
     client: Client
     namespace: str | None
+    headers: Mapping[str, str]
+    address: str
+
+    def __repr__(self) -> str:
+        return f"<access to {self.address}>"
 
 
 class LoginRequest(NamedTuple):
@@ -58,39 +69,38 @@ def access(text: str, environment: Mapping[str, str]) -> OpenBaoAccess:
     Raises:
         ArgumentValueError: a host, a path or a certificate's file is missing or cannot be.
     """
-    certificate, key = said("CLIENT_CERT", environment), said("CLIENT_KEY", environment)
-    if (certificate is None) is not (key is None):
+    given = address(environment)
+    found = place(text, given, _name_variable("AGENT_ADDR" if said("AGENT_ADDR", environment) else "ADDR", environment))
+    written = found.nodes[0] if text.partition("/")[0] or given is None else given
+    if _is_enabled("SRV_LOOKUP", environment) and not re.match(r"unix:|\w+://[^/]*:[0-9]+(?![^/,])", written):
         raise ArgumentValueError(
-            "a client certificate and its key must be set together", hint="set both BAO_CLIENT_CERT and BAO_CLIENT_KEY"
+            f"{_name_variable('SRV_LOOKUP', environment)} is not supported",
+            hint="put the host and port from the SRV record in the server address",
         )
-    proxy = said("PROXY_ADDR", environment) or said("HTTP_PROXY", environment)
+    unix_socket = found.nodes[0].removeprefix(UNIX) if found.nodes[0].startswith(UNIX) else None
+    cas = [name for name in _CA_SETTINGS if said(name, environment)]  # `vault` uses the first one, `bao` all of them
     client = Client(
-        authorities=next(
-            filter(None, (said(name, environment) for name in ("CACERT", "CACERT_BYTES", "CAPATH"))), None
-        ),
-        certificate=None if certificate is None or key is None else (certificate, key),
-        proxy=None if proxy is None else parsed(proxy, "BAO_PROXY_ADDR"),
+        authorities=said(cas[0], environment) if cas else None,
+        more_authorities=[environment[f"BAO_{name}"] for name in cas[1:] if f"BAO_{name}" in environment],
+        certificate=_read_client_certificate(environment),
+        proxy=None if unix_socket else _read_proxy(found, environment),
         name=said("TLS_SERVER_NAME", environment),
+        unix_socket=unix_socket,
+        untrusted_hint=_suggest_ca(environment),
     )
-    return OpenBaoAccess(place(text, address(environment)), client, said("NAMESPACE", environment))
+    headers = _read_headers(environment)
+    namespace = said("NAMESPACE", environment) or headers.get("x-vault-namespace")
+    return OpenBaoAccess(found, client, namespace, headers, written)
 
 
 def address(environment: Mapping[str, str]) -> str | None:
-    """The server's address: a local agent comes first, which uses a token of its own."""
-    return said("AGENT_ADDR", environment) or said("ADDR", environment)
+    """The server's address: a local agent comes first, which uses a token of its own.
 
-
-def token(environment: Mapping[str, str]) -> str | None:
-    """The token of the environment; if that has no `login` either, the one that ``bao login`` has left.
-
-    Raises:
-        ArgumentValueError: it is not a token.
-        AccessDeniedError: others may read the file.
+    The CLIs' default address has a private certificate, so it is used only if there are TLS settings to verify one.
     """
-    found = said("TOKEN", environment) or (None if wrapping(environment) or login(environment) else _left_by_login())
-    if found and not (found.isascii() and found.isprintable()):
-        raise ArgumentValueError("the token contains invalid characters", hint="run `bao login` again")
-    return found or None
+    has_tls_settings = any(said(name, environment) for name in (*_CA_SETTINGS, "TLS_SERVER_NAME"))
+    default = _DEFAULT_ADDRESS if has_tls_settings else None
+    return said("AGENT_ADDR", environment) or said("ADDR", environment) or default
 
 
 def wrapping(environment: Mapping[str, str]) -> str | None:
@@ -133,7 +143,7 @@ def _of_pod() -> str:
     """The token of the pod's service account."""
     try:
         with open(_POD, encoding="ascii") as file:
-            return file.read(_LONGEST_TOKEN).strip()
+            return file.read(LONGEST_TOKEN).strip()
     except (OSError, ValueError):
         raise AuthenticationError(
             "no Kubernetes service account token found",
@@ -142,9 +152,76 @@ def _of_pod() -> str:
         ) from None
 
 
-def _left_by_login() -> str:
-    home, text = user_home(), bytearray(_LONGEST_TOKEN)
-    if home is None:
-        return ""
-    found = read_private(f"{home}{os.sep}{_LEFT}", memoryview(text))
-    return "" if found is None else text[: found.st_size].decode(errors="replace").strip()
+def _name_variable(name: str, environment: Mapping[str, str]) -> str:
+    """The full name of a variable, with the prefix that the user works with."""
+    used = next((each for each in (name, "ADDR") if said(each, environment)), name)
+    return f"VAULT_{name}" if f"BAO_{used}" not in environment and f"VAULT_{used}" in environment else f"BAO_{name}"
+
+
+def _is_enabled(name: str, environment: Mapping[str, str]) -> bool:
+    return (said(name, environment) or "").lower() in _TRUE
+
+
+def _suggest_ca(environment: Mapping[str, str]) -> str:
+    """The hint for a certificate that is not trusted."""
+    fix = f"set {_name_variable('CACERT', environment)} to a PEM file with the server's CA or its own certificate"
+    if _is_enabled("SKIP_VERIFY", environment):
+        return f"{_name_variable('SKIP_VERIFY', environment)} is not supported; {fix}"
+    if given := next((name for name in _CA_SETTINGS if said(name, environment)), None):
+        return f"{_name_variable(given, environment)} replaces the system's CAs; add the server's CA to it, or unset it"
+    return fix
+
+
+def _read_client_certificate(environment: Mapping[str, str]) -> tuple[str, str] | None:
+    for suffix in ("", "_BYTES"):
+        names = (f"CLIENT_CERT{suffix}", f"CLIENT_KEY{suffix}")
+        certificate, key = (said(name, environment) for name in names)
+        if certificate and key:
+            return certificate, key
+        if certificate or key:
+            raise ArgumentValueError(
+                "a client certificate and its key must be set together",
+                hint=f"set both {' and '.join(_name_variable(name, environment) for name in names)}",
+            )
+    return None
+
+
+def _read_proxy(servers: OpenBaoPlace, environment: Mapping[str, str]) -> Proxy | None:
+    for name in ("PROXY_ADDR", "HTTP_PROXY"):
+        if url := said(name, environment):
+            proxy = parsed(url, _name_variable(name, environment))
+            if not is_here(proxy.host) and any(node.startswith("http:") for node in servers.nodes):
+                raise ArgumentValueError(
+                    f"the server address does not use TLS, so secrets sent through the proxy in {proxy.variable} "
+                    "could be read on the network",
+                    hint=f"use https://, or unset {proxy.variable}",
+                )
+            return proxy
+    return None
+
+
+def _read_headers(environment: Mapping[str, str]) -> dict[str, str]:
+    """The headers from ``VAULT_HEADERS`` and ``VAULT_MFA``, by lowercase name."""
+    variable = _name_variable("HEADERS", environment)
+    try:
+        given = json.loads(said("HEADERS", environment) or "{}")
+    except (ValueError, RecursionError):
+        given = None
+    if not isinstance(given, dict) or not all(
+        re.fullmatch(_HEADER_NAME, name) and isinstance(value, str) and value.replace("\t", " ").isprintable()
+        for name, value in given.items()
+    ):
+        raise ArgumentValueError(
+            f"invalid {variable}", hint='expected a JSON object of header names and strings: {"X-Team": "web"}'
+        )
+    if any(name.startswith("X-Vault-") for name in given):
+        raise ArgumentValueError(
+            f"{variable} cannot set headers that start with X-Vault-", hint="use VAULT_TOKEN or VAULT_NAMESPACE instead"
+        )
+    if mfa := said("MFA", environment):
+        given["X-Vault-MFA"] = mfa
+    return {
+        name.lower(): value.encode(errors="surrogateescape").decode("latin-1")  # sent as UTF-8
+        for name, value in given.items()
+        if name.lower() not in _OWN_HEADERS
+    }

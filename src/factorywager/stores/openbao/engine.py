@@ -94,6 +94,8 @@ class OpenBaoEngine(OneByOne, ABC):
         if answer.absent:
             yield from self._session.check_engine(self.version, terms)
         elif not answer.done:
+            if (yield from self._session.find_version(terms)):  # a policy does not cover the other version's paths
+                yield from self._session.check_engine(self.version, terms)
             raise translate(answer)
         return answer
 

@@ -8,11 +8,12 @@ from math import inf
 from time import monotonic
 from typing import Any, Final
 
-from ...errors import AuthenticationError
+from ...errors import ArgumentValueError, AuthenticationError
 from ...flow import Flow, Lock
 from ..store import Terms
-from .access import login, token, wrapping
+from .access import login, said, wrapping
 from .answers import OpenBaoAnswer
+from .saved_token import find_saved_token
 from .translate import STORE, translate
 
 _RENEW: Final = "auth/token/renew-self"
@@ -24,6 +25,7 @@ class OpenBaoIdentity:
 
     Args:
         post: sends a request, with this token or with none, to whichever server answers.
+        address: returns the server's address, for a token helper.
         environment: has the token, or what a login needs.
         ask: returns that instead, when a token is first needed; ``None`` if the environment has it.
     """
@@ -31,10 +33,12 @@ class OpenBaoIdentity:
     def __init__(
         self,
         post: Callable[[str, bytes, Terms, str | None], Flow[OpenBaoAnswer]],
+        address: Callable[[], str],
         environment: Mapping[str, str],
         ask: Callable[[Terms], Flow[Mapping[str, str]]] | None = None,
     ) -> None:
         self._post = post
+        self._address = address
         self._environment = environment
         self._ask = ask
         self._token: str | None = None
@@ -64,7 +68,7 @@ class OpenBaoIdentity:
                 if not self._known:
                     if self._ask is not None:
                         self._environment = yield from self._ask(terms)
-                    self._token = token(self._environment) or (yield from self._log_in(terms))
+                    self._token = (yield from self._find_token(terms)) or (yield from self._log_in(terms))
                     self._known = True
                 elif monotonic() >= self._due:
                     self._due = inf  # if it cannot be renewed, it serves until it ends; then comes another login
@@ -72,6 +76,15 @@ class OpenBaoIdentity:
                 found = self._token
             finally:
                 self._lock.release()
+        return found
+
+    def _find_token(self, terms: Terms) -> Flow[str | None]:
+        """The token in the environment; if that has no way to log in either, the one that ``bao login`` has saved."""
+        found = said("TOKEN", self._environment)
+        if not (found or wrapping(self._environment) or login(self._environment)):
+            found = yield from find_saved_token(self._address(), self._environment, terms.deadline)
+        if found and not (found.isascii() and found.isprintable()):
+            raise ArgumentValueError("the token contains invalid characters", hint="run `bao login` again")
         return found
 
     def _log_in(self, terms: Terms) -> Flow[str | None]:

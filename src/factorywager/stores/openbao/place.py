@@ -2,19 +2,22 @@
 
 from __future__ import annotations
 
+import os
 import re
 from typing import Final
 
 from ...errors import ArgumentValueError
 from ...model.named_tuple import NamedTuple
-from ..origin import origin as usable
+from ..origin import origin, parse_base_url
 
 SCHEME: Final = "openbao"
 FORM: Final = f"{SCHEME}://HOST[:PORT][,HOST[:PORT]…][/MOUNT]"
 UNVERSIONED: Final = "?version=1"  # after the mount, for a KV engine that keeps no versions
 MOUNT: Final = "secret"  # where a server in development mode has it, and most others
 
-_PORT: Final = 8200
+UNIX: Final = "unix://"
+
+_PORT: Final = 8200  # of openbao://HOST; a URL in BAO_ADDR has the default port of its scheme
 _MOST_NODES: Final = 32
 _MOUNT: Final = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_.-]*(?:/[A-Za-z0-9_][A-Za-z0-9_.-]*)*")
 
@@ -23,7 +26,7 @@ class OpenBaoPlace(NamedTuple):
     """The place of entries.
 
     Attributes:
-        nodes: the origin of each server of one cluster: ``https://bao.example:8200``.
+        nodes: the base URL of each server of one cluster, such as ``https://bao.example:8200``, or one ``unix://PATH``.
         mount: the engine's path, without slashes around it.
     """
 
@@ -31,11 +34,12 @@ class OpenBaoPlace(NamedTuple):
     mount: str
 
 
-def place(text: str, address: str | None) -> OpenBaoPlace:
+def place(text: str, address: str | None, variable: str = "BAO_ADDR") -> OpenBaoPlace:
     """The place in a store's name, after ``openbao://``; the environment may name the hosts instead.
 
     Args:
         address: ``BAO_ADDR``: a URL, or several with commas between them.
+        variable: where the address came from, for errors.
 
     Raises:
         ArgumentValueError: there is no host, or one that cannot be; or secrets would cross a network in the clear.
@@ -45,22 +49,30 @@ def place(text: str, address: str | None) -> OpenBaoPlace:
     if not _MOUNT.fullmatch(mount):
         raise ArgumentValueError("invalid KV mount path", hint=f"expected {FORM}")
     if hosts:
-        nodes = [f"https://{host}" for host in hosts.split(",")]
+        nodes = [
+            origin(f"https://{host}", _PORT, "the OpenBao server address", f"expected {FORM}")
+            for host in hosts.split(",")
+        ]
+    elif address and address.startswith(UNIX) and (path := address.removeprefix(UNIX)):
+        nodes = [UNIX + (path if path.startswith("@") or os.path.isabs(path) else os.path.join(os.getcwd(), path))]
     elif address:
-        nodes = address.split(",")
+        nodes = [parse_address(url, variable) for url in address.split(",")]
     else:
         raise ArgumentValueError(
             "no OpenBao server is configured", hint=f"set BAO_ADDR, or specify the store as {FORM}"
         )
     if len(nodes) > _MOST_NODES:
         raise ArgumentValueError(f"too many servers: at most {_MOST_NODES} are supported", hint=f"expected {FORM}")
-    return OpenBaoPlace(tuple(dict.fromkeys(map(origin, nodes))), mount)
+    return OpenBaoPlace(tuple(dict.fromkeys(nodes)), mount)
 
 
-def origin(url: str) -> str:
-    """Scheme, host and port of a server's URL, always written in the same way.
+def parse_address(url: str, variable: str = "BAO_ADDR") -> str:
+    """The base URL of a server, always written in the same way.
 
     Raises:
         ArgumentValueError: it is not such a URL, or one without TLS to another machine.
     """
-    return usable(url, _PORT, "the OpenBao server address", f"expected https://HOST[:PORT] or {FORM}")
+    hint = "expected https://HOST[:PORT][/PATH] or unix://PATH"
+    if "@" in url.partition("://")[2].partition("/")[0]:
+        hint = "a user name and password in the URL are not supported; set an Authorization header in VAULT_HEADERS"
+    return parse_base_url(url, f"the server address in {variable}", hint)

@@ -21,7 +21,7 @@ from ..store import Terms
 from .access import OpenBaoAccess, access
 from .answers import OpenBaoAnswer, ahead, parsed
 from .identity import OpenBaoIdentity
-from .place import UNVERSIONED, origin
+from .place import UNIX, UNVERSIONED, parse_address
 from .translate import STORE, translate
 
 _TURN: Final = 5.0  # seconds for one server of several; an election took 4.3 to 4.7
@@ -48,14 +48,19 @@ class OpenBaoSession:
         self._environment = environment
         self._access: OpenBaoAccess | None = None
         self._identity = OpenBaoIdentity(
-            lambda path, body, terms, token: self.ask("POST", path, terms, body, token=token), environment, login
+            lambda path, body, terms, token: self.ask("POST", path, terms, body, token=token),
+            lambda: self.access.address,
+            environment,
+            login,
         )
         self._turn = 0
         self._quiet = Quiet()
         self._begin()
 
     def _begin(self) -> None:
-        self._begun = self._known_engine = False
+        self._begun = False
+        self._version: str | None = None  # of the KV engine, once it is known
+        self._unlisted: str | None = None  # the server that the last response redirected to, if it is not one of ours
         self._engine: OpenBaoAnswer | None = None  # a server's answer about it, until that is needed
         self._index = ""
 
@@ -100,6 +105,13 @@ class OpenBaoSession:
                 else self.send(method, path, terms, body, token=token)
             )
             if token == "" and answer.unauthorized and (yield from self._expired(terms)):
+                if not answer.errors:  # the server always gives a reason
+                    raise AuthenticationError(
+                        f"a proxy or firewall in front of {self._describe_servers()} rejected the request",
+                        hint="if it requires a header, set it in VAULT_HEADERS",
+                        store=STORE,
+                        native=answer.status,
+                    )
                 if self._identity.is_nobody:
                     hint = "run `bao login`, or set BAO_TOKEN"
                     raise AuthenticationError("no OpenBao token found", hint=hint, store=STORE, native=answer.status)
@@ -113,9 +125,10 @@ class OpenBaoSession:
                 renewed = True
                 continue
             if answer.serves == "yes":
-                if not begins:
+                if begins:
+                    self._begun, self._engine = True, answer
+                if not begins or (method, path) == ("GET", self._about_engine):
                     return answer
-                self._begun, self._engine = True, answer
                 continue
             away = away + 1 if answer.serves == "no" else 0
             if away >= _ROUNDS * len(self.access.place.nodes):
@@ -137,8 +150,9 @@ class OpenBaoSession:
         if len(nodes) > 1:
             deadline = Deadline(min(_TURN, _TURN if (left := deadline.remaining()) is None else left))
         node = nodes[turn % len(nodes)]
+        base = "http://localhost" if node.startswith(UNIX) else node
         request = Http(
-            self.access.client, method, f"{node}/v1/{path}", deadline, headers=self._headers(token, body), body=body
+            self.access.client, method, f"{base}/v1/{path}", deadline, headers=self._headers(token, body), body=body
         )
         try:
             reply: Reply = yield request
@@ -169,9 +183,10 @@ class OpenBaoSession:
         if turn is not None and turn != self._turn:
             return
         try:
-            leading = origin(location.partition("/v1/")[0]) if location else None
+            leading = parse_address(location.partition("/v1/")[0]) if location else None
         except StoreError:
             leading = None
+        self._unlisted = None if leading in nodes else leading
         self._turn = nodes.index(leading) if leading in nodes else (self._turn + 1) % len(nodes)
 
     def pause(self, turn: int, terms: Terms) -> Flow[None]:
@@ -180,7 +195,10 @@ class OpenBaoSession:
         Raises:
             DeadlineError: there is no time left.
         """
-        yield from pause(turn, terms.deadline, "run `bao status` to check whether the cluster has a leader")
+        hint = "run `bao status` to check whether the cluster has a leader"
+        if self._unlisted is not None:
+            hint = f"the server redirects to {self._unlisted}; if you trust it, add it to BAO_ADDR, after a comma"
+        yield from pause(turn, terms.deadline, hint)
 
     # --- understanding ------------------------------------------------------------------------
 
@@ -191,45 +209,57 @@ class OpenBaoSession:
             self._identity.forget()
         return answer.unauthorized
 
+    def find_version(self, terms: Terms) -> Flow[str | None]:
+        """The version of the KV engine at the mount; ``None`` if there is none, or the server does not tell."""
+        if self._version is None:
+            answer = self._engine = self._engine or (yield from self.ask("GET", self._about_engine, terms))
+            mount, path = f"{self.access.place.mount}/", answer.data.get("path")
+            # NAMESPACE/MOUNT is reported without its namespace, and MOUNT/FOLDER without its folder
+            is_mount = mount == path or (mount.endswith(f"/{path}") and not mount.startswith(str(path)))
+            if answer.done and is_mount and answer.data.get("type") in ("kv", "generic"):
+                options = answer.data.get("options")
+                self._version = "2" if isinstance(options, dict) and options.get("version") == "2" else "1"
+        return self._version
+
     def check_engine(self, version: str, terms: Terms) -> Flow[None]:
         """Make sure that "absent" can be believed: an engine of the other version answers so to everything.
 
         Raises:
             UnavailableError: there is no KV engine of this version.
         """
-        if self._known_engine:
+        found = yield from self.find_version(terms)
+        if found == version:
             return
-        answer, self._engine = self._engine, None
-        if answer is None:
-            answer = yield from self.ask("GET", self._about_engine, terms)
+        answer, self._engine, self._version = self._engine, None, None  # the user may fix it before the next call
         mount = self.access.place.mount
-        if not answer.done:
+        if answer is not None and answer.absent:
+            raise UnavailableError(
+                f"no OpenBao or Vault API found at {self._describe_servers()}",
+                hint="check the port and the path in the server address",
+                store=STORE,  # no `native`: a gateway's 404 must not delete the offline cache
+            )
+        if answer is not None and not answer.done:
             raise translate(answer)
-        if answer.data.get("path") != f"{mount}/" or answer.data.get("type") != "kv":
+        if found is None:
             raise UnavailableError(
                 f"no KV engine is mounted at {mount}",
                 hint="specify the mount path after the host: openbao://HOST/MOUNT",
                 store=STORE,
             )
-        found = (answer.data.get("options") or {}).get("version", "1")
-        if found != version:
-            name = f"openbao://HOST/{mount}"
-            raise UnavailableError(
-                f"the engine mounted at {mount} is KV version {found}",
-                hint=f"specify the store as {name}{UNVERSIONED}, or upgrade the engine with `bao kv enable-versioning "
-                f"{mount}`"
-                if found == "1"
-                else f"specify the store as {name}",
-                store=STORE,
-            )
-        self._known_engine = True
+        hint = f"specify the store as openbao://HOST/{mount}"
+        if found == "1":
+            hint += f"{UNVERSIONED}, or upgrade the engine with `bao kv enable-versioning {mount}`"
+        raise UnavailableError(f"the engine mounted at {mount} is KV version {found}", hint=hint, store=STORE)
+
+    def _describe_servers(self) -> str:
+        return ", ".join(self.access.place.nodes)
 
     @property
     def _about_engine(self) -> str:
         return f"sys/internal/ui/mounts/{self.access.place.mount}"
 
     def _headers(self, token: str | None, body: bytes | None) -> Mapping[str, str]:
-        headers = {"X-Vault-Request": "true"}
+        headers = {**self.access.headers, "X-Vault-Request": "true"}
         if token is not None:
             headers["X-Vault-Token"] = token
         if self.access.namespace is not None:

@@ -12,6 +12,7 @@ from .answers import text_of
 from .engine import OpenBaoEngine, body_of, with_value
 from .paths import path_of, url
 from .place import UNVERSIONED
+from .session import OpenBaoSession
 from .translate import translate
 
 
@@ -19,14 +20,16 @@ class UnversionedStore(OpenBaoEngine):
     """
     Args:
         place: as `OpenBaoEngine` has it, with `UNVERSIONED` at its end.
+        session: an open session to share.
 
     .. versionadded:: 1.4
     """
 
     version = "1"
 
-    def __init__(self, place: str = "") -> None:
+    def __init__(self, place: str = "", session: OpenBaoSession | None = None) -> None:
         super().__init__(place.removesuffix(UNVERSIONED))
+        self._session = session or self._session
 
     def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]:
         fields = yield from self._fields(ref, terms)
