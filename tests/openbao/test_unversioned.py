@@ -11,8 +11,8 @@ from factorywager.blocking import Secrets
 from factorywager.errors import ArgumentValueError, ConflictError, UnavailableError
 from factorywager.model.settings import Settings
 from factorywager.stores import abilities
-from factorywager.stores.openbao.unversioned import UnversionedStore
 from factorywager.stores.registry import open_store
+from factorywager.stores.store import Store
 from factorywager.testing import StoreConformance
 from harness.openbao import TOKEN, Development
 
@@ -23,12 +23,12 @@ SERVICE = "com.example.old"
 
 
 @pytest.fixture
-def store(server: Development, monkeypatch: pytest.MonkeyPatch) -> Iterator[UnversionedStore]:
+def store(server: Development, monkeypatch: pytest.MonkeyPatch) -> Iterator[Store]:
     server.api("POST", "sys/mounts/old/kv", {"type": "kv"})  # once; then it is there
     monkeypatch.setenv("BAO_ADDR", server.address)
     monkeypatch.setenv("BAO_TOKEN", TOKEN)
     store = open_store(Settings({"flag": {"store": NAME}})).chosen
-    assert isinstance(store, UnversionedStore)
+    assert not hasattr(store, "versions")
     yield store
     store.close()
 
@@ -38,7 +38,7 @@ class TestUnversioned(StoreConformance):
     """The fixture ``store`` is the one above."""
 
 
-def test_what_the_engine_lacks_is_absent(store: UnversionedStore) -> None:
+def test_what_the_engine_lacks_is_absent(store: Store) -> None:
     for lacking in (abilities.KeepsVersions, abilities.Creates, abilities.Revises, abilities.KnowsOwners):
         assert not isinstance(store, lacking)
     with pytest.raises(ArgumentValueError, match="does not keep previous versions"):
@@ -46,7 +46,7 @@ def test_what_the_engine_lacks_is_absent(store: UnversionedStore) -> None:
 
 
 @pytest.mark.long
-def test_openbaos_own_command_reads_and_writes_the_same_entries(store: UnversionedStore, server: Development) -> None:
+def test_openbaos_own_command_reads_and_writes_the_same_entries(store: Store, server: Development) -> None:
     secrets = Secrets(store, interactive=False)
     path = f"old/kv/{SERVICE}/db"
     secrets.set(SERVICE, "db", "öne\ntwo")
@@ -64,7 +64,7 @@ def test_openbaos_own_command_reads_and_writes_the_same_entries(store: Unversion
     ("name", "found", "hint"),
     [("openbao:///old/kv", "1", "old/kv?version=1"), ("openbao:///secret?version=1", "2", "secret")],
 )
-def test_the_other_version_is_named(store: UnversionedStore, name: str, found: str, hint: str) -> None:
+def test_the_other_version_is_named(store: Store, name: str, found: str, hint: str) -> None:
     """An engine answers the paths of the other version as if nothing were there."""
     secrets = Secrets(name, interactive=False)
     asks = [lambda: secrets.set(SERVICE, "none", "one"), lambda: secrets.delete(SERVICE, "none")]

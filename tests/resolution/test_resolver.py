@@ -91,7 +91,7 @@ def test_a_source_is_asked_once_for_everything() -> None:
     text = '[secrets.A]\n[secrets.B]\nchain = ["env", "store"]\n[secrets.C]\nchain = ["env"]\n[secrets.D]\n'
     shop = Shop(text, {"a": "1", "b": "2"}, {"C": "3"}, store=store)
     assert shop.values() == {"A": "1", "B": "2", "C": "3", "D": None}
-    assert store.reads == [("shop", ["a", "b", "d"])]
+    assert store.reads == [("shop", ["a", "b", "d"]), ("shop", ["D"])]  # what is missing, by its variable's name
 
 
 def test_a_source_that_nothing_needs_is_not_asked() -> None:

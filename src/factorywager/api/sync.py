@@ -152,11 +152,14 @@ class SyncBody(BoundBody):
 
     def _with(self, act: Callable[[Syncs], Flow[T]]) -> Flow[T]:
         from ..sync.pairing import Pairing
+        from ..sync.spellings import ProjectNames
         from ..sync.syncs import Syncs
 
         ours, theirs = self._secrets.operations, self._other.operations
         pairing = Pairing("", self._owner, theirs.name, self._service, self._there, self._prefix)
-        syncs = Syncs(ours, theirs, pairing, int(time.time()))
+        # These may be the records of `fw sync`, which pairs db-password with DB_PASSWORD.
+        project = ProjectNames({}, {}) if self._owner != self._service and "/" in self._owner else None
+        syncs = Syncs(ours, theirs, pairing, int(time.time()), project)
         try:
             return (yield from act(syncs))
         finally:

@@ -34,10 +34,14 @@ def find_variable(session: Session, ref: Ref) -> str | None:
     variables = [
         each.variable
         for each in manifest.declarations.values()
-        if each.entry == ref.name and each.kept_as is None and ref.service in manifest.services_of(each.variable)
+        if manifest.is_entry_of(each, ref.name)
+        and each.kept_as is None
+        and ref.service in manifest.services_of(each.variable)
     ]
     for typed in (getattr(session.options, field, None) for field in ("name", "target")):
-        if isinstance(typed, str) and (typed in variables or (is_variable(typed) and entry_name(typed) == ref.name)):
+        if isinstance(typed, str) and (
+            typed in variables or (is_variable(typed) and ref.name in (typed, entry_name(typed)))
+        ):
             return typed
     return next(iter(variables), None)
 

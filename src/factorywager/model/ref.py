@@ -152,6 +152,11 @@ def listing(store: str, missing: Ref) -> str:
     return f"run `fw list {where}` to see the stored secrets"
 
 
+def is_variable(name: str) -> bool:
+    """Whether a name is written as variables of the environment are: ``API_TOKEN``."""
+    return name.isascii() and name.isupper() and name.isidentifier()
+
+
 def entry_name(variable: str) -> str:
     """The entry's name for an environment variable: lower case, with dashes for underscores.
 

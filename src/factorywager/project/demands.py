@@ -22,9 +22,8 @@ def declarations_of(session: Session, ref: Ref) -> Iterator[tuple[Manifest, Decl
     if (manifest := current.manifest(session)) is None:
         return
     for variable, declaration in manifest.declarations.items():
-        if (declaration.entry, declaration.kept_as) == (ref.name, None) and ref.service in manifest.services_of(
-            variable
-        ):
+        is_own = declaration.kept_as is None and manifest.is_entry_of(declaration, ref.name)
+        if is_own and ref.service in manifest.services_of(variable):
             yield manifest, declaration
 
 

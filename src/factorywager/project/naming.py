@@ -12,8 +12,9 @@ from typing import TYPE_CHECKING, Final
 from ..errors import FactoryWagerError
 from ..model import Ref
 from ..model.ref import entry_name
+from ..model.ref import is_variable as is_variable  # noqa: PLC0414
 from . import current
-from .other_names import standing
+from .other_names import ask_prefers_variables, has_other_spelling, standing
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -51,7 +52,7 @@ def to_store(session: Session, name: str) -> Ref:
             ref = session.run(keeper.other(declaration))
     elif (there := _find_own(session, name)) is not None:
         ref = _select_entry(session, name, there)
-    elif is_variable(name):
+    elif is_variable(name) and not session.run(ask_prefers_variables(session.operations, ref.service)):
         ref = Ref(ref.service, entry_name(name))
     if (other := _find_shared_twin(session, ref)) is not None:
         session.output.warning(
@@ -82,7 +83,13 @@ def existing(session: Session, name: str) -> Ref | None:
 
 
 def _find_own(session: Session, name: str) -> Ref | None:
+    declaration = declared(session, name)
+    variables = {} if declaration is None else current.project(session).manifest.variable_names
     for ref in list_own_entries(session, name):
+        if ref.name in variables.values():
+            if session.run(has_other_spelling(session.operations, ref)):
+                return ref
+            continue
         found = session.run(standing(session.operations, ref))
         if session.run(session.operations.exists(found)):
             if found != ref:
@@ -135,11 +142,6 @@ def entry_of(session: Session, name: str) -> str:
     manifest = current.manifest(session) if session.in_project else None
     declaration = None if manifest is None else manifest.declarations.get(name)
     return name if declaration is None else declaration.entry
-
-
-def is_variable(name: str) -> bool:
-    """Whether a name is written as variables of the environment are: ``API_TOKEN``."""
-    return name.isascii() and name.isupper() and name.isidentifier()
 
 
 def list_own_entries(session: Session, name: str) -> Sequence[Ref]:

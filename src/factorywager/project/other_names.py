@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping
 from datetime import UTC, datetime
 from typing import Final
 
-from ..errors import AccessDeniedError, ArgumentValueError
+from ..errors import AccessDeniedError, ArgumentValueError, ConflictError
 from ..flow import Flow
 from ..model import Ref
 from ..model.ref import entry_name
@@ -49,6 +49,22 @@ def standing(operations: Operations, ref: Ref) -> Flow[Ref]:
     if other is None or (yield from operations.exists(ref)) or not (yield from operations.exists(other)):
         return ref
     return other
+
+
+def has_other_spelling(operations: Operations, ref: Ref) -> Flow[bool]:
+    """Whether an entry exists under its variable's name.  A policy or a store need not allow that name."""
+    try:
+        return (yield from operations.exists(ref))
+    except (AccessDeniedError, ArgumentValueError, ConflictError):
+        return False
+
+
+def ask_prefers_variables(operations: Operations, service: str) -> Flow[bool]:
+    """Whether a new entry of this service is named after its variable; see `spelling.prefers_variables`."""
+    from ..stores.spelling import prefers_variables
+
+    terms = operations.terms()
+    return (yield from prefers_variables((yield from operations.serving(terms)), terms, service))
 
 
 def named_then(operations: Operations, service: str, variables: Iterable[str]) -> Flow[dict[str, str]]:

@@ -8,7 +8,7 @@ default, then a generated value.  Composed values come last, in the order in whi
 Under a ``[dotenv]`` table, a variable that no source has gets the value on its line in the dotenv file.
 
 Each source is asked at most once for everything that it may have, and sources that wait are asked side by side, under
-one deadline.
+one deadline.  Only a store is asked again, for the missing values under their variables' names.
 """
 
 from __future__ import annotations

@@ -145,7 +145,7 @@ class TeamCopies:
             said = self._manifest.sources[link.source]
             if said["kind"] == kind:
                 source = StoreSource(link.source, self.own, self._manifest, said.get("service"), lambda _: False)
-                return source.refs(declaration)
+                return source.list_usual_refs(declaration)
         return ()
 
     def _read_dates(self, pairs: Collection[Pair]) -> Flow[dict[Pair, tuple[datetime, datetime]]]:

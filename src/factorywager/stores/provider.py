@@ -12,7 +12,6 @@ if TYPE_CHECKING:
     from ..model import Secret
     from ..model.settings import Settings
     from .aws.parameters import ParameterStore
-    from .aws.store import AwsStore
     from .azure.store import AzureStore
     from .conjur.store import ConjurStore
     from .credential_manager.store import CredentialManagerStore
@@ -28,7 +27,6 @@ if TYPE_CHECKING:
 
     # `BUILT_IN` names them.  Programs such as PyInstaller put only the modules that are imported into an application.
     _NAMED: tuple[type[Store], ...] = (
-        AwsStore,
         AzureStore,
         ConjurStore,
         CredentialManagerStore,
@@ -145,16 +143,28 @@ def _vault(settings: Settings) -> Store:
 
 
 def _openbao(settings: Settings) -> Store:
+    from .fields import FieldsStore
     from .openbao.place import UNVERSIONED
 
     place = place_of("openbao", settings)
     if place.endswith(UNVERSIONED):
         from .openbao.unversioned import UnversionedStore
 
-        return UnversionedStore(place)
+        unversioned = UnversionedStore(place)
+        return FieldsStore(unversioned, unversioned)
     from .openbao.any_version import AnyVersionStore
 
-    return AnyVersionStore(place)
+    store = AnyVersionStore(place)
+    return FieldsStore(store, store)
+
+
+def _aws(settings: Settings) -> Store:
+    from .aws.fields import JsonFields
+    from .aws.store import AwsStore
+    from .fields import FieldsStore
+
+    store = AwsStore(place_of("aws", settings))
+    return FieldsStore(store, JsonFields(store))
 
 
 def _team(settings: Settings) -> Store:
@@ -187,7 +197,7 @@ BUILT_IN: Final = (
     ),
     BuiltIn("vault", "an encrypted file", _vault),
     BuiltIn("openbao", "an OpenBao or HashiCorp Vault server", _openbao, placed=True),
-    BuiltIn("aws", "AWS Secrets Manager", "aws.store:AwsStore", placed=True),
+    BuiltIn("aws", "AWS Secrets Manager", _aws, placed=True),
     BuiltIn("ssm", "AWS Systems Manager Parameter Store", "aws.parameters:ParameterStore", placed=True),
     BuiltIn("gcp", "Google Cloud Secret Manager", "google.store:GoogleStore", placed=True),
     BuiltIn("azure", "Azure Key Vault", "azure.store:AzureStore", placed=True),

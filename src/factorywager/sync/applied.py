@@ -27,6 +27,7 @@ class Applied(NamedTuple):
         there: whether it is the other store that is changed.
         before, after: fingerprints of the value; ``None`` for no entry.
         known: the base before.
+        key: the entry's name in the store that is changed, if it is spelled differently there.
     """
 
     pairing: str
@@ -35,6 +36,11 @@ class Applied(NamedTuple):
     before: str | None
     after: str | None
     known: LastInStep | None
+    key: str | None = None
+
+
+def _encode(item: Applied) -> dict[str, Any]:
+    return {field: each for field, each in item._asdict().items() if field != "key" or each is not None}
 
 
 def _decode(document: dict[str, Any]) -> Applied:
@@ -43,7 +49,7 @@ def _decode(document: dict[str, Any]) -> Applied:
 
 
 FORMAT: Final = StoredFormat("the sync history", 1)
-ROOM: Final = Room("syncs", "sync", Codec(FORMAT, Applied._asdict, _decode))
+ROOM: Final = Room("syncs", "sync", Codec(FORMAT, _encode, _decode))
 
 
 class SyncAttempt:

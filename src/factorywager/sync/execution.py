@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import groupby
+from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ..errors import (
@@ -42,11 +43,18 @@ class Plan(NamedTuple):
         changes: one for each entry, also for those that are in step.
         seal: of the states of both sides: another plan has the same only if nothing has changed in between.
         older: the side whose store is an older copy than at the last run: ``here``, ``there`` or ``both``.
+        labels, twins: see `spellings.Spellings`.
     """
 
     changes: Sequence[EntryChange]
     seal: str
     older: str | None = None
+    labels: Mapping[str, str] = MappingProxyType({})
+    twins: Mapping[str, str] = MappingProxyType({})
+
+    def label(self, name: str) -> str:
+        """What the user calls an entry: in a project, its variable."""
+        return self.labels.get(name, name)
 
 
 class SyncOutcome(NamedTuple):
@@ -108,6 +116,7 @@ class Execution:
                     before.fingerprint,
                     after.fingerprint,
                     known.get(change.name),
+                    None if (key := target.get_key(change.name)) == change.name else key,
                 )
             )
             if before != ABSENT and (former := (yield from target.get(change.name))) is not None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from datetime import datetime
 from typing import Final, NamedTuple, TypeVar, cast
 
@@ -14,8 +14,10 @@ from ..model.operation import Verb
 from ..operations import Operations
 from ..operations.limits import PlannedEntry, require_fit
 from ..stores.abilities import KnowsOwners, KnowsRights, Lists, Remote, Revises, revised
+from ..stores.fields import ANY_OWNER
 from ..stores.provider import is_alone
 from ..stores.remote import LooksUp, each
+from ..stores.spelling import ignores_case, prefers_variables
 from ..stores.store import Terms
 
 T = TypeVar("T")
@@ -33,6 +35,14 @@ class SideState(NamedTuple):
     revision: str | None = None
     fingerprint: str | None = None
     unreadable: bool = False
+
+
+class SideNames(NamedTuple):
+    """The names that a side has, without its prefix, and how its store spells them (`stores.spelling`)."""
+
+    names: Collection[str]
+    prefers_variables: bool = False
+    ignores_case: bool = False
 
 
 ABSENT: Final = SideState()
@@ -55,6 +65,8 @@ class Side:
         self.service = service
         self._prints = prints
         self._prefix = prefix
+        self._keys: dict[str, str] = {}
+        self._names: dict[str, str] = {}
         self._marked = marked if is_alone(operations.name) else None  # no other user reads it there
 
     @property
@@ -63,7 +75,32 @@ class Side:
         return self.operations.name
 
     def ref(self, name: str) -> Ref:
-        return Ref.of(self.service, self._prefix + name)
+        return Ref.of(self.service, self._prefix + self.get_key(name))
+
+    def get_key(self, name: str) -> str:
+        """The spelling that a name has in this store."""
+        return self._keys.get(name, name)
+
+    def get_name(self, key: str) -> str:
+        """The reverse of `get_key`."""
+        return self._names.get(key, key)
+
+    def assign_keys(self, keys: Mapping[str, str]) -> None:
+        """From now on, read and write these names under these keys."""
+        taken = {*keys.values()}
+        self._keys = {name: key for name, key in self._keys.items() if key not in taken} | {**keys}
+        self._names = {key: name for name, key in self._keys.items()}
+
+    def list_names(self) -> Flow[SideNames]:
+        """The keys that it has; call this before `assign_keys`."""
+        terms = self.operations.terms()
+        store = yield from self.operations.serving(terms)
+        infos = (yield from self.operations.list(self.service)) if isinstance(store, Lists) else []
+        return SideNames(
+            self._own({info.name: info for info in infos}).keys(),
+            (yield from prefers_variables(store, terms, self.service)),
+            ignores_case(self.store, self.service),
+        )
 
     def place(self) -> Flow[str]:
         """A description of the place of its entries; the same place may have several."""
@@ -165,7 +202,7 @@ class Side:
                 )
             )
         )
-        return {name for name in names if marks.get(name) != owner}
+        return {name for name in names if marks.get(name) not in (owner, ANY_OWNER)}
 
     def own(self, name: str, owner: str) -> Flow[None]:
         """Mark an entry as maintained, in a store that keeps such marks."""
@@ -186,13 +223,13 @@ class Side:
         """The entries among these that the user may not write, or not delete, if the store can tell beforehand."""
         if not names or not isinstance((yield from self._serving()), KnowsRights):
             return set()
-        full = [self._prefix + name for name in names]
+        full = [self.ref(name).name for name in names]
         found = yield from self.operations.administer(
             Verb.LIST,
             lambda store, terms: cast("KnowsRights", store).refused(self.service, full, terms, deletes=deletes),
             self.service,
         )
-        return {name.removeprefix(self._prefix) for name in found}
+        return {*self._own(dict.fromkeys(found))}
 
     # --- within -----------------------------------------------------------------------------------
 
@@ -218,17 +255,19 @@ class Side:
         return self.operations.serving(self.operations.terms())
 
     def _own(self, found: Mapping[str, T]) -> dict[str, T]:
-        return {
+        """The same by the names of the merge, from the store's."""
+        keys = {
             name.removeprefix(self._prefix): each
             for name, each in found.items()
             if name.startswith(self._prefix) and name != self._prefix
         }
+        return {self.get_name(key): each for key, each in keys.items() if self.get_key(self.get_name(key)) == key}
 
     def _read(self, names: list[str] | None) -> Flow[dict[str, SideState]]:
         """The states of these entries, or of all; their revision is their fingerprint."""
         if names == []:
             return {}
-        full = None if names is None else [self._prefix + name for name in names]
+        full = None if names is None else [self.ref(name).name for name in names]
         try:
             values: Mapping[str, Secret] = yield from self.operations.get_many(self.service, full)
         except _UNREADABLE:

@@ -24,6 +24,7 @@ from .execution import OF_ONE, Execution, Plan, SyncOutcome, find_rejected, know
 from .merging import Action, Consent, EntryChange, LastInStep, decide_all, hold, merge, name_anew
 from .pairing import Pairing
 from .side import ABSENT, Side, SideState
+from .spellings import ProjectNames, Spellings, hold_twins, pair_spellings, translate_consent
 
 _NONE: Final = Consent()
 
@@ -65,10 +66,15 @@ class Syncs:
         operations: the store in use.
         other: the pairing's other store.
         now: seconds since 1970.
+        project: its declared names; without a project, only equal names are the same entry.
     """
 
-    def __init__(self, operations: Operations, other: Operations, pairing: Pairing, now: int) -> None:
+    def __init__(
+        self, operations: Operations, other: Operations, pairing: Pairing, now: int, project: ProjectNames | None = None
+    ) -> None:
         self.pairing = pairing
+        self._project = project
+        self._spellings = Spellings({}, {}, {}, {}, {})  # of the latest look
         self._operations = operations
         self._other = other
         self._now = now
@@ -85,7 +91,7 @@ class Syncs:
 
     def rehearse(self, plan: Plan) -> Flow[dict[str, FactoryWagerError]]:
         """The changes of a plan that would fail because of a store's limits, by name."""
-        return find_rejected(plan, *self._sides(Fingerprints()))
+        return find_rejected(plan, *self._spell_sides(Fingerprints()))
 
     def plan_to_keep(self, consent: Consent = _NONE) -> Flow[Plan]:
         """A plan whose seal `apply` knows again: the records get their key, if there is none yet."""
@@ -143,7 +149,7 @@ class Syncs:
                 )
             agree(plan)
             yield from self._begin(base, plan, look)
-            here, there = self._sides(ledger.fingerprints)
+            here, there = self._spell_sides(ledger.fingerprints)
             execution = Execution(self._operations, self.pairing, here, there, ledger, base)
             outcome = yield from execution.run(plan, self._now)
             if outcome.failure is None:
@@ -173,7 +179,7 @@ class Syncs:
             journal = yield from ledger.reach(latest, Stage.UNDOING)
             base = Base(ledger.records, self.pairing.key)
             sides = self._sides(ledger.fingerprints)
-            look = yield from self._compare(base, *sides)
+            look = yield from self._compare(base, *sides, journal.items)
             yield from _remember(base, look, {item.name for item in journal.items})
             held = look.here, look.there
             outcomes = []
@@ -211,6 +217,11 @@ class Syncs:
         vain = None if prints is None else SyncAttempt(records, prints, self.pairing.key).vain(latest)
         return _refuse(latest, vain)
 
+    def label(self, name: str) -> str:
+        """What the user calls an entry: in a project, its variable."""
+        labels = {} if self._project is None else self._project.labels
+        return name if name in self._spellings.twins else self._spellings.labels.get(name) or labels.get(name, name)
+
     def close(self) -> None:
         """Close the records; the caller closes the stores."""
         if self._records is not None:
@@ -219,8 +230,16 @@ class Syncs:
 
     # --- planning ---------------------------------------------------------------------------------
 
-    def _compare(self, base: Base, here: Side, there: Side) -> Flow[_Look]:
+    def _compare(self, base: Base, here: Side, there: Side, undone: Sequence[Applied] = ()) -> Flow[_Look]:
+        """Read both sides, which get their keys here: for the changes in ``undone``, those that were written."""
         known: Mapping[str, LastInStep] = yield from base.read()
+        if self._project is not None:
+            names = (yield from here.list_names()), (yield from there.list_names())
+            self._spellings = pair_spellings(self._project, *names, known)
+            known = self._spellings.known
+        for side, keys in ((here, self._spellings.here), (there, self._spellings.there)):
+            side.assign_keys(keys)
+            side.assign_keys({item.name: item.key or item.name for item in undone if item.there == (side is there)})
         held_here = yield from here.states(
             {name: SideState(each.here, each.fingerprint) for name, each in known.items()}
         )
@@ -250,16 +269,18 @@ class Syncs:
             }
         found = merge(held_here, held_there, compared)
         seal = prints.of("plan", dumps([self.pairing, found, consent.said]).encode())[:32]
+        consent = translate_consent(consent, self._spellings.labels, {change.name for change in found})
         times = ((yield from here.written()), (yield from there.written())) if consent.newer else ()
         changes = name_anew(decide_all(found, consent, *times))
         there_already = [each.name for each in changes if each.action.goes_there and each.there.revision is not None]
         strangers = yield from there.strangers(there_already, self.pairing.identity)
-        rotating = yield from self._rotating()
+        rotating = {here.get_name(key) for key in (yield from self._rotating())}
+        changes = hold_twins(changes, self._spellings.twins)
         changes = hold(changes, self.pairing, consent, strangers, rotating, len(known))
         for side in (here, there):
             for deletes in (False, True):
                 changes = yield from _allowed(changes, side, goes_there=side is there, deletes=deletes)
-        return Plan(changes, seal, older), look
+        return Plan(changes, seal, older, self._spellings.labels, self._spellings.twins), look
 
     def _is_elsewhere(self, base: Base, known: Mapping[str, LastInStep], held: Mapping[str, SideState]) -> Flow[bool]:
         """Whether the other store is not the same as before, so that nothing follows from entries that it lacks."""
@@ -307,6 +328,13 @@ class Syncs:
             Side(self._operations, pairing.here, prints, marked=marked),
             Side(self._other, pairing.there, prints, pairing.prefix, marked if pairing.pushes else None),
         )
+
+    def _spell_sides(self, prints: Fingerprints) -> tuple[Side, Side]:
+        """The sides, with the keys that the latest plan was made for."""
+        here, there = self._sides(prints)
+        here.assign_keys(self._spellings.here)
+        there.assign_keys(self._spellings.there)
+        return here, there
 
     def _latest(self, journals: Sequence[Journal[Applied]]) -> Journal[Applied] | None:
         return next((each for each in reversed(journals) if each.items[0].pairing == self.pairing.key), None)

@@ -53,7 +53,12 @@ class Declaring(NamedTuple):
             if not wanted:
                 return None
         root = current.project(session).root if wanted else None
-        return cls(variable, root, None if entry_name(variable) == ref.name else ref.name, session.settings.profiles)
+        return cls(
+            variable,
+            root,
+            None if ref.name in (variable, entry_name(variable)) else ref.name,
+            session.settings.profiles,
+        )
 
     def done(self, *, dry_run: bool) -> str:
         """Declare the variable; returns a note.  The value is stored, so a file that cannot be changed is no error."""

@@ -185,7 +185,7 @@ class _Setup:
             self._generate(outcome)
             return
         is_there = outcome.status is ValueStatus.INVALID
-        ref = self._session.run(destination.other(declaration)) if is_there else destination.new(declaration)
+        ref = self._session.run(destination.other(declaration) if is_there else destination.new(declaration))
         place = f"{destination.name} ({destination.operations.name}: {ref})"
         say(
             f"  {'Would' if self._options.dry_run else 'Will'} be stored as {ref} (store: "

@@ -252,6 +252,23 @@ class Manifest:
         """By variable, in the order of the files."""
         return {name: Declaration(name, said) for name, said in self.document["secrets"].items()}
 
+    @cached_property
+    def variable_names(self) -> Mapping[str, str]:
+        """The variables, by entry, whose value may also be stored under the variable's own name.
+
+        An entry that the manifest names has no other name, and neither has one that could be mistaken for another.
+        """
+        entries = {each.entry for each in self.declarations.values()}
+        found: dict[str, list[str]] = {}
+        for variable, each in self.declarations.items():
+            if each.entry == entry_name(variable) and each.kept_as is None and variable not in entries:
+                found.setdefault(each.entry, []).append(variable)
+        return {entry: variables[0] for entry, variables in found.items() if len(variables) == 1}
+
+    def is_entry_of(self, declaration: Declaration, name: str) -> bool:
+        """Whether a stored name is that of a declaration's entry, in either spelling."""
+        return name in (declaration.entry, self.variable_names.get(declaration.entry))
+
     def requires(self, declaration: Declaration) -> bool:
         """Whether a value is required by itself; for the members of a group, its rule decides."""
         return declaration.required and declaration.variable not in self._grouped

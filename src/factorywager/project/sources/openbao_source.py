@@ -10,6 +10,7 @@ from ...flow import Deadline, Flow
 from ...model import Secret
 from ...model.settings import Settings
 from ...stores import registry
+from ...stores.fields import FieldsStore
 from ...stores.openbao.any_version import AnyVersionStore
 from ...stores.provider import BY_NAME
 from ...stores.store import Store, Terms
@@ -64,5 +65,10 @@ def opened(
     mount, _, service = said.get("path", "").replace("{profile}", profile).strip("/").partition("/")
     reached = {**environment, "BAO_ADDR": address} if address else environment
     place = f"/{mount}" if mount else ""
-    provider = BY_NAME["openbao"].replacing(lambda _: AnyVersionStore(place, reached, login if auth else None))
+
+    def open_store(_: Settings) -> Store:
+        store = AnyVersionStore(place, reached, login if auth else None)
+        return FieldsStore(store, store)
+
+    provider = BY_NAME["openbao"].replacing(open_store)
     return registry.opened(provider, Settings.current()), service or None

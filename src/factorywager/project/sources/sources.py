@@ -197,7 +197,7 @@ class Sources:
 
         destination = self.destination(declaration)
         assert destination is not None
-        ref = destination.new(declaration)
+        ref = yield from destination.new(declaration)
         programs = self._programs("secrets", declaration.variable)
         deadline = Deadline(self._operations.timeout)
         fresh = yield from make(declaration, lambda argv: programs.printed(argv, deadline))

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from typing import Final
 
-from ...errors import AccessDeniedError, ArgumentValueError, FactoryWagerError, NotFoundError
+from ...errors import AccessDeniedError, ArgumentValueError, BestPracticeWarning, FactoryWagerError, NotFoundError, warn
 from ...flow import Deadline, Flow
 from ...model import Ref, Secret
 from ...model.reference import is_reference, parse
@@ -13,6 +14,8 @@ from ...operations import Operations
 from ...operations.follow import check_reachable, read
 from ..manifest.compiled import Declaration, Manifest
 from .source import SourceAnswer
+
+_READ_WHOLE: Final = ("k8s", "doppler", "infisical")  # one request reads a service, so a second spelling costs nothing
 
 
 class StoreSource:
@@ -44,15 +47,21 @@ class StoreSource:
     def place(self, declaration: Declaration) -> str:
         if declaration.kept_as is not None:
             return f"{self.name} ({self.operations.name}: {declaration.kept_as})"
-        return f"{self.name} ({self.operations.name}: {', '.join(map(str, self.refs(declaration)))})"
+        refs = self.refs(declaration) if self.operations.name in _READ_WHOLE else self.list_usual_refs(declaration)
+        return f"{self.name} ({self.operations.name}: {', '.join(map(str, refs))})"
 
     def refs(self, declaration: Declaration) -> list[Ref]:
-        """The entries that may hold its value, strongest first."""
+        """The entries that may hold its value, strongest first; in a service, the variable's name comes last."""
+        names = (self._entry(declaration), self._find_variable(declaration))
+        return [Ref(service, name) for service in self._services(declaration) for name in names if name]
+
+    def list_usual_refs(self, declaration: Declaration) -> list[Ref]:
+        """The same, without the entries that are named after the variable."""
         return [Ref(service, self._entry(declaration)) for service in self._services(declaration)]
 
-    def new(self, declaration: Declaration) -> Ref:
+    def new(self, declaration: Declaration) -> Flow[Ref]:
         """The entry for its first value."""
-        return Ref(self._service or self._manifest.home_of(declaration.variable), self._entry(declaration))
+        return self._name_new(self._service or self._manifest.home_of(declaration.variable), declaration)
 
     def other(self, declaration: Declaration) -> Flow[Ref]:
         """The entry for a value that replaces the present one.
@@ -60,13 +69,37 @@ class StoreSource:
         It belongs to the same project, as the present value would hide it otherwise, and to these profiles, as others
         would get it, too.
         """
-        refs = self.refs(declaration)
+        from ...stores.spelling import ignores_case
+        from ..other_names import has_other_spelling
+
+        refs, variable = self.list_usual_refs(declaration), self._find_variable(declaration)
         for at, ref in enumerate(refs):
+            found = ref
             value = yield from self.operations.get(ref)
             if value is not None:
                 value.wipe()
-                return refs[at - at % len(self._manifest.profiles)]
-        return self.new(declaration)
+            if variable and (yield from has_other_spelling(self.operations, Ref(ref.service, variable))):
+                if value is None:
+                    found = Ref(ref.service, variable)
+                elif not ignores_case(self.operations.name, ref.service):
+                    _warn_of_twin(ref, variable)
+            elif value is None:
+                continue
+            own = refs[at - at % len(self._manifest.profiles)]
+            return found if own == ref else (yield from self._name_new(own.service, declaration))
+        return (yield from self.new(declaration))
+
+    def _name_new(self, service: str, declaration: Declaration) -> Flow[Ref]:
+        from ..other_names import ask_prefers_variables
+
+        variable = self._find_variable(declaration)
+        if variable and (yield from ask_prefers_variables(self.operations, service)):
+            return Ref(service, variable)
+        return Ref(service, self._entry(declaration))
+
+    def _find_variable(self, declaration: Declaration) -> str | None:
+        """The other spelling of its entry's name."""
+        return None if declaration.named_in(self.name) else self._manifest.variable_names.get(declaration.entry)
 
     def _entry(self, declaration: Declaration) -> str:
         return declaration.named_in(self.name) or declaration.entry
@@ -108,16 +141,37 @@ class StoreSource:
     ) -> Flow[None]:
         """Read the values that stronger services do not have."""
         check_reachable(operations, service)
-        by_entry: dict[str, list[str]] = {}
-        for declaration in wanted:
-            by_entry.setdefault(self._entry(declaration), []).append(declaration.variable)
-        found = yield from operations.get_readable(service, list(by_entry))
-        for entry, error in found.unreadable.items():
-            failures.update(dict.fromkeys(by_entry[entry], error))
-        for entry, value in found.items():
-            first, *others = by_entry[entry]
-            answer.values.update({variable: Secret(value.bytes) for variable in others})
-            answer.values[first] = value
+        names = {each.variable: self._entry(each) for each in wanted}
+        others = {each.variable: other for each in wanted if (other := self._find_variable(each))}
+        at_once = operations.name in _READ_WHOLE
+        asked = [*names.values(), *(others.values() if at_once else ())]
+        found = yield from operations.get_readable(service, list(dict.fromkeys(asked)))
+        try:
+            missing = {
+                variable: other
+                for variable, other in others.items()
+                if names[variable] not in found and names[variable] not in found.unreadable
+            }
+            if missing and not at_once:
+                with suppress(AccessDeniedError):  # a policy may allow only the usual names
+                    more = yield from operations.get_readable(service, list(dict.fromkeys(missing.values())))
+                    found.update(more)
+                    found.unreadable.update(more.unreadable)
+        except BaseException:
+            for value in found.values():
+                value.wipe()
+            raise
+        for variable, other in others.items():
+            if names[variable] in found and other in found and found[other] != found[names[variable]]:
+                _warn_of_twin(Ref(service, names[variable]), other)
+        unused = dict(found)
+        for variable, name in (names | missing).items():
+            if name in found:
+                answer.values[variable] = unused.pop(name) if name in unused else Secret(found[name].bytes)
+            elif name in found.unreadable:
+                failures[variable] = found.unreadable[name]
+        for value in unused.values():
+            value.wipe()
 
     def _kept(
         self,
@@ -150,3 +204,11 @@ class StoreSource:
                     break
         if value is not None:
             answer.values[declaration.variable] = value
+
+
+def _warn_of_twin(used: Ref, variable: str) -> None:
+    warn(
+        f"{used.service} has both {variable} and {used.name}; using {used.name}, while other programs may read "
+        f"{variable}. Store the right value in {variable} and delete {used.name}, both with `--service {used.service}`",
+        BestPracticeWarning,
+    )

@@ -6,6 +6,7 @@ import builtins
 
 from ...flow import Flow
 from ...model import Info, Ref, Secret
+from ..fields import Fields
 from ..store import Terms
 from .store import OpenBaoStore
 from .unversioned import UnversionedStore
@@ -25,6 +26,10 @@ class AnyVersionStore(OpenBaoStore):
     def list(self, service: str | None, terms: Terms) -> Flow[builtins.list[Info]]:
         reader = yield from self._find_unversioned(terms)
         return (yield from (reader.list if reader else super().list)(service, terms))
+
+    def read_fields(self, ref: Ref, terms: Terms, version: int = 0) -> Flow[Fields | None]:
+        reader = yield from self._find_unversioned(terms)
+        return (yield from (reader.read_fields if reader else super().read_fields)(ref, terms, version))
 
     def _find_unversioned(self, terms: Terms) -> Flow[UnversionedStore | None]:
         version = yield from self._session.find_version(terms)

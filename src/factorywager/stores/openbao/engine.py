@@ -13,6 +13,7 @@ from typing import Any, ClassVar, Final, Literal
 from ...errors import ConflictError
 from ...flow import Flow
 from ...model import Info, Secret
+from ...model.ref import is_variable
 from ..abilities import Diagnosis
 from ..remote import OneByOne
 from ..store import Terms
@@ -75,6 +76,10 @@ class OpenBaoEngine(OneByOne, ABC):
                 if ref is not None and (when := self._dates(metadata)) is not None:
                     found.append(Info(*ref, self.name, *when))
         return sorted(found)
+
+    def is_service(self, fields: Mapping[str, Any]) -> bool:
+        """See `fields.FieldAccess`.  A secret with a ``value`` is one entry, unless it also has variables."""
+        return VALUE not in fields or any(map(is_variable, fields))
 
     @abstractmethod
     def _overview(self, folder: str, terms: Terms) -> Flow[dict[str, Any]]:

@@ -17,6 +17,7 @@ from ...flow import Flow
 from ...model import Ref, Secret
 from ...model.info import Version
 from ..abilities import revised
+from ..fields import Fields, FieldsChange
 from ..remote import each
 from ..store import Options, Terms
 from .answers import VALUE, EntryState, dates, entry, living, revision_of, text_of
@@ -115,6 +116,19 @@ class OpenBaoStore(OpenBaoEngine):
             allowed = answer.data if answer.done else {}
             found += [name for path, name in paths.items() if not {"root", *wanted} & {*allowed.get(path, wanted)}]
         return {*found}
+
+    # --- the fields of a secret (`fields.FieldAccess`) ------------------------------------------
+
+    def read_fields(self, ref: Ref, terms: Terms, version: int = 0) -> Flow[Fields | None]:
+        return (yield from self._read(ref, terms, version)).fields
+
+    def change_fields(self, ref: Ref, terms: Terms, make: FieldsChange) -> Flow[bool]:
+        def change(found: EntryState) -> Fields | None:
+            if found.fields is None:  # it was deleted meanwhile
+                raise revised(self.name, ref)
+            return make(found.fields)
+
+        return self._change(ref, terms, change)
 
     # --- history ------------------------------------------------------------------------------
 

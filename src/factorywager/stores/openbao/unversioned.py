@@ -7,6 +7,7 @@ from typing import Any
 
 from ...flow import Flow
 from ...model import Ref, Secret
+from ..fields import Fields, FieldsChange
 from ..store import Options, Terms
 from .answers import text_of
 from .engine import OpenBaoEngine, body_of, with_value
@@ -46,6 +47,18 @@ class UnversionedStore(OpenBaoEngine):
         if there:
             yield from self._change("DELETE", ref, terms)
         return there
+
+    def read_fields(self, ref: Ref, terms: Terms, version: int = 0) -> Flow[Fields | None]:
+        return self._fields(ref, terms)
+
+    def change_fields(self, ref: Ref, terms: Terms, make: FieldsChange) -> Flow[bool]:
+        """As in `set`, the write has no condition.  The engine rejects a secret without fields, so that is deleted."""
+        fields = make((yield from self._fields(ref, terms)) or {})
+        if fields:
+            yield from self._change("POST", ref, terms, body_of(fields))
+        elif fields is not None:
+            yield from self._change("DELETE", ref, terms)
+        return fields is not None
 
     def _fields(self, ref: Ref, terms: Terms) -> Flow[Mapping[str, Any] | None]:
         answer = yield from self._ask(self._url(path_of(ref)), terms)

@@ -19,7 +19,7 @@ from ...flow import Deadline
 from ...model.stored_format import StoredFormat
 from ...transports.files.reading import FileKind, read_named
 from ..merging import Consent
-from .parts import ALWAYS, SyncOptions, count_of, document_of, needs_person, of_age, syncing, table_of, what
+from .parts import ALWAYS, SyncOptions, count_of, document_of, list_notes, needs_person, syncing, table_of, what
 
 if TYPE_CHECKING:
     from ..execution import Plan
@@ -40,13 +40,13 @@ def run(session: Session, options: Options) -> Result[SyncPlanned]:
     seal, consent = (None, options.consent) if options.plan is None else _plan(options.plan, options.timeout)
 
     def agree(plan: Plan) -> None:
-        for line in of_age(plan):
+        for line in list_notes(plan):
             session.output.note(line)
         changes = [change for change in plan.changes if change.goes]
         if not changes or options.yes or seal is not None or not session.at_terminal:
             return
         for change in changes:
-            session.output.note(f"{what(change)}: {change.name}")
+            session.output.note(f"{what(plan, change)}: {plan.label(change.name)}")
         if not session.prompts.confirm(f"Apply {count_of(len(changes), 'change')}?"):
             raise CanceledError("canceled; nothing was changed")
 
@@ -58,7 +58,7 @@ def run(session: Session, options: Options) -> Result[SyncPlanned]:
             return Result(
                 lambda: document_of(session, syncs, plan, failed=rejected, consent=consent),
                 table=table_of(plan, rejected),
-                note=(*of_age(plan), f"would apply {count_of(count, 'change')}"),
+                note=(*list_notes(plan), f"would apply {count_of(count, 'change')}"),
                 failure=next(iter(rejected.values()), None),
             )
         outcome = session.run(syncs.apply(consent, seal, agree))

@@ -15,6 +15,7 @@ from ...project.trust import Trust
 from ..execution import Plan
 from ..merging import Action, Consent, EntryChange
 from ..pairing import Pairing, chosen, pairings
+from ..spellings import ProjectNames
 from ..syncs import Syncs
 
 if TYPE_CHECKING:
@@ -80,7 +81,10 @@ def syncing(session: Session, name: str | None) -> Iterator[Syncs]:
                 f"sync.{pairing.name} would sync a service with itself",
                 hint="set a different `store` or `service` for this remote",
             )
-        syncs = Syncs(session.operations, other, pairing, int(time.time()))
+        manifest = current.project(session).manifest
+        labels = {each.entry: name for name, each in manifest.declarations.items() if each.kept_as is None}
+        project = ProjectNames(manifest.variable_names, labels | {**manifest.variable_names})
+        syncs = Syncs(session.operations, other, pairing, int(time.time()), project)
         try:
             yield syncs
         finally:
@@ -91,7 +95,7 @@ def syncing(session: Session, name: str | None) -> Iterator[Syncs]:
 
 def table_of(plan: Plan, failed: Mapping[str, FactoryWagerError]) -> Table | None:
     """The changes of a plan, planned or made, without the entries that are in step."""
-    rows = [(change.name, what(change), _why(change, failed) or "-") for change in _shown(plan)]
+    rows = [(plan.label(change.name), what(plan, change), _why(change, failed) or "-") for change in _shown(plan)]
     return Table(("NAME", "CHANGE", "SKIPPED BECAUSE"), rows) if rows else None
 
 
@@ -100,9 +104,9 @@ def count_of(number: int, noun: str) -> str:
     return f"{number} {noun}{'' if number == 1 else 's'}"
 
 
-def what(change: EntryChange) -> str:
+def what(plan: Plan, change: EntryChange) -> str:
     """The change of an entry, for people."""
-    return change.action.value if change.renamed is None else f"rename to {change.renamed}"
+    return change.action.value if change.renamed is None else f"rename to {plan.label(change.renamed)}"
 
 
 def document_of(
@@ -137,12 +141,20 @@ def document_of(
     }
 
 
-def of_age(plan: Plan) -> tuple[str, ...]:
-    """A line about a store that was restored from a copy, if one was."""
+def list_notes(plan: Plan) -> tuple[str, ...]:
+    """Lines about variables that are stored twice, and about a store that was restored from a copy."""
+    twins = tuple(
+        f"{variable} is also stored as {entry}, and the two are synced separately; `fw run` uses {entry}. Store the "
+        f"right value in {variable}, delete {entry} (both with --service), then run `fw sync apply --prune`"
+        for entry, variable in plan.twins.items()
+    )
     if plan.older is None:
-        return ()
+        return twins
     who = {"here": "your store appears", "there": "the remote appears", "both": "both stores appear"}[plan.older]
-    return (f"{who} to have been restored from a backup; older values will not overwrite newer ones",)
+    return (
+        *twins,
+        f"{who} to have been restored from a backup; older values will not overwrite newer ones",
+    )
 
 
 def needs_person(plan: Plan) -> bool:

@@ -16,7 +16,7 @@ from ...cli.session import Session
 from ...cli.statuses import FOUND
 from ...transports.files.writing import write_over
 from .apply import FORMAT
-from .parts import SyncOptions, document_of, of_age, syncing, table_of
+from .parts import SyncOptions, document_of, list_notes, syncing, table_of
 
 if TYPE_CHECKING:
     from .documents import SyncPlanned
@@ -35,7 +35,7 @@ def run(session: Session, options: Options) -> Result[SyncPlanned]:
         if options.save is not None and not options.dry_run:
             saved = {"format": FORMAT.number, **document}
             write_over(options.save, json.dumps(saved, indent=2).encode() + b"\n", 0o644)
-        notes = [*of_age(plan)]
+        notes = [*list_notes(plan)]
         if options.save is not None:
             notes.append(f"{options.done('wrote', 'write')} {options.save}")
         elif not document["changes"]:

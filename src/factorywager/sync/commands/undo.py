@@ -27,7 +27,7 @@ def run(session: Session, options: Options) -> Result[SyncUndone]:
         name = syncs.pairing.name
         if options.dry_run:
             latest = session.run(syncs.next_undone())
-            begun, names = iso_of(latest.begun), [item.name for item in latest.items]
+            begun, names = iso_of(latest.begun), [syncs.label(item.name) for item in latest.items]
             return Result(
                 lambda: {"pairing": name, "begun": begun, "restored": [], "left": [], "dry_run": True},
                 note=f"would undo the sync from {begun} and restore {count_of(len(names), 'secret')}: "
@@ -39,7 +39,7 @@ def run(session: Session, options: Options) -> Result[SyncUndone]:
         left = [item.name for item, was in undone.entries if not was]
         notes = [f"undid the sync from {begun}: restored {count_of(len(restored), 'secret')}"]
         if left:
-            notes.append(f"skipped because they changed after the sync: {', '.join(left)}")
+            notes.append(f"skipped because they changed after the sync: {', '.join(map(syncs.label, left))}")
         return Result(
             lambda: {"pairing": name, "begun": begun, "restored": restored, "left": left, "dry_run": False},
             note=notes,

@@ -17,7 +17,7 @@ from ...cli.results import Result
 from ...cli.session import Session
 from ...cli.spans import span
 from ...errors import ArgumentValueError, StoreError
-from .parts import document_of, of_age, syncing, table_of, what
+from .parts import document_of, list_notes, syncing, table_of, what
 
 if TYPE_CHECKING:
     from .documents import SyncPlanned
@@ -74,10 +74,10 @@ def _bring(session: Session, options: Options) -> None:
     except StoreError as error:
         session.output.warning(f"{error}; will retry")
         return
-    for line in of_age(outcome.plan):
+    for line in list_notes(outcome.plan):
         session.output.note(line)
     for change in outcome.done:
-        session.output.note(f"{what(change)}: {change.name}")
+        session.output.note(f"{what(outcome.plan, change)}: {outcome.plan.label(change.name)}")
     left = table_of(outcome.plan, outcome.failed)
     for name, action, why in () if left is None else left.rows:
         if name not in done and action == "conflict":

@@ -1,0 +1,54 @@
+"""`JsonFields`: the keys of a secret in Secrets Manager whose value is a JSON object, as the console creates it."""
+
+from __future__ import annotations
+
+import json
+from itertools import count
+
+from ...errors import ConflictError, CorruptError
+from ...flow import Flow
+from ...model import Ref, Secret
+from ..abilities import revised
+from ..fields import Fields, FieldsChange
+from ..remote import pause
+from ..store import Terms
+from .store import AwsStore
+
+
+class JsonFields:
+    """See `fields.FieldAccess`."""
+
+    def __init__(self, store: AwsStore) -> None:
+        self._store = store
+
+    def is_service(self, fields: Fields) -> bool:
+        return True
+
+    def read_fields(self, ref: Ref, terms: Terms, version: int = 0) -> Flow[Fields | None]:
+        value = yield from self._store.get(ref, terms)
+        if value is None:
+            return None
+        try:
+            fields = json.loads(value.reveal())
+        except (CorruptError, ValueError, RecursionError):  # an ordinary value
+            return None
+        finally:
+            value.wipe()
+        return fields if isinstance(fields, dict) else None
+
+    def change_fields(self, ref: Ref, terms: Terms, make: FieldsChange) -> Flow[bool]:
+        for turn in count():
+            yield from pause(turn, terms.deadline, "other processes keep changing this secret; try again")
+            revision = yield from self._store.revision(ref, None, terms)
+            fields = yield from self.read_fields(ref, terms)
+            if revision is None or fields is None:
+                break
+            changed = make(fields)
+            if changed is None:
+                return False
+            try:
+                yield from self._store.revise(ref, Secret(json.dumps(changed, ensure_ascii=False)), revision, terms)
+            except ConflictError:
+                continue
+            return True
+        raise revised(self._store.name, ref)

@@ -1,0 +1,123 @@
+"""A variable that a remote holds under its own name.  The cloud services are mocks, because they cannot run here."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+import pytest
+
+from factorywager.blocking import Secrets, Sync
+from factorywager.cli.statuses import PERSON
+from factorywager.sync.merging import LastInStep
+from factorywager.sync.side import SideNames
+from factorywager.sync.spellings import ProjectNames, pair_spellings
+from harness.command_line import CommandLine
+
+from .test_stores import Place, _aws, _azure, _doppler, _google, _infisical, _parameters
+from .variable_project import VariableProject
+
+_NAMES = ProjectNames({"db-password": "DB_PASSWORD"}, {"db-password": "DB_PASSWORD"})
+
+
+def test_spellings_that_were_synced_separately_have_no_common_state() -> None:
+    known = {"db-password": LastInStep("new", "1", "1"), "DB_PASSWORD": LastInStep("old", "1", "1")}
+    found = pair_spellings(_NAMES, SideNames(["db-password"]), SideNames(["DB_PASSWORD"]), known)
+    assert (found.known, found.there) == ({}, {"db-password": "DB_PASSWORD"})
+
+
+def test_an_entry_that_the_manifest_names_has_no_other_spelling(command: CommandLine) -> None:
+    fw = VariableProject(command, "shop", 'name = "staging-token"\n')
+    fw("set", "DB_PASSWORD", value="a")
+    fw("set", "--service", "shop", "API_TOKEN", value="another")
+    assert fw.read_variables() == "a None"
+
+
+@pytest.mark.long
+def test_undeclared_names_are_paired_but_not_respelled(command: CommandLine) -> None:
+    fw = VariableProject(command, "shop", '[sync.other]\nstore = "vault"\nservice = "other"\nprefix = "APP_"\n')
+    fw("set", "--service", "shop", "smtp-key", value="ours")
+    fw("set", "--service", "other", "APP_SMTP_KEY", value="theirs")
+    fw("set", "--service", "other", "APP_EXTRA", value="x")
+    fw("sync", "apply", "--here", "SMTP_KEY")
+    assert Secrets("vault").get_many("other") == {"APP_SMTP_KEY": "ours", "APP_EXTRA": "x"}
+    assert Secrets("vault").get_many("shop") == {"smtp-key": "ours", "EXTRA": "x"}
+
+    other = Secrets("vault", service="other")
+    assert not Sync(Secrets("vault", service="shop"), other=other, prefix="APP_", owner="shop/other").plan().changes
+
+
+@contextmanager
+def _serve(make: Callable[[Path], Place], command: CommandLine, home: Path) -> Iterator[Place]:
+    place = make(home)
+    command.env.update(place.environment)
+    try:
+        yield place
+    finally:
+        place.server.stop()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("store", "make", "service", "existing", "new"),
+    [
+        ("doppler", _doppler, "/", "DB_PASSWORD", "API_TOKEN"),
+        ("infisical", _infisical, "/", "DB_PASSWORD", "API_TOKEN"),
+        ("gcp", _google, "/", "DB_PASSWORD", "api-token"),
+        ("azure", _azure, "/", "DB-PASSWORD", "api-token"),
+        ("ssm", _parameters, "web/prod", "DB_PASSWORD", "api-token"),
+        ("aws", _aws, "web/prod", "DB_PASSWORD", "api-token"),
+    ],
+)
+def test_the_existing_name_is_updated(
+    command: CommandLine,
+    tmp_path: Path,
+    store: str,
+    make: Callable[[Path], Place],
+    service: str,
+    existing: str,
+    new: str,
+) -> None:
+    with _serve(make, command, tmp_path):
+        fw = VariableProject(command, "shop", f'[sync.cloud]\nstore = "{store}"\nservice = "{service}"\n')
+        there = ("--store", store, "--service", service)
+
+        def read_remote() -> dict[str, str]:
+            return {each["name"]: each["value"] for each in json.loads(fw("list", "--show", "--json", *there).out)}
+
+        fw("set", existing, *there, value="old")
+        fw("sync", "apply")
+        assert fw.read_variables() == "old None"
+        fw("set", "DB_PASSWORD", value="new")
+        fw("set", "API_TOKEN", value="token")
+        fw("sync", "apply")
+        assert (read_remote(), fw.list_changes()) == ({existing: "new", new: "token"}, {})
+
+        fw = VariableProject(command, service)
+        command.env["FACTORYWAGER_STORE"] = store
+        assert fw.read_variables() == "new token"
+        fw("set", "DB_PASSWORD", value="direct")
+        assert sorted(read_remote().values()) == ["direct", "token"]
+
+
+@pytest.mark.long
+def test_a_json_secret_in_aws_is_a_service(command: CommandLine, tmp_path: Path) -> None:
+    with _serve(_aws, command, tmp_path) as place:
+        aws = place.server.client("secretsmanager")
+        aws.create_secret(Name="prod/web", SecretString=json.dumps({"DB_PASSWORD": "old", "port": 5432}))
+        fw = VariableProject(command, "prod/web", '[sync.cloud]\nstore = "aws"\n')
+        fw("sync", "apply")
+        assert fw.read_variables() == "old None"
+        fw("set", "DB_PASSWORD", value="new")
+        fw("set", "API_TOKEN", value="token")
+        fw("sync", "apply")
+        assert fw.list_changes() == {}
+        fw("set", "--store", "aws", "API_TOKEN", value="theirs")
+        fw("set", "API_TOKEN", value="ours")
+        fw("sync", "apply", status=PERSON)
+        fw("delete", "--store", "aws", "DB_PASSWORD")
+        stored = json.loads(aws.get_secret_value(SecretId="prod/web")["SecretString"])
+        assert stored == {"API_TOKEN": "theirs", "port": 5432}
+        assert [each["Name"] for each in aws.list_secrets()["SecretList"]] == ["prod/web"]
