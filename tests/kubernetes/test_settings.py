@@ -117,11 +117,12 @@ def test_the_defaults_of_kuberc(shell: CommandLine, cluster: Namespace) -> None:
         {"command": verb, "options": [{"name": flag, "default": text} for flag, text in flags.items()]}
         for verb, flags in options.items()
     ]
-    kuberc = shell.directory / "kuberc"
+    kuberc = Path(shell.env["HOME"], ".kube/kuberc")
+    kuberc.parent.mkdir(exist_ok=True)
     kuberc.write_text(
         json.dumps({"apiVersion": "kubectl.config.k8s.io/v1beta1", "kind": "Preference", "defaults": defaults})
     )
-    shell.env["KUBERC"] = str(kuberc)
+    assert "--raw may not be specified" in shell.shell("kubectl get --raw /api --output=").err  # kuberc applies
     assert _set(shell).status == 0
     assert b"app " in shell.shell("kubectl get secret").out
     assert shell("get", "TOKEN", *_STORE).out == b"made-up\n"
