@@ -47,6 +47,7 @@ def test_everything_in_a_lock_has_a_hash(lock: str) -> None:
     [
         ("ci", [*USED, *FOR_TESTS, *SETTINGS["dependency-groups"]["coverage"], "hatchling"]),
         ("lowest", [*USED, *FOR_TESTS, "hatchling"]),
+        ("quick", [*SETTINGS["project"]["dependencies"], *EXTRAS["test-quick"], "hatchling"]),
         ("users", USED),
         ("release", ["hatchling", "build", "uv", "cyclonedx-bom", "pypi-attestations"]),
     ],
