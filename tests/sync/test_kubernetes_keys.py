@@ -94,6 +94,17 @@ def test_the_secret_serves_a_project(command: CommandLine, live: LiveSecret, as_
         assert fw("list", "--names").out.split() == [b"DB_PASSWORD", b"UNDECLARED"]
 
 
+@pytest.mark.parametrize("words", [("migrate", ".env", "--all"), ("import", "--all")], ids=lambda each: each[0])
+def test_a_dotenv_file_adds_no_second_key(command: CommandLine, live: LiveSecret, words: tuple[str, ...]) -> None:
+    command.env["FACTORYWAGER_STORE"] = "k8s"
+    fw = VariableProject(command, "live")
+    if words[0] == "import":
+        (command.directory / "factorywager.toml").write_text('[project]\nname = "live"\n')
+    (command.directory / ".env").write_text("DB_PASSWORD=old\nAPI_TOKEN=token\n")
+    fw(*words)
+    assert (live.read(), fw.read_variables()) == ({"DB_PASSWORD": "old", "API_TOKEN": "token"}, "old token")
+
+
 def test_an_earlier_pull_is_found(command: CommandLine, live: LiveSecret, monkeypatch: pytest.MonkeyPatch) -> None:
     fw = VariableProject(command, "live", _SYNC)
     _sync_by_stored_names(command, monkeypatch)

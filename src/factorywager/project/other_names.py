@@ -7,7 +7,7 @@ these entries, and programs know them by either name.  So a search that finds no
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from datetime import UTC, datetime
 from typing import Final
 
@@ -65,6 +65,18 @@ def ask_prefers_variables(operations: Operations, service: str) -> Flow[bool]:
 
     terms = operations.terms()
     return (yield from prefers_variables((yield from operations.serving(terms)), terms, service))
+
+
+def select_own_spellings(operations: Operations, service: str, variables: Collection[str]) -> Flow[set[str]]:
+    """The variables whose values go under their own names in a remote store, not under `entry_name`'s."""
+    if not variables or not hasattr((yield from operations.serving(operations.terms())), "where"):
+        return set()
+    try:
+        names = {info.name for info in (yield from operations.list(service))}
+    except (ArgumentValueError, AccessDeniedError):
+        return set()
+    prefers = yield from ask_prefers_variables(operations, service)
+    return {each for each in variables if entry_name(each) not in names and (prefers or each in names)}
 
 
 def named_then(operations: Operations, service: str, variables: Iterable[str]) -> Flow[dict[str, str]]:

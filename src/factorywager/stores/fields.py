@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Final, Protocol, TypeAlias, TypeVar
 from ..errors import AccessDeniedError, BestPracticeWarning, ConflictError, StoreError, warn
 from ..flow import Flow, Lock
 from ..model import Info, Ref, Secret
-from ..model.ref import is_reserved, typed
+from ..model.ref import is_reserved
 from .abilities import no_version, revised
 from .store import PLAIN, Options, Terms
 
@@ -181,7 +181,7 @@ class FieldsStore:
         for name in sorted(found.keys() & own.keys()):
             warn(
                 f"the field {name} of the secret {service} is not synced, because {service}/{name} also exists; to use "
-                f"the field, run `fw delete {typed(Ref(service, name))}` with --store set to the {self.name} store",
+                f"the field, delete {service}/{name} from the {self.name} store",
                 BestPracticeWarning,
             )
         return found | own

@@ -7,8 +7,10 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
 from ...errors import FactoryWagerError
+from ...model.ref import entry_name
 from ...model.reference import is_reference
 from ...project import current
+from ...project.other_names import select_own_spellings
 from ...project.value_files import ValueFile
 from ..selection import ChosenValue, Proposal, Selection, propose, select, settled
 from .labels import describe_kind
@@ -94,6 +96,12 @@ def apply_selection(
     service = destination.service
     chosen = select(read, selection, service) if chosen is None else chosen
     chosen = session.run(settled(session.operations, service, chosen, {*selection.names, *selection.entries}))
+    declared = {key for key, entry in selection.entries.items() if entry == entry_name(key)} - selection.names.keys()
+    spelled = session.run(select_own_spellings(session.operations, service, declared))
+    chosen = [
+        one._replace(name=one.found.key) if one.found.key in spelled and one.name == entry_name(one.found.key) else one
+        for one in chosen
+    ]
     if chosen and destination.former is not None:
         session.output.warning(
             f"secrets migrated from this folder earlier are in the service {destination.former}; use --service to "

@@ -35,6 +35,8 @@ class Entries:
         texts |= {found.key: found.value for found in founds}
         new = [name for name in texts if name not in self._names]
         former = yield from other_names.named_then(self._operations, service, new)  # of version 1.3.8
+        spelled = yield from other_names.select_own_spellings(self._operations, service, new)
+        former = {name: name for name in spelled} | former
         taken = set(self._names.values())
         for name in new:
             entry = _find_entry(texts[name], service) or former.get(name) or standard_names.name_of(service, name)
