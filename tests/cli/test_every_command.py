@@ -92,9 +92,9 @@ def _taken_back(heard: Heard) -> bool:
 
 
 def _set_up(heard: Heard) -> bool:
-    """Looked for, created once, read back, and looked for again."""
+    """Looked for in both spellings, created once, read back, and looked for again."""
     assert {service for _, service, _ in heard} == {"p"}
-    return [verb for verb, _, _ in heard] == ["get_many", "get_or_create", "get_many"]
+    return [verb for verb, _, _ in heard] == ["get_many", "get_many", "get_or_create", "get_many"]
 
 
 def _examined(heard: Heard) -> bool:
@@ -158,9 +158,9 @@ COMMANDS: dict[str, tuple[list[str], Callable[[Heard], bool]]] = {
     "import": (["--all"], lambda heard: _migrated(heard, "local.")),
     "init": ([], lambda heard: all(verb == "get" for verb, _, _ in heard)),
     "add": (["NEW"], _exactly()),
-    "check": ([], _exactly(("get_many", "p", ("token",)))),
+    "check": ([], _exactly(("get_many", "p", ("token",)), ("get_many", "p", ("TOKEN",)))),
     "setup": (["TOKEN"], _set_up),
-    "explain": (["TOKEN"], _exactly(("get_many", "p", ("token",)))),
+    "explain": (["TOKEN"], _exactly(("get_many", "p", ("token",)), ("get_many", "p", ("TOKEN",)))),
     "export": (["--unset"], _exactly()),
     "env-file": (["factorywager.toml"], _exactly()),  # which is there, so that it ends
     "inject": (["factorywager.toml"], _exactly()),
