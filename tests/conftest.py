@@ -74,7 +74,7 @@ def pytest_configure(config: pytest.Config) -> None:
     if any("::" in argument for argument in config.args):  # whoever names a test wants it to run, also a long one
         config.option.markexpr = ""
     if quick.is_bare_run(config):
-        quick.watch_programs()
+        quick.forbid_programs()
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
@@ -198,18 +198,13 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[Any]) -> 
     if missing is not None:  # whoever wanted to start the program: a test, a fixture, the harness
         report.outcome = "skipped"
         report.longrepr = (str(item.path), item.location[1], missing)
-    if (started := quick.take_started_programs()) and report.passed:
-        report.outcome = "failed"
-        report.longrepr = f"this test starts {', '.join(started)}: mark it with @pytest.mark.external"
     return _no_skip(report)
 
 
 @pytest.hookimpl(wrapper=True)
 def pytest_make_collect_report(collector: pytest.Collector) -> Any:
     with _in_turn(collector):
-        report = yield
-    quick.take_started_programs()  # not the first test's fault
-    return _no_skip(report)
+        return _no_skip((yield))
 
 
 @contextlib.contextmanager

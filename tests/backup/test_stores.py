@@ -135,6 +135,7 @@ def test_from_the_vault_into_a_keyring_and_back(own_keyring: Daemon, tmp_path: P
         keyring.operations.close()
 
 
+@pytest.mark.external
 def test_a_value_that_a_store_cannot_take_costs_only_itself(request: pytest.FixtureRequest, tmp_path: Path) -> None:
     enter_bus(request.getfixturevalue)
     service = f"{SERVICE}.bytes"

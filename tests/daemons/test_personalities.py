@@ -22,6 +22,8 @@ from harness.kwallet import KWallet
 from harness.process import PATIENCE
 from harness.raw_service import LOGIN, NAME, bun_attributes
 
+pytestmark = pytest.mark.external
+
 _S = "org.freedesktop.Secret."
 _ROOT = "/org/freedesktop/secrets"
 _PROPERTIES = "org.freedesktop.DBus.Properties"

@@ -13,8 +13,9 @@ from harness.parts import require
 
 from .operations import NAME, OLD, OPERATIONS, SERVICE, outcome
 
+pytestmark = pytest.mark.external
 
-@pytest.mark.external
+
 @pytest.mark.parametrize("daemon", ["gnome-keyring"], indirect=True)
 def test_secret_tool_takes_it_for_a_keyring(fake: FakeSecretService) -> None:
     (program,) = require("secret-tool")
@@ -30,7 +31,6 @@ def test_secret_tool_takes_it_for_a_keyring(fake: FakeSecretService) -> None:
     assert found.stdout == b"hello"
 
 
-@pytest.mark.external
 @pytest.mark.parametrize("daemon", ["gnome-keyring"], indirect=True)
 def test_bun_takes_it_for_a_keyring(fake: FakeSecretService) -> None:
     entry = {"service": SERVICE, "name": NAME}

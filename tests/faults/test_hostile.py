@@ -31,6 +31,8 @@ from harness.repeats import often
 
 from .operations import NAME, NEW, OPERATIONS, SERVICE, fill
 
+pytestmark = pytest.mark.external
+
 MOST_SECONDS = 20.0  # for one input, on a machine that does other things too
 MOST_MEBIBYTES = 300  # by which all inputs together may make the process grow
 

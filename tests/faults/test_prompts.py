@@ -14,6 +14,8 @@ from harness.timing import DEADLINE, GRACE, under
 
 from .operations import NAME, NEW, OPERATIONS, SERVICE, judge, outcome
 
+pytestmark = pytest.mark.external
+
 Open = Callable[..., Caller]
 
 ANSWERED = (User.AGREES, User.IS_NOT_ASKED, User.IS_FASTER)
@@ -88,7 +90,6 @@ def test_an_entry_of_a_locked_store_is_searched_for_before_it_is_missing(
             call()
 
 
-@pytest.mark.external
 @pytest.mark.parametrize("operation", OPERATIONS)
 @pytest.mark.parametrize("user", User, ids=lambda user: user.name)
 def test_a_prompt_for_everything(fake: FakeSecretService, open_secrets: Open, operation: str, user: User) -> None:

@@ -14,6 +14,8 @@ from harness.caller import Caller
 
 from .operations import NAME, NEW, OLD, OPERATIONS, OTHER, SERVICE, fill, judge, outcome
 
+pytestmark = pytest.mark.external
+
 Open = Callable[..., Caller]
 
 # Once, and every operation still gives its right answer.
@@ -32,7 +34,6 @@ def secrets(fake: FakeSecretService, open_secrets: Open) -> Caller:
     return open_secrets("secret-service", interactive=True, timeout=10)
 
 
-@pytest.mark.external
 @pytest.mark.parametrize("operation", OPERATIONS)
 @pytest.mark.parametrize("fault", REMEDIED, ids=lambda fault: fault.name)
 def test_once_is_remedied(fake: FakeSecretService, secrets: Caller, operation: str, fault: Fault) -> None:
@@ -42,7 +43,6 @@ def test_once_is_remedied(fake: FakeSecretService, secrets: Caller, operation: s
     assert not isinstance(result, StoreError), result
 
 
-@pytest.mark.external
 @pytest.mark.parametrize("operation", OPERATIONS)
 @pytest.mark.parametrize(
     "fault",

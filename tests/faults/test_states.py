@@ -22,7 +22,7 @@ from harness.forks import fork, status_of
 
 from .operations import NAME, SERVICE
 
-pytestmark = pytest.mark.parametrize("daemon", ["gnome-keyring"], indirect=True)
+pytestmark = [pytest.mark.external, pytest.mark.parametrize("daemon", ["gnome-keyring"], indirect=True)]
 
 REF = Ref(SERVICE, NAME)
 AMPLE, SHORT = 10.0, 0.3  # seconds

@@ -17,6 +17,8 @@ from harness.timing import GRACE, under
 
 from .operations import OPERATIONS, Operation, fill, judge, outcome
 
+pytestmark = pytest.mark.external
+
 # After these nothing comes, so the deadline ends them: a short one.
 SILENT = (
     Fault.NEVER_ANSWERS,
@@ -79,7 +81,6 @@ def _goes_on(fake: FakeSecretService, wanted: Operation, secrets: Caller) -> Non
     assert wanted.call(secrets) == wanted.right
 
 
-@pytest.mark.external
 @pytest.mark.parametrize("daemon", ["gnome-keyring"], indirect=True)
 @pytest.mark.parametrize("fault", [*LOUD, *SILENT], ids=lambda fault: fault.name)
 @pytest.mark.parametrize("operation", _ONCE)

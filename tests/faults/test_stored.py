@@ -12,6 +12,8 @@ from harness.caller import Caller
 
 from .operations import SERVICE
 
+pytestmark = pytest.mark.external
+
 NAMES = [f"several-{number}" for number in range(8)]
 
 

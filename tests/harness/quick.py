@@ -17,8 +17,6 @@ _WHOLE_FILE: Final = re.compile(r"^pytestmark = .*\bmark\.(external|long)\b", re
 _STARTS: Final = frozenset({"subprocess.Popen", "os.posix_spawn", "os.system"})
 _WARM_INTERPRETER: Final = str(Path(__file__).with_name("preloaded.py"))  # runs `fw` for the fixture `command`
 
-_started: set[str] = set()
-
 
 def is_bare_run(config: pytest.Config) -> bool:
     return not (config.option.file_or_dir or config.option.keyword or config.option.markexpr != "not long")
@@ -35,17 +33,12 @@ def deselect_external(config: pytest.Config, items: list[pytest.Item]) -> None:
     items[:] = [item for item in items if not item.get_closest_marker("external")]
 
 
-def watch_programs() -> None:
-    sys.addaudithook(_note_start)
+def forbid_programs() -> None:
+    """Fail a test before it starts a program, so that no later test can borrow that program from a cache."""
+    sys.addaudithook(_reject_start)
 
 
-def take_started_programs() -> list[str]:
-    """The programs that this process has started since the last call."""
-    started = sorted(_started)
-    _started.clear()
-    return started
-
-
-def _note_start(event: str, arguments: tuple[Any, ...]) -> None:
-    if event in _STARTS and _WARM_INTERPRETER not in str(arguments[1:2]):
-        _started.add(os.path.basename(os.fsdecode(arguments[0] or "")))
+def _reject_start(event: str, arguments: tuple[Any, ...]) -> None:
+    if event in _STARTS and "PYTEST_CURRENT_TEST" in os.environ and _WARM_INTERPRETER not in str(arguments[1:2]):
+        program = os.path.basename(os.fsdecode(arguments[0] or ""))
+        pytest.fail(f"this test starts {program}: mark it with @pytest.mark.external", pytrace=False)

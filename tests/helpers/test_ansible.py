@@ -13,6 +13,8 @@ from harness.helper_matrix import Matrix
 from .conftest import Helpers
 from .programs import Place
 
+pytestmark = pytest.mark.external
+
 pytest.importorskip("ansible", reason="ansible-core is not installed")
 
 

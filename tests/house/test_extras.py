@@ -15,6 +15,8 @@ from packaging.utils import canonicalize_name
 
 from harness.requirements import PROJECT, closure
 
+pytestmark = pytest.mark.external
+
 ROOT = Path(__file__).parents[2]
 EXTRAS = PROJECT["optional-dependencies"].keys() - {"cli", "test", "test-quick"}
 
@@ -179,7 +181,6 @@ def test_every_extra_has_a_program() -> None:
     assert PROGRAMS.keys() == {"none", *EXTRAS}
 
 
-@pytest.mark.external
 @pytest.mark.parametrize(
     "extra", [pytest.param(each, marks=[pytest.mark.long] * (each != "none")) for each in PROGRAMS]
 )

@@ -9,7 +9,11 @@ from email.message import Message
 from importlib.metadata import distribution
 from pathlib import Path
 
+import pytest
+
 from harness.requirements import closure
+
+pytestmark = pytest.mark.external
 
 ROOT = Path(__file__).parents[2]
 

@@ -20,6 +20,8 @@ from harness.process import PATIENCE
 
 from .running import first_request, outlives_its_lease, running
 
+pytestmark = pytest.mark.external
+
 ACCOUNT = "deploy@shop.iam.gserviceaccount.com"
 PAGE = (Path(__file__).parents[2] / "docs/guides/leases.md").read_text()
 (EXAMPLE,) = re.findall(r"^```toml\n(\[sources\.deploy\]\nkind = .lease.\ngoogle.*?)^```", PAGE, re.M | re.S)
@@ -128,7 +130,6 @@ def test_without_a_login(deploying: CommandLine) -> None:
     _is_refused(deploying, "rejected your credentials", "gcloud auth application-default login")
 
 
-@pytest.mark.external
 def test_it_cannot_be_revoked_while_the_command_runs(deploying: CommandLine, server: ServiceAccounts) -> None:
     """What counts is the time that the answer has, not what was asked for."""
     server.lifetimes = [600]

@@ -41,6 +41,7 @@ REWORDED = {
 }
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("commit", DOCUMENTED)
 def test_nothing_was_lost(commit: str) -> None:
     text = (HERE / commit / "python.txt").read_text()

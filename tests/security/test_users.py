@@ -28,7 +28,7 @@ VALUE = "made-up-value-of-the-owner-0123456789"
 SERVICE = "com.example.users"
 OWNER, OTHER = 0, 65534
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can be two users")
+pytestmark = [pytest.mark.external, pytest.mark.skipif(os.geteuid() != 0, reason="only root can be two users")]
 
 
 def _as(user: int, work: Callable[[], object]) -> int:
@@ -244,7 +244,6 @@ def test_a_passphrase_file_of_another_user_is_refused(shared: Path, monkeypatch:
     assert _as(OWNER, use) == 0
 
 
-@pytest.mark.external
 def test_the_bus_lets_no_other_user_in(bus: Bus, monkeypatch: pytest.MonkeyPatch) -> None:
     """dbus-daemon itself refuses him; `tests/daemons/test_peer.py` has the other way round."""
     bus.enter(monkeypatch)

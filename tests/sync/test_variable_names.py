@@ -19,6 +19,8 @@ from harness.command_line import CommandLine
 from .test_stores import Place, _aws, _azure, _doppler, _google, _infisical, _parameters
 from .variable_project import VariableProject
 
+pytestmark = pytest.mark.external
+
 _NAMES = ProjectNames({"db-password": "DB_PASSWORD"}, {"db-password": "DB_PASSWORD"})
 
 

@@ -154,6 +154,7 @@ def test_a_secret_hashes_measures_and_is_false_when_empty() -> None:
         assert left != right
 
 
+@pytest.mark.external
 def test_a_secret_has_a_json_schema() -> None:
     pydantic = pytest.importorskip("pydantic")
     schema = pydantic.TypeAdapter(Secret).json_schema()

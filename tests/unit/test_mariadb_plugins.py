@@ -36,6 +36,7 @@ KEPT = {
 }
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("name", KEPT)
 def test_what_a_server_keeps_is_known_again(name: str) -> None:
     password, kept = KEPT[name]
@@ -44,6 +45,7 @@ def test_what_a_server_keeps_is_known_again(name: str) -> None:
     assert not PLUGINS[name].keeps(password, "invalid")
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("name", KEPT)
 def test_a_new_password_gets_a_salt_of_its_own_at_the_same_cost(name: str) -> None:
     _, present = KEPT[name]
