@@ -153,6 +153,8 @@ class GitHubApps(WebServer):
             return 401, _error("'Expiration time' claim ('exp') must be a numeric value in the future")
         if claims["exp"] > now + 600:
             return 401, _error("'Expiration time' claim ('exp') is too far in the future")
+        if not (claims["iss"].isdigit() or claims["iss"].startswith("Iv")):
+            return 401, _error("'Issuer' claim ('iss') must be an Integer")
         return None if claims["iss"] in (CLIENT, APP) else (404, _error("Integration not found"))
 
 

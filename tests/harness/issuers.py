@@ -74,7 +74,7 @@ def _npm(issuer: Issuer, head: str, body: str) -> tuple[int, object]:
 
 def _crates(issuer: Issuer, head: str, body: str) -> tuple[int, object]:
     assert head.startswith("DELETE /api/v1/tokens/current ")
-    return (204 if issuer.revoke(_header(head, "authorization")) else 401), {}
+    return (204 if issuer.revoke(_header(head, "authorization")) else 403), {}
 
 
 def _google(issuer: Issuer, head: str, body: str) -> tuple[int, object]:

@@ -196,6 +196,7 @@ REFUSALS: dict[str, tuple[Mapping[str, Any], Mapping[str, Any], str, str]] = {
     "no key": ({}, {"number": None}, "needs the app's private key", "auth ="),
     "the key of another app": ({}, {"number": 1}, f"does not belong to GitHub App {CLIENT}", "new private key"),
     "an unknown app": ({}, {"app": "Iv0"}, "App Iv0 not found", "client ID"),
+    "the name of an app": ({}, {"app": "my-app"}, "does not accept my-app as a client ID", "settings page"),
     "a clock that is behind": ({"ahead": 1200}, {}, "clock is 20 min behind GitHub's", "timedatectl"),
     "a clock that is ahead": ({"ahead": -1200}, {}, "clock is 20 min ahead of GitHub's", "timedatectl"),
     "another account": ({}, {"account": "ada"}, "not installed on ada", "Install App"),

@@ -23,6 +23,7 @@ from factorywager.rotation.rotations import Task
 from factorywager.testing import DriverConformance
 from factorywager.testing.conformance.drivers import changing
 from factorywager.transports.postgresql.scram import verifier
+from factorywager.transports.postgresql.session import PostgreSQL
 from harness.parts import require
 from harness.postgres import ADMIN, Postgres
 from rotation.campaign import SERVICE, campaign, drawn, full, held_off, operations, rotations, store, stored
@@ -258,7 +259,28 @@ def test_one_who_may_not_change_the_password(server: Postgres) -> None:
     assert (role.accepts(first), run(mine.journals())) == (True, [])
 
 
-@pytest.mark.external
+@pytest.mark.long
+def test_a_server_that_rejects_hashed_passwords(server: Postgres, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Neon's error is mocked, with the text that its users report."""
+    role = Role(server, {})
+    first = role.renew()
+    query, sent = PostgreSQL.query, []
+
+    def query_neon(session: PostgreSQL, text: str) -> Any:
+        sent.append(text)
+        if text == "commit":
+            raise PlatformError('{"error":"Neon only supports being given plaintext passwords"}', native="XX000")
+        return query(session, text)
+
+    monkeypatch.setattr(PostgreSQL, "query", query_neon)
+    mine = rotations()
+    with pytest.raises(ConflictError, match="only accepts new passwords in plaintext") as caught:
+        run(mine.rotate(Task(ref := store("login", first), "postgresql", {})))
+    assert "Neon console" in (caught.value.hint or "")
+    assert ["SCRAM-SHA-256$" in text for text in sent if text.startswith("alter role")] == [True]
+    assert (stored(ref), role.accepts(first), run(mine.journals())) == (first, True, [])
+
+
 def test_a_role_that_may_not_change_its_password_back(server: Postgres) -> None:
     """No login is left that could: the rotation stays, and names what it needs."""
     role = Role(server, {})

@@ -150,6 +150,35 @@ def test_a_rotation_ends_with_the_question(refuses: int, command: CommandLine, i
     assert terminal.end() == 0  # the entry has its new value
 
 
+def _replace_token(command: CommandLine, issuer: Issuer) -> None:
+    (token,) = issuer.valid
+    for value in (token, PASSWORD):
+        assert command("set", "token", stdin=value.encode()).status == 0
+
+
+@pytest.mark.parametrize("issuer", ["crates.io"], indirect=True)
+def test_a_token_with_scopes_must_be_revoked_by_hand(command: CommandLine, issuer: Issuer) -> None:
+    _replace_token(command, issuer)
+    issuer.refuses = 403
+    done = command("revoke", "token", "--at", issuer.url, "--yes")
+    assert done.status == 9
+    assert "the token has scopes" in done.err
+    assert "Account Settings, API Tokens" in done.err
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("issuer", ["Google"], indirect=True)
+def test_the_user_is_told_that_google_revokes_the_whole_grant(command: CommandLine, issuer: Issuer) -> None:
+    _replace_token(command, issuer)
+    assert "same grant" in command("revoke", "token", "--at", issuer.url, "--dry-run").err
+    line = [sys.executable, "-m", "factorywager", "revoke", "token", "--at", issuer.url]
+    terminal = Terminal(line, env=command.env, directory=command.directory, size=(80, 50))
+    terminal.expect("[y/N]:")
+    assert "including refresh tokens" in " ".join(terminal.screen.split())
+    terminal.type("y\n")
+    assert (terminal.end(), issuer.valid) == (0, set())
+
+
 READ, WRITE = "glpat-Rk3vQ9xLm2Rt7YwB4nHc", "glpat-Wk3vQ9xLm2Rt7YwB4nHd"
 PASSWORD = "Vx8Rm2Kq9TzLw4"
 

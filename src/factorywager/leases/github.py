@@ -210,7 +210,12 @@ class GitHubLender(TimedLender):
             return UnavailableError.for_now(
                 "GitHub's rate limit was exceeded", hint=f"try again in {-(-int(answer.wait) // 60)} min"
             )
-        if answer.status == 401 and "claim ('" in answer.message:
+        if answer.status == 401 and "claim ('iss')" in answer.message:
+            return AuthenticationError(
+                f"GitHub does not accept {app} as a client ID or app ID",
+                hint="set `app` to the client ID on the app's settings page, not to the app's name",
+            )
+        if answer.status == 401 and re.search(r"claim \('(iat|exp)'\)", answer.message):
             return AuthenticationError(
                 f"this machine's clock is {_difference(time.time() - answer.headers.now)} GitHub's",
                 hint=format_clock_advice(),

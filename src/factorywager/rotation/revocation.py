@@ -60,12 +60,16 @@ class Interface(NamedTuple):
         revoke: makes the request that revokes a credential.
         check: makes a request that the issuer refuses with 401 once the credential is revoked, where the answer to the
             first one does not tell that; ``None`` where it does.
+        forbidden: if the issuer answers 403 for a credential that it does not know or will not revoke, the reasons.
+        side_effect: what else ends with the credential, as a sentence.
     """
 
     issuer: str
     at: str
     revoke: Callable[[str], RevocationRequest]
     check: Callable[[str], RevocationRequest] | None = None
+    forbidden: str = ""
+    side_effect: str = ""
 
 
 def _bearer(token: str) -> dict[str, str]:
@@ -102,11 +106,14 @@ _CRATES: Final = Interface(
     "crates.io",
     "https://crates.io",
     lambda token: RevocationRequest("DELETE", "/api/v1/tokens/current", {"Authorization": token}),
+    forbidden="the token has scopes (so it cannot revoke itself), or is already revoked",
 )
 _GOOGLE: Final = Interface(
     "Google",
     "https://oauth2.googleapis.com",
     lambda token: RevocationRequest("POST", "/revoke", _FORM, f"token={quote(token, safe='')}".encode()),
+    side_effect="Google also revokes every other token of the same grant, including refresh tokens and possibly the "
+    "secret's new value.",
 )
 
 _BY_MARK: Final = {
@@ -219,7 +226,8 @@ def revoke(operations: Operations, issued: Issued) -> Flow[bool]:
     """Have the issuer revoke a credential.
 
     Returns:
-        ``False`` if the server does not accept it: it is revoked already, or another server has made it.
+        ``False`` if the server does not accept it: it is revoked already, or another server has made it.  See
+        also `Interface.forbidden`.
 
     Raises:
         PlatformError: the server's answer does not tell whether it is revoked.
@@ -232,6 +240,8 @@ def revoke(operations: Operations, issued: Issued) -> Flow[bool]:
     if check is not None and not (yield from _accepts(operations, at, check)):
         return False
     reply = yield from _asked(operations, at, interface.revoke(credential))
+    if reply.status == 403 and interface.forbidden:
+        return False
     revoked = is_revoked(reply.status, bytes(reply.body))
     if revoked is None:
         raise _unclear(at, reply.status)

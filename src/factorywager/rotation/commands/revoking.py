@@ -156,10 +156,13 @@ class _Sender:
     def _send(self, issued: revocation.Issued, what: str, *, yes: bool) -> bool:
         """Send one token, if the user agrees and no entry has it; returns whether it is revoked."""
         session, issuer = self._session, issued.interface.issuer
+        side_effect = issued.interface.side_effect
+        if side_effect and (yes or session.dry_run):
+            session.output.warning(side_effect)
         if session.dry_run:
             self.notes.append(f"would send {what} to {issued.at} for {issuer} to revoke")
             return True
-        question = f"Send {what} to {issued.at} so that {issuer} revokes it?"
+        question = f"{side_effect} Send {what} to {issued.at} so that {issuer} revokes it?".lstrip()
         if not yes and not (session.at_terminal and session.prompts.confirm(question)):
             return False
         if holders := self._find_holders(issued.credential):
@@ -168,6 +171,9 @@ class _Sender:
         if session.run(revocation.revoke(session.operations, issued)):
             self.notes.append(f"{issuer} revoked {what}")
             return True
+        if reasons := issued.interface.forbidden:
+            self.notes.append(f"{issued.at} did not revoke {what}: {reasons}")
+            return False
         self.notes.append(
             f"{issued.at} does not recognize {what}: it is already revoked, or was issued by another server (use --at "
             f"URL)"

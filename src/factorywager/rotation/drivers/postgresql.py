@@ -40,6 +40,7 @@ _SETTINGS: Final = "select current_setting('password_encryption'), current_setti
 _SCRAM: Final = "scram-sha-256"
 _PASSWORDLESS: Final = "select rolpassword is null from pg_authid where rolname = {}"
 _EXPIRED: Final = "select rolvaliduntil from pg_roles where rolname = {} and rolvaliduntil <= now()"
+_PLAINTEXT_ONLY: Final = "only supports being given plaintext passwords"  # Neon, whose SQLSTATE is XX000
 _DENIED: Final = "42501"
 _OF_ROLE: Final = "select {} from pg_stat_activity where usename = {} and pid <> pg_backend_pid()"
 
@@ -86,8 +87,16 @@ class Postgres(ServerDriver):
                 if method == _SCRAM
                 else kept_as_md5(role or "", password)
             )
-            session.query(f"alter role {name(role or '')} password {literal(kept)}")
-            session.query("commit")
+            try:
+                session.query(f"alter role {name(role or '')} password {literal(kept)}")
+                session.query("commit")
+            except PlatformError as error:
+                if _PLAINTEXT_ONLY not in error.message:
+                    raise
+                raise ConflictError(
+                    "the server (Neon) only accepts new passwords in plaintext, and FactoryWager only sends hashes",
+                    hint="reset the role's password in the Neon console, then store the new value with `fw set`",
+                ) from None
             with unclear():
                 if method != _SCRAM and not self.accepts(new):  # pg_hba.conf demands SCRAM, whatever is set
                     _change(session, f"alter role {name(role or '')} password {literal(verifier(password))}")
