@@ -8,9 +8,12 @@ from pathlib import Path
 import pytest
 
 from factorywager.blocking import Secrets
+from factorywager.flow import Deadline
+from factorywager.flow.blocking import run
 from factorywager.model import Ref
 from factorywager.stores.aws.names import secret_of
 from factorywager.stores.aws.store import AwsStore
+from factorywager.stores.store import Terms
 from harness.aws import Moto
 from sync.machines import SERVICE, Machine
 
@@ -25,7 +28,8 @@ def secrets(store: AwsStore) -> Iterator[Secrets]:
         yield secrets
 
 
-def test_secrets_that_aws_manages(secrets: Secrets, server: Moto) -> None:
+def test_secrets_that_aws_manages(secrets: Secrets, store: AwsStore, server: Moto) -> None:
+    terms = Terms(Deadline(60), False)
     aws = server.client("secretsmanager")
     aws.create_secret(Name=MANAGED, SecretString="made-up")
     aws.create_secret(Name="events!connection/shop/1", SecretString="made-up-too")
@@ -34,6 +38,7 @@ def test_secrets_that_aws_manages(secrets: Secrets, server: Moto) -> None:
     assert secrets.get_many("/", [MANAGED]) == {MANAGED: "made-up"}
     assert secrets.get_many("events!connection/shop") == {"1": "made-up-too"}
     assert MANAGED in {info.name for info in secrets.list("/")}
+    assert ("events!connection/shop", "1") in {(info.service, info.name) for info in run(store.list(None, terms))}
     secrets.set("/", MANAGED, "new")
     assert aws.get_secret_value(SecretId=MANAGED)["SecretString"] == "new"
 

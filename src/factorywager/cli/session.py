@@ -155,6 +155,7 @@ class Session:
             return ask_key_passphrase(self, file)
 
         KeyPrompt.ask = ask_key_passphrase
+        KeyPrompt.ask_code = lambda serial: self.prompts.secret(f"MFA code for {serial}")
         return PROVIDERS.replacing("vault", self.make_vault)
 
     def make_vault(self, settings: Settings) -> VaultStore:
@@ -383,7 +384,7 @@ class Session:
             if "providers" in self.__dict__:
                 from ..stores.provider import KeyPrompt
 
-                KeyPrompt.ask = None
+                KeyPrompt.ask = KeyPrompt.ask_code = None
 
     def _follow_changes(self) -> None:
         changed, self.changes.entries = self.changes.entries, {}

@@ -11,6 +11,19 @@ from ..errors import DeadlineError
 # Seconds.  poll(2) takes 24 days at most, a lock 292 years, and a float can be infinite.
 LONGEST: Final = 1_000_000.0
 
+_pauses: Final[list[list[float]]] = []  # the start and end of each, in order; the end is infinite while it lasts
+
+
+class pause_deadlines:  # noqa: N801 - used like a function
+    """A context in which the deadlines that exist already stand still, because the user is typing an answer."""
+
+    def __enter__(self) -> None:
+        self._span = [time.monotonic(), float("inf")]
+        _pauses.append(self._span)
+
+    def __exit__(self, *exception: object) -> None:
+        self._span[1] = time.monotonic()
+
 
 class Deadline:
     """A moment on the monotonic clock, after which an operation waits for nothing more.
@@ -27,7 +40,20 @@ class Deadline:
 
     def remaining(self) -> float | None:
         """The seconds left, never below zero; ``None`` for no limit."""
-        return None if self._at is None else max(0.0, self._at - time.monotonic())
+        return None if self._at is None else max(0.0, self._at - self._now())
+
+    def _now(self) -> float:
+        """The monotonic clock, without the pauses that began after this deadline was set."""
+        now = time.monotonic()
+        if not _pauses or self._at is None or self.seconds is None:
+            return now
+        counted = created = self._at - self.seconds
+        paused = 0.0
+        for start, end in _pauses:
+            if start >= created and min(end, now) > counted:  # pauses of several threads overlap
+                paused += min(end, now) - max(start, counted)
+                counted = min(end, now)
+        return now - paused
 
     def latest(self, other: Deadline) -> Deadline:
         """The later of the two."""
@@ -37,7 +63,7 @@ class Deadline:
 
     @property
     def passed(self) -> bool:
-        return self._at is not None and time.monotonic() >= self._at
+        return self._at is not None and self._now() >= self._at
 
     def error(self, what: str, *, hint: str | None = None, unsent: bool = False) -> DeadlineError:
         """The error to raise because ``what`` within this deadline: ``"the store did not answer"``.

@@ -62,11 +62,13 @@ class Together(Request["list[Ended[T]]"]):
         for number, flow in enumerate(self._flows):
             threading.Thread(target=task, args=(number, flow), name="factorywager-flow", daemon=True).start()
         ended: list[Ended[T] | None] = [None] * len(self._flows)
-        for _ in self._flows:
+        while None in ended:
             try:
                 number, outcome = done.get(timeout=self._deadline.remaining())
             except Empty:
-                break
+                if self._deadline.passed:
+                    break
+                continue  # see `pause_deadlines`
             if isinstance(outcome, BaseException):
                 raise outcome
             ended[number] = outcome

@@ -14,12 +14,16 @@ from ..errors import (
     CorruptError,
     DeadlineError,
     FactoryWagerError,
+    FallbackWarning,
+    InteractionNotAllowedError,
     PlatformError,
     UnavailableError,
+    warn,
 )
-from ..flow import Flow
+from ..flow import Flow, Work
 from ..model import Secret
 from ..model.shell import format_clock_advice
+from ..stores.aws.answers import ENDED
 from ..stores.aws.forms import FormClient, element
 from ..stores.aws.identity import TOKENS, AwsAccess, AwsIdentity
 from ..stores.aws.stored_key import stored_key
@@ -154,11 +158,9 @@ class AwsLender(TimedLender):
     def obtain(self, key: Secret, terms: Terms) -> Flow[Granted]:
         request = self._request()
         access = yield from self._access(terms)
-        try:
-            answer = yield from self._forms.ask(access, request, terms.deadline, repeats=True)
-        except (DeadlineError, UnavailableError) as error:
-            error.message = f"cannot create a {self._what}: {error.message}"
-            raise
+        answer = yield from self._ask(access, request, terms)
+        if answer.kind in ENDED and (yield from self._identity.discard_session(access, terms)):
+            answer = yield from self._ask((yield from self._access(terms)), request, terms)
         if answer.kind:
             raise self._refused(answer)
         text = answer.body["text"]
@@ -169,6 +171,36 @@ class AwsLender(TimedLender):
                 hint="check AWS_ENDPOINT_URL_STS and your proxy settings",
             )
         return self._granted(values, min(self._seconds, _left(element(text, "Expiration"))))
+
+    def _ask(self, access: AwsAccess, request: Mapping[str, str], terms: Terms) -> Flow[Answer]:
+        """The answer of STS to the request, with an MFA code if the profile has a device."""
+        serial = access.mfa_serial
+        if serial is None:
+            return (yield from self._send(access, request, terms))
+        from ..stores.aws.mfa import ask_code, explain_rejected_code
+
+        try:
+            code = yield Work(lambda: ask_code(serial, terms), terms.deadline)
+        except InteractionNotAllowedError as error:
+            answer = yield from self._send(access, request, terms)  # the role may not require MFA
+            if answer.kind == "AccessDenied":
+                error.hint = "run the command in a terminal, with prompts enabled"
+                raise
+            if not answer.kind:
+                warn(f"created a {self._what} without MFA, because prompting is not possible", FallbackWarning)
+            return answer
+        answer = yield from self._send(access, {**request, "SerialNumber": serial, "TokenCode": code}, terms)
+        if "MultiFactorAuthentication" in answer.message:
+            raise explain_rejected_code()
+        return answer
+
+    def _send(self, access: AwsAccess, request: Mapping[str, str], terms: Terms) -> Flow[Answer]:
+        repeats = "TokenCode" not in request  # AWS accepts a code once
+        try:
+            return (yield from self._forms.ask(access, request, terms.deadline, repeats=repeats))
+        except (DeadlineError, UnavailableError) as error:
+            error.message = f"cannot create a {self._what}: {error.message}"
+            raise
 
     @property
     def _what(self) -> str:

@@ -120,15 +120,17 @@ class BuiltIn:
 
 
 class KeyPrompt:
-    """How the team store gets the passphrase of an identity file.
+    """How the team store gets the passphrase of an identity file, and an AWS login its MFA code.
 
     It is set for the whole process, because a project's sources and references open stores without a command line.
 
     Attributes:
         ask: takes the file's name; ``None`` if there is nobody to ask.
+        ask_code: the same, for the serial number of an MFA device.
     """
 
     ask: Callable[[str], Secret] | None = None
+    ask_code: Callable[[str], Secret] | None = None
 
 
 def works_here(provider: Provider) -> bool:

@@ -23,6 +23,11 @@ UNKNOWN: Final = frozenset(
 )
 """Errors for credentials that AWS does not know, or no longer accepts."""
 
+ENDED: Final = frozenset(
+    {"ExpiredToken", "ExpiredTokenException", "InvalidClientTokenId", "UnrecognizedClientException"}
+)
+"""Errors for a session that is no longer valid, whatever this machine's clock says."""
+
 # AWS General Reference, "Error retries"; the last ones are of the services themselves
 _AGAIN: Final = frozenset(
     {

@@ -20,10 +20,12 @@ from ...transports.http import Client
 from ..origin import origin
 from ..remote import KeptLogin
 from ..store import Terms
+from .answers import ENDED
 from .endpoints import Configured, read, standard
 from .signature import AwsCredentials, signed
 
 if TYPE_CHECKING:
+    from .mfa import RoleSessions
     from .stored_key import StoredKey
 
 _KEPT: Final = 60.0  # seconds; botocore renews a session's key ten minutes before its end
@@ -57,12 +59,14 @@ class AwsAccess(NamedTuple):
     Attributes:
         service: as signatures name it.
         url: the service's origin.
+        mfa_serial: the profile's MFA device, if the credentials are a long-lived key.
     """
 
     login: AwsCredentials
     region: str
     service: str
     url: str
+    mfa_serial: str | None = None
 
     def headers(self, action: str | None, body: bytes | None) -> Mapping[str, str]:
         """See `signature.signed`."""
@@ -85,12 +89,23 @@ class AwsIdentity:
         self._service = service
         self.client = Client(thorough=True)
         self._kept = KeptLogin("the AWS login", _KEPT, self._log_in)
+        self._roles: RoleSessions | None = None
         self.forget()
 
     def forget(self) -> None:
         """Look for credentials again at the next request."""
         self._kept.forget()
         self._session: Any = None
+
+    def discard_session(self, rejected: AwsAccess, terms: Terms) -> Flow[bool]:
+        """Drop a cached MFA session that AWS has rejected; returns whether another try can get a new one."""
+        roles = self._roles
+        if roles is None or not roles.has_sessions:
+            return False
+        if roles.current_key == rejected.login.key:  # else a concurrent request has replaced it
+            yield Work(lambda: roles.discard(terms), terms.deadline)
+        self.forget()
+        return True
 
     def where(self) -> str | None:
         """See `abilities.Remote`: whose secrets, and in which region."""
@@ -115,11 +130,12 @@ class AwsIdentity:
             UnavailableError, ArgumentValueError: see `access`.
         """
         environment = {**os.environ, "AWS_PROFILE": self._profile} if self._profile else os.environ
-        configured = configured_by_file(environment, ("region", "endpoint", "ca_bundle"))
+        configured = configured_by_file(environment, ("region", "endpoint", "ca_bundle", "mfa_serial"))
         region = key.region or region_of(environment) or configured.profile.get("region")
         if not region:
             raise _no_region()
-        return self._reached(AwsCredentials(key.key, key.secret, key.token), region, configured)
+        access = self._reached(AwsCredentials(key.key, key.secret, key.token), region, configured)
+        return _add_device(access, configured) if self._profile else access  # else the key may be another user's
 
     def _reached(self, login: AwsCredentials, region: str, configured: Configured) -> AwsAccess:
         self.client.authorities = os.environ.get("AWS_CA_BUNDLE") or configured.profile.get("ca_bundle")
@@ -136,7 +152,7 @@ class AwsIdentity:
     def _log_in(self, terms: Terms) -> Flow[AwsAccess]:
         found = self._of_environment(os.environ)
         if found is None:
-            found = yield Work(self._of_botocore, terms.deadline, "the AWS login did not finish")
+            found = yield Work(lambda: self._of_botocore(terms), terms.deadline, "the AWS login did not finish")
         return found
 
     def _of_environment(self, environment: Mapping[str, str]) -> AwsAccess | None:
@@ -148,7 +164,7 @@ class AwsIdentity:
         login = AwsCredentials(key, secret, environment.get("AWS_SESSION_TOKEN") or None)
         return self._reached(login, region, configured_by_file(environment))
 
-    def _of_botocore(self) -> AwsAccess:
+    def _of_botocore(self, terms: Terms) -> AwsAccess:
         try:
             from botocore.exceptions import BotoCoreError, ClientError
             from botocore.exceptions import ConnectionError as Unreachable
@@ -162,12 +178,12 @@ class AwsIdentity:
             ) from None
         try:
             with _unlogged():
-                if self._session is None:
-                    self._session = Session(profile=self._profile or None)
-                found = self._session.get_credentials()
-                frozen = None if found is None else found.get_frozen_credentials()
-            region = region_of(os.environ) or self._session.get_config_variable("region")
-            configured = Configured(self._session.get_scoped_config(), self._session.full_config.get("services") or {})
+                session = self._session or Session(profile=self._profile or None)
+                if region := region_of(os.environ):  # unlike the AWS CLI, botocore ignores AWS_REGION
+                    session.set_config_variable("region", region)
+                frozen = self._fetch_credentials(session, terms)
+            region = session.get_config_variable("region")
+            configured = Configured(session.get_scoped_config(), session.full_config.get("services") or {})
             if frozen is None:
                 raise AuthenticationError(
                     "no AWS credentials found",
@@ -181,9 +197,34 @@ class AwsIdentity:
             raise _explained(error, self._profile) from None
         if not region:
             raise _no_region()
-        return self._reached(
-            AwsCredentials(frozen.access_key, frozen.secret_key, frozen.token or None), region, configured
-        )
+        login = AwsCredentials(frozen.access_key, frozen.secret_key, frozen.token or None)
+        return _add_device(self._reached(login, region, configured), configured)
+
+    def _fetch_credentials(self, session: Any, terms: Terms) -> Any:
+        """Have botocore find the credentials, with our MFA prompt and session cache; ``None`` if there are none."""
+        from botocore.exceptions import ClientError
+
+        from .mfa import RoleSessions, fingerprint_roles
+
+        roles = self._roles = self._roles or RoleSessions()
+        provider = session.get_component("credential_provider").get_provider("assume-role")
+        provider.cache, provider._prompter = roles, roles.prompt  # botocore has no public way to set the prompter
+        fingerprint = fingerprint_roles(session.full_config, session.profile or "default")
+        self._session = None if fingerprint else session  # botocore cannot refresh credentials that need a code
+        with roles.log_in(fingerprint, terms):
+            found = session.get_credentials()
+            try:
+                frozen = None if found is None else found.get_frozen_credentials()
+            except ClientError as error:
+                if error.response.get("Error", {}).get("Code") in ENDED:  # a cached session in a chain of roles
+                    roles.discard(terms)
+                raise
+            roles.current_key = frozen and frozen.access_key
+        return frozen
+
+
+def _add_device(access: AwsAccess, configured: Configured) -> AwsAccess:
+    return access if access.login.token else access._replace(mfa_serial=configured.profile.get("mfa_serial") or None)
 
 
 @contextmanager
@@ -197,7 +238,7 @@ def _unlogged() -> Iterator[None]:
     def is_another_s(record: logging.LogRecord) -> bool:
         return get_ident() != own
 
-    loggers = [logging.getLogger(f"botocore.{name}") for name in ("auth", "endpoint", "parsers")]
+    loggers = [logging.getLogger(f"botocore.{name}") for name in ("auth", "credentials", "endpoint", "parsers")]
     for logger in loggers:
         logger.addFilter(is_another_s)
     try:
@@ -237,6 +278,17 @@ def _translate_login_error(response: Mapping[str, Any]) -> FactoryWagerError:
     status = response.get("ResponseMetadata", {}).get("HTTPStatusCode", 0)
     if status >= 500 or status == 429 or code.startswith("Throttling"):
         return UnavailableError.for_now("the AWS login service is temporarily unavailable", hint="try again later")
+    text = str(response.get("Error", {}).get("Message"))
+    if "MultiFactorAuthentication" in text:
+        from .mfa import explain_rejected_code
+
+        return explain_rejected_code()
+    if code == "AccessDenied" and "sts:AssumeRole" in text:
+        return AuthenticationError(
+            "AWS denied permission to assume the profile's role",
+            hint="check `role_arn` in ~/.aws/config, and add `mfa_serial` if the role's trust policy requires MFA",
+            native=code,
+        )
     return AuthenticationError(
         "AWS rejected the login", hint="run `aws sts get-caller-identity` for details", native=code
     )

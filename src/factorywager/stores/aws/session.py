@@ -12,7 +12,7 @@ from ...errors import StoreError
 from ...flow import Flow
 from ..rest import Answer, Rest
 from ..store import Terms
-from .answers import parsed
+from .answers import ENDED, parsed
 from .identity import SECRETS, AwsIdentity, AwsService
 from .translate import STORE, translate
 
@@ -48,7 +48,13 @@ class AwsSession:
             UnavailableError: the service cannot be reached.
             DeadlineError: it did not serve in time.
         """
-        return self._rest.ask("POST", "/", terms, members, f"{self._service.target}.{action}")
+        target = f"{self._service.target}.{action}"
+        access = yield from self.identity.access(terms)
+        answer = yield from self._rest.ask("POST", "/", terms, members, target)
+        if answer.kind in ENDED and (yield from self.identity.discard_session(access, terms)):
+            again = yield from self._rest.ask("POST", "/", terms, members, target)
+            return again._replace(doubtful=again.doubtful or answer.doubtful)
+        return answer
 
     def error(self, answer: Answer, action: str) -> StoreError:
         """The error for an answer that is final and did not do what was asked."""
