@@ -125,7 +125,7 @@ def test_the_driver_serves_the_command_line_and_the_library(env: dict[str, str],
     assert _run("-c", code, **env).stdout == "done\n"
     assert codes.read_text() == _command("get", "token", **env).strip()
     done = _run("-m", "factorywager", "rotate", "token", "--driver", "window", **env)
-    assert "drivers are: generated," in done.stderr
+    assert "use one of: generated," in done.stderr
     assert "command, door\n" in done.stderr
 
 
