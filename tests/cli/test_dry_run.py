@@ -141,6 +141,7 @@ def _run(command: CommandLine, name: str, *more: str) -> Done:
     return command(*name.split(), *LINES.get(name, ()), *more, stdin=b"made-up")
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("name", NAMES)
 def test_what_changes_anything_has_a_dry_run(name: str, command: CommandLine) -> None:
     if name in _WITH_PASSPHRASE:

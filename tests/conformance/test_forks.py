@@ -29,7 +29,7 @@ from harness.repeats import often
 from harness.stores import STORES
 
 # A child forked while another thread holds the tracer's lock would wait for it.
-pytestmark = pytest.mark.unmeasured
+pytestmark = [pytest.mark.external, pytest.mark.unmeasured]
 
 # macOS's frameworks do not survive a fork; tests/keychain shows that the store says so.
 KINDS = [kind for kind in STORES if "keychain" not in kind]
@@ -230,7 +230,6 @@ def test_memory_in_a_child_reports_what_stayed_behind(service: str) -> None:
     assert secrets.get_many(service) == {"token": "one"}
 
 
-@pytest.mark.external
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows cannot fork")
 @pytest.mark.parametrize("cache", [None, 60])
 def test_a_fork_of_which_python_is_not_told(tmp_path: Path, cache: int | None) -> None:

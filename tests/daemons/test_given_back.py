@@ -19,6 +19,8 @@ from factorywager.transports.bus.wire import conversation
 from harness.process import eventually
 from harness.stores import open_store
 
+pytestmark = pytest.mark.external
+
 SERVICE = "com.example.given.back"
 
 

@@ -18,7 +18,7 @@ from factorywager.errors import ConflictError
 from harness.stores import open_store
 
 # An interrupt in the tracer's own lock would leave it locked.
-pytestmark = pytest.mark.unmeasured
+pytestmark = [pytest.mark.external, pytest.mark.unmeasured]
 
 SERVICE = "com.example.signals"
 TIMEOUT = 30.0

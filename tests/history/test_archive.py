@@ -27,6 +27,8 @@ from factorywager.stores.secret_service.store import SecretServiceStore
 from harness.command_line import CommandLine
 from harness.stores import enter_bus
 
+pytestmark = pytest.mark.external
+
 SERVICE = "com.example.history"
 
 

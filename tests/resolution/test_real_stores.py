@@ -15,6 +15,8 @@ from factorywager import aio, blocking
 from factorywager.errors import AccessError, NotFoundError, StoreError
 from harness.stores import OS_STORE, open_store
 
+pytestmark = pytest.mark.external
+
 _PROJECT = """
 [project]
 name = "com.example.real"
@@ -96,7 +98,6 @@ def test_makers_at_the_same_time_agree(project: Path, monkeypatch: pytest.Monkey
     assert len(made.pop().strip()) == 24
 
 
-@pytest.mark.external
 def test_a_locked_keyring_is_no_missing_value(keyring: Any, tmp_path: Path) -> None:
     keyring.start()
     (tmp_path / "factorywager.toml").write_text(_PROJECT)

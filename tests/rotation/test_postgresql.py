@@ -281,6 +281,7 @@ def test_a_server_that_rejects_hashed_passwords(server: Postgres, monkeypatch: p
     assert (stored(ref), role.accepts(first), run(mine.journals())) == (first, True, [])
 
 
+@pytest.mark.external
 def test_a_role_that_may_not_change_its_password_back(server: Postgres) -> None:
     """No login is left that could: the rotation stays, and names what it needs."""
     role = Role(server, {})

@@ -88,7 +88,7 @@ def test_a_value_that_is_stored_meanwhile_is_used_and_get_is_rejected(shop: Wind
     shop.services.value = "made-up-later-aZ93"
     before, after, out, err = _said(shop, code, LATER=shop.services.value)
     assert (before[0], "is not stored yet" in before[1], after) == (403, True, ADA)
-    assert (out, "is disabled under `fw run --broker`" in err) == ("", True)
+    assert (out, "is disabled under `factorywager run --broker`" in err) == ("", True)
 
 
 def test_other_hosts_are_tunneled_or_rejected_and_plain_http_gets_no_value(shop: WindowsShop) -> None:

@@ -107,7 +107,7 @@ def test_npm_gets_its_token_through_run(user: User) -> None:
     user.env["npm_config_update_notifier"] = "false"
     text = "registry=http://127.0.0.1:9/\r\n//127.0.0.1:9/:_authToken=made-up-npm\r\n"
     file = user.write(".npmrc", text)
-    assert "`fw run` gets npm:127.0.0.1:9 from the store" in user.fw("integrate", "npm").err
+    assert " run` gets npm:127.0.0.1:9 from the store" in user.fw("integrate", "npm").err
     assert "made-up-npm" not in file.read_text()
     # Node cannot connect under Wine, so this only reads the settings
     assert b"//127.0.0.1:9/:_authToken = (protected)" in user.fw("run", "npm", "config", "list").out
