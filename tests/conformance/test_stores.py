@@ -8,7 +8,6 @@ from factorywager.testing import StoreConformance
 from harness.stores import KEEPASSXC, UNKEEPABLE_NAMES
 
 
-@pytest.mark.external
 class TestStores(StoreConformance):
     """Once for each of the fixture ``store``'s (conftest)."""
 

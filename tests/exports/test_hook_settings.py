@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -56,7 +57,8 @@ def test_empty_watch_lists_are_no_change(shell: str, command: CommandLine) -> No
 
 
 def test_nushells_documented_lines_work_in_a_new_home(command: CommandLine) -> None:
-    lines = [line.partition("  ")[0] for line in str(hook.__doc__).splitlines() if "$nu." in line]
+    lines = re.findall(r"mkdir \$nu[\w.-]+|fw hook nushell .*?\)", str(hook.__doc__))
+    assert len(lines) == 2
     _run_shell(command, [nushell(), "-c", "\n".join(lines)])
     (saved,) = Path(command.env["HOME"]).rglob("autoload/factorywager.nu")
     assert _run_shell(command, [nushell(), "-c", f"source {saved}; cd p; _factorywager_hook; $env.A"]) == "a\n"

@@ -52,6 +52,8 @@ _STATUSES: Final = {
 _UNTYPED: Final = {
     "fw get smtp-password --copy": "needs a desktop; tests/entries has some",
     "git -c credential.helper=osxkeychain push": "needs macOS and a remote",
+    "fw import secrets.enc.yaml": "needs a sops file and its key; tests/migration/test_sops.py has both",
+    "fw migrate aegis-export.json": "needs an authenticator's export; tests/formats has some",
     "aws iam put-role-policy": "needs an account at AWS",
     "fw run -- docker run --rm -e API_TOKEN": "needs a Docker engine; tests/places runs it against a mock",
     "docker run -it --init -v fw-data": "the same",
