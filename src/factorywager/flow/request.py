@@ -40,12 +40,12 @@ class Deadline:
 
     def remaining(self) -> float | None:
         """The seconds left, never below zero; ``None`` for no limit."""
-        return None if self._at is None else max(0.0, self._at - self._now())
+        return None if self._at is None else max(0.0, self._at - (self._now() if _pauses else time.monotonic()))
 
     def _now(self) -> float:
         """The monotonic clock, without the pauses that began after this deadline was set."""
         now = time.monotonic()
-        if not _pauses or self._at is None or self.seconds is None:
+        if self._at is None or self.seconds is None:
             return now
         counted = created = self._at - self.seconds
         paused = 0.0
@@ -63,7 +63,7 @@ class Deadline:
 
     @property
     def passed(self) -> bool:
-        return self._at is not None and self._now() >= self._at
+        return self._at is not None and (self._now() if _pauses else time.monotonic()) >= self._at
 
     def error(self, what: str, *, hint: str | None = None, unsent: bool = False) -> DeadlineError:
         """The error to raise because ``what`` within this deadline: ``"the store did not answer"``.
