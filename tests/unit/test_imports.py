@@ -83,7 +83,7 @@ def _imported(code: str, data: str = "made up", **env: str) -> set[str]:
             timeout=60,
         )
         assert done.returncode == 0, done.stderr
-        return set(done.stderr.split())
+        return set(done.stderr.splitlines())  # a message ends in "keyring", which is also a module
 
     return run(code) - run("")
 

@@ -63,7 +63,7 @@ def test_a_variable_that_is_too_long_is_named(token: Wine, tmp_path: Path) -> No
     (tmp_path / ".env").write_text(f"LARGE={'x' * 32_767}\n")
     done = _run(token, "--env-file", token.path(tmp_path / ".env"), "--", code="pass")
     assert done.status == 126
-    assert "LARGE has 32,767" in done.err
+    assert "LARGE is too long (32,767" in done.err
 
 
 def test_a_batch_file_gets_its_arguments_as_they_are(token: Wine, tmp_path: Path) -> None:

@@ -31,7 +31,8 @@ def start_program(program: Program, streams: Mapping[int, int], *, flags: int = 
     for name, value in environment.items():
         if len(name) + len(value) + 2 > LONGEST_TEXT:
             raise NotStartedError(
-                f"{name} is too long ({len(value):,} characters): the limit for one variable is {LONGEST_TEXT:,}",
+                f"{name} is too long ({len(value):,} characters): Windows allows {LONGEST_TEXT - 2:,} for a variable's "
+                "name and value together",
                 NOT_EXECUTABLE,
                 "pass large values as files: set `as` for the variable in factorywager.toml",
             )
