@@ -179,7 +179,6 @@ class GitHubLender(TimedLender):
         headers = {
             "Authorization": f"Bearer {token}",
             "Accept": "application/vnd.github+json",
-            "User-Agent": "factorywager",  # GitHub refuses requests without it
         }
         body = None if document is None else dumps(document).encode()
 

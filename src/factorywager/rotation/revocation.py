@@ -279,9 +279,10 @@ def _asked(operations: Operations, at: str, call: RevocationRequest) -> Flow[Rep
     from ..transports.http import Client, Http
 
     client, deadline = Client(), Deadline(operations.timeout)
-    headers = {"User-Agent": "factorywager", **call.headers}  # GitHub refuses requests without the first
     try:
-        reply: Reply = yield Http(client, call.method, f"{at}{call.target}", deadline, headers=headers, body=call.body)
+        reply: Reply = yield Http(
+            client, call.method, f"{at}{call.target}", deadline, headers=call.headers, body=call.body
+        )
         return reply
     finally:
         client.close()

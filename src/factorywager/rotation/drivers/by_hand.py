@@ -51,7 +51,7 @@ class ByHand:
         from ...stores.rest import page
         from ...transports.http import Client
 
-        headers = {"Authorization": f"Bearer {Secret(value.bytes).reveal()}", "User-Agent": "factorywager"}
+        headers = {"Authorization": f"Bearer {Secret(value.bytes).reveal()}"}
         deadline = Deadline(self._means.operations.timeout)
         reply = yield from page(Client(), str(self._check), deadline, headers)
         if 200 <= reply.status < 300:
