@@ -31,7 +31,7 @@ VALUES = {f"entry-{number}": f"made-up-{number}-" * (1 + 300 * (number % 9 == 0)
 SERVICE = "com.example.damage"
 PROJECT = '[project]\nname = "com.example.shop"\n[commands]\nhello = { run = ["true"] }\n'
 
-_COMMANDS = re.compile(r"`(factorywager [^`]+)`")
+_COMMANDS = re.compile(r"`(fw [^`]+)`")
 _MOVED = re.compile(r"move (/\S+) away")
 _BLANK = re.compile(r"\b[A-Z]{3,}\b")  # stands for something that only the user knows
 _REVOKE, _SEARCH, _USER_KEYRING = 3, 10, -4  # keyctl(2)
