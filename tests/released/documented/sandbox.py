@@ -46,7 +46,7 @@ _READ_FILES: Final = re.compile(r"(\.env[.\w]*|\.gitattributes|\.gitignore|\.git
 _VARYING: Final = {
     r"(?<=/backups/)\S+\.age": "<name>.age",
     r"\\x1b\[\d+m|searching [^\\]*\\n": "",  # colours and progress
-    r"\b((vault|secret-service): [\w./-]+: ).*?\\n": r"\1<message>\\n",
+    r"(?:\b|(?<=\\n))((vault|secret-service): [\w./-]+: ).*?\\n": r"\1<message>\\n",
     r"(?<=helper = )/\S*(?=/git-credential)": "<bin>",
     r"-{70}.*?\\n\\n": "",  # unittest's count and time
     r"-----BEGIN.*KEY-----": "<key>",
