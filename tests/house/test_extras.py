@@ -99,7 +99,7 @@ text = key.private_bytes(form.Encoding.PEM, form.PrivateFormat.PKCS8, form.NoEnc
 account = {"type": "service_account", "client_email": "a@example.com", "private_key": text}
 Path("key.json").write_text(json.dumps(account | {"project_id": "p", "token_uri": "http://127.0.0.1:9"}))
 os.environ["GOOGLE_APPLICATION_CREDENTIALS"] = "key.json"
-assert "Google's login cannot be reached" in refused("gcp"), refused("gcp")
+assert "cannot reach Google's login" in refused("gcp"), refused("gcp")
 """,
     "mariadb": """
 from factorywager.rotation.wire.mariadb_plugins import PLUGINS

@@ -174,7 +174,7 @@ def _try(root: Any) -> None:
     said = {str(each.message).partition(":")[0] for each in caught if each.category is UnreadableWarning}
     assert said == drawn.passed_over, drawn.text
     assert len(asked) == len(set(asked))
-    assert store.readings <= 2, "one request for each service"
+    assert store.readings <= 4, "two services, each asked once, and once more for missing variables by their own name"
 
 
 @pytest.mark.long
