@@ -1,0 +1,155 @@
+"""Edit one value in a JSON or JSONC document, and keep the rest: comments, trailing commas, newlines and a BOM.
+
+.. versionadded:: 1.4
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Sequence
+from typing import Any, Final, NamedTuple
+
+from .json_text import without_comments
+
+_TOKEN: Final = re.compile(r'"(?:[^"\\]|\\.)*+"|[][{}]|[^][{},:"\s]+')
+_INDENT: Final = re.compile(r"[ \t]*")
+_COMMENT_OR_COMMA: Final = re.compile(r"//[^\r\n]*|/\*.*?\*/|,", re.DOTALL)
+
+
+class _Member(NamedTuple):
+    key: str | int
+    key_begin: int  # the same as `begin` for an element of an array
+    begin: int
+    end: int
+
+
+def load_json(text: str) -> Any:
+    """Parse a document that may have comments, trailing commas and a BOM.
+
+    Raises:
+        ValueError: it is not valid.
+    """
+    return json.loads(_blank_comments(text))
+
+
+def set_value(text: str, path: Sequence[str | int], value: object) -> str:
+    """Replace the value at a path, or insert it as the first member of its object, creating missing objects.
+
+    If a key occurs twice, the last one is edited, because that is the one that readers use.
+
+    Args:
+        text: a document that `load_json` accepts.
+
+    Raises:
+        LookupError: the path leads through a value of another type, or to a missing array element.
+    """
+    plain = _blank_comments(text)
+    begin, end = len(plain) - len(plain.lstrip()), len(plain.rstrip())
+    for depth, key in enumerate(path):
+        members = _list_members(plain, begin, key)
+        found = [member for member in members if member.key == key]
+        if not found:
+            if not all(isinstance(each, str) for each in path[depth:]):
+                raise LookupError(key)
+            for inner in reversed(path[depth + 1 :]):
+                value = {inner: value}
+            return _insert_member(text, plain, (begin, end), members, str(key), value)
+        begin, end = found[-1].begin, found[-1].end
+    is_inline = "\n" not in text[begin:end]
+    written = json.dumps(value, ensure_ascii=False) if is_inline else _format_value(text, plain, value, begin)
+    return f"{text[:begin]}{written}{text[end:]}"
+
+
+def delete_value(text: str, path: Sequence[str | int]) -> str:
+    """Remove the member or element at a path, with its comma.  A duplicate key is removed each time it occurs.
+
+    Raises:
+        LookupError: the path is not in the document.
+    """
+    plain = _blank_comments(text)
+    begin = len(plain) - len(plain.lstrip())
+    for key in path:
+        members = _list_members(plain, begin, key)
+        found = [member for member in members if member.key == key]
+        if not found:
+            raise LookupError(key)
+        begin = found[-1].begin
+    member = found[-1]
+    index, first, last = members.index(member), member.key_begin, member.end
+    after = _find_comma(text, last, len(plain) - len(plain[last:].lstrip(", \t\r\n")))
+    before = None if after is not None or not index else _find_comma(text, members[index - 1].end, first)
+    if after is not None:
+        text = text[:after] + text[after + 1 :]
+    line = text.rfind("\n", 0, first) + 1
+    rest = re.match(r"[ \t]*(\r?\n)?", text[last:])
+    if rest and rest[1] and not text[line:first].strip():  # it has its lines to itself
+        first, last = line, last + rest.end()
+    text = text[:first] + text[last:]
+    if before is not None:
+        text = text[:before] + text[before + 1 :]
+    return delete_value(text, path) if len(found) > 1 else text
+
+
+def _blank_comments(text: str) -> str:
+    """Plain JSON in which every value has the same position."""
+    return without_comments(f" {text[1:]}" if text.startswith("\ufeff") else text)
+
+
+def _find_comma(text: str, begin: int, end: int) -> int | None:
+    return next((found.start() for found in _COMMENT_OR_COMMA.finditer(text, begin, end) if found[0] == ","), None)
+
+
+def _list_members(plain: str, begin: int, key: str | int) -> list[_Member]:
+    """The members of the object, or the elements of the array, that starts at `begin` and could contain the key."""
+    is_object = isinstance(key, str)
+    if plain[begin] != ("{" if is_object else "["):
+        raise LookupError(key)
+    spans, depth, start = [], 0, 0
+    for token in _TOKEN.finditer(plain, begin + 1):
+        if not depth:
+            start = token.start()
+        depth += (token[0] in ("{", "[")) - (token[0] in ("}", "]"))
+        if depth < 0:
+            break
+        if not depth:
+            spans.append((start, token.end()))
+    if not is_object:
+        return [_Member(index, span[0], *span) for index, span in enumerate(spans)]
+    pairs = zip(spans[::2], spans[1::2], strict=True)
+    return [_Member(json.loads(plain[name[0] : name[1]]), name[0], *span) for name, span in pairs]
+
+
+def _insert_member(
+    text: str, plain: str, span: tuple[int, int], members: Sequence[_Member], key: str, value: object
+) -> str:
+    begin, end = span
+    at, newline, outer = begin + 1, _find_newline(text), _find_margin(text, begin)
+    name = json.dumps(key, ensure_ascii=False)
+    if members and "\n" not in text[at : members[0].key_begin]:
+        return f"{text[:at]}{name}: {json.dumps(value, ensure_ascii=False)}, {text[at:]}"
+    margin = _find_margin(text, members[0].key_begin) if members else outer + _find_indent(plain)
+    written = json.dumps(value, indent=_find_indent(plain), ensure_ascii=False).replace("\n", newline + margin)
+    ending = "," if members else "" if "\n" in text[at:end] else newline + outer
+    return f"{text[:at]}{newline}{margin}{name}: {written}{ending}{text[at:]}"
+
+
+def _format_value(text: str, plain: str, value: object, at: int) -> str:
+    written = json.dumps(value, indent=_find_indent(plain), ensure_ascii=False)
+    return written.replace("\n", _find_newline(text) + _find_margin(text, at))
+
+
+def _find_newline(text: str) -> str:
+    return "\r\n" if "\r\n" in text else "\n"
+
+
+def _find_indent(plain: str) -> str:
+    """One level of the document's indentation."""
+    found = re.search(r'\n([ \t]+)"', plain)
+    return found[1] if found else "  "
+
+
+def _find_margin(text: str, at: int) -> str:
+    """The indentation of the line that contains this position."""
+    found = _INDENT.match(text, text.rfind("\n", 0, at) + 1)
+    return found[0] if found else ""
