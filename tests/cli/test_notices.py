@@ -47,7 +47,7 @@ FOR_COMMAND_LINES += (
     "running/exports/powershell_hook.py",
     "stores/aws/identity.py",
     "contrib/keyring_command.py",
-    "broker/containment.py",
+    "broker/containment/__init__.py",
     "transports/private_network.py",
 )
 

@@ -36,11 +36,11 @@ def _entering(change: str) -> Callable[[], None]:
 
 
 def _view() -> None:
-    containment._system = lambda: ["--bind", "/", "/", "--proc", "/proc", "--dev", "/dev"]
+    containment.list_system_mounts = lambda: ["--bind", "/", "/", "--proc", "/proc", "--dev", "/dev"]
 
 
 def _covers() -> None:
-    containment.Containment._cover = lambda *_: None
+    containment.Mounts.cover = lambda *_: None
 
 
 def _environment() -> None:

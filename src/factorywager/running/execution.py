@@ -17,7 +17,8 @@ def carry_out(plan: RunPlan, resources: RunResources) -> int:
     session = resources.session
     if resources.leases is not None and not resources.leases.leases:
         resources.end_leases()
-    becomes_it = not (sys.platform == "win32" or resources.is_lasting or resources.holder is not None or plan.masks)
+    has_work_left = resources.is_lasting or resources.holder is not None or resources.request.contain or plan.masks
+    becomes_it = not (sys.platform == "win32" or has_work_left)
     try:
         program = resources.make_program(plan.given, becomes_it=becomes_it)
         if not resources.is_lasting:
@@ -45,4 +46,6 @@ def _supervise(plan: RunPlan, program: Program, resources: RunResources) -> int:
     supervisor, status = command.run(program, plan.given)
     resources.close_files()
     resources.end_leases()
+    if resources.broker is not None:
+        resources.broker.finish()
     return command.end(supervisor, status)

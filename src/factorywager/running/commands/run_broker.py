@@ -204,6 +204,12 @@ class BrokeredRun:
             paths.append(PRELOAD)
         return self._containment.around(program, paths, self._held)
 
+    def finish(self) -> None:
+        """Report what the user must know about the sandbox, after the command has ended."""
+        if self._containment is not None:
+            for text in self._containment.finish():
+                self._session.output.warning(text)
+
     def close(self) -> None:
         self._broker.close()
         if self._containment is not None:

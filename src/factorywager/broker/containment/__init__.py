@@ -1,0 +1,138 @@
+"""`Containment`: a command that sees only its project, and for which only the broker leads out.
+
+bubblewrap gives it a view of its own: the system's programs, the project, and the files that a list for known agents or
+the project's file names.  `PrivateNetwork` keeps it from every other server and socket.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Iterable
+from typing import TYPE_CHECKING, Final
+
+from ...errors import ArgumentValueError, PlatformError
+from ...model.home import user_home
+from ...project.location import here
+from ...transports.launch import Program
+from ...transports.private_network import PrivateNetwork
+from ...transports.processes import find
+from ..environment import OWN_SERVERS
+from .mounts import Mounts, contains_path
+from .programs import AGENT_FILES, check_program
+from .project import protect_project_files
+from .system import list_system_mounts
+
+if TYPE_CHECKING:
+    from ...project.project import Project
+
+# Not the caller's PATH: an earlier contained command may have left a program of this name there.
+_PLACES: Final = "/usr/bin:/bin:/usr/local/bin"
+# See bwrap(1).
+_APART: Final = (
+    "--unshare-user",
+    "--unshare-pid",
+    "--unshare-ipc",
+    "--unshare-uts",
+    "--unshare-cgroup-try",
+    "--die-with-parent",
+    "--cap-drop",
+    "ALL",
+)
+# They lead to what the command does not have.
+_LEADING_OUT: Final = frozenset(
+    b"ALL_PROXY DBUS_SESSION_BUS_ADDRESS DISPLAY GPG_AGENT_INFO HTTP_PROXY SSH_AUTH_SOCK TEMP TMP TMPDIR "
+    b"WAYLAND_DISPLAY XAUTHORITY XDG_RUNTIME_DIR all_proxy http_proxy".split()
+)
+
+
+class Containment:
+    """See the module.  Make it before any value is here.
+
+    Attributes:
+        network: the command's.
+
+    Raises:
+        PlatformError: this system has no bubblewrap, or does not let it work.
+    """
+
+    network: PrivateNetwork
+    _bubblewrap: str
+
+    def __init__(self) -> None:
+        if sys.platform != "linux":
+            raise PlatformError(
+                "--contain is only available on Linux",
+                hint="use --broker without --contain: the command gets placeholders, but is not sandboxed; "
+                f"for a sandbox, run it in {'WSL 2' if sys.platform == 'win32' else 'a Linux virtual machine'}",
+            )
+        try:
+            self._bubblewrap = find("bwrap", {"PATH": _PLACES})
+        except PlatformError:
+            raise PlatformError(
+                "--contain requires bubblewrap, which is not installed",
+                hint="install it (for example, `apt install bubblewrap`), or run without --contain",
+            ) from None
+        self.network = PrivateNetwork([self._bubblewrap, *_APART, *list_system_mounts(), "--", "true"])
+        self._mounts = Mounts()
+
+    def look(self, project: Project, program: str) -> None:
+        """Find what the command will see.
+
+        Args:
+            program: its name.
+
+        Raises:
+            ArgumentValueError: it would see too much, or could replace what it must not change.
+        """
+        home = os.path.realpath(user_home() or "/")
+        if contains_path(project.root, home):
+            raise ArgumentValueError(
+                f"cannot sandbox the project in {project.root}: it contains your whole home directory",
+                hint="move the project to its own directory, or run without --contain",
+            )
+        self._mounts = Mounts()
+        self._mounts.bind(project.root)
+        self._mounts.share([*AGENT_FILES.get(program, ()), *project.manifest.agents.get("files", ())], home)
+        self._mounts.hide_private_directories()
+        protect_project_files(self._mounts, project.present)
+
+    def around(self, program: Program, files: Iterable[str], kept: int) -> Program:
+        """What starts a command in its view and network.
+
+        Args:
+            files: the paths of its other files, each in a folder that has no others.
+            kept: the descriptor that is open as long as the command runs; the command itself does not get it.
+
+        Raises:
+            NotStartedError: there is no such command, or it would not see itself.
+        """
+        check_program(program, self._mounts)
+        environment = {name: value for name, value in program.environment.items() if name not in _LEADING_OUT}
+        environment |= dict.fromkeys((b"NO_PROXY", b"no_proxy"), OWN_SERVERS.encode())
+        words = [self._bubblewrap, *_APART, *list_system_mounts(), "--sync-fd", str(kept)]
+        if not _is_safe_terminal():
+            words.append("--new-session")
+        if home := user_home():
+            words += ["--dir", home]  # empty, but for what follows
+        words += self._mounts.list_arguments()
+        for folder in dict.fromkeys(map(os.path.dirname, files)):
+            words += ["--ro-bind", folder, folder]
+        words += ["--chdir", here(), "--"]
+        return self.network.inside(Program([*map(os.fsencode, words), *program.argv], environment), kept)
+
+    def finish(self) -> list[str]:
+        """Clean up after the command has ended, and return warnings for the user."""
+        return []
+
+
+def _is_safe_terminal() -> bool:
+    """Whether the kernel keeps programs from typing into their terminal, which a session of its own prevents, too.
+
+    With one, a program does not learn of its terminal's new size (ioctl_tty(2), TIOCSTI).
+    """
+    try:
+        with open("/proc/sys/dev/tty/legacy_tiocsti", encoding="ascii") as file:
+            return file.read().strip() == "0"
+    except OSError:
+        return False

@@ -1,0 +1,114 @@
+"""`Mounts`: the files and directories that a sandboxed command sees, besides the system's."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from contextlib import suppress
+
+from ...errors import ArgumentValueError
+from ...model.home import cache_directory, config_directory, data_home, default_home, state_directory, user_home
+
+
+class Mounts:
+    """Bubblewrap's arguments for each path."""
+
+    def __init__(self) -> None:
+        self._mounts: dict[str, Sequence[str]] = {}
+
+    def bind(self, path: str) -> None:
+        """Share a directory for reading and writing."""
+        self._mounts[path] = ("--bind", path, path)
+
+    def share(self, named: Sequence[str], home: str) -> None:
+        """Share paths, which may start with ``~/`` and end with ``:ro``.
+
+        Each is mounted at its real path, and symbolic links lead there.
+        """
+        near = user_home() or "/"  # as the command has it, while `home` may be behind a link
+        paths = [os.path.normpath(os.path.join(near, each[2:]) if each.startswith("~/") else each) for each in named]
+        places = {path.removesuffix(":ro"): path.endswith(":ro") for path in paths}
+        for path, is_fixed in sorted(places.items(), key=lambda each: os.path.realpath(each[0])):
+            real = os.path.realpath(path)
+            if (
+                not os.path.isabs(path)
+                or contains_path(real, home)
+                or any(contains_path(each, real) for each in list_private_directories())
+            ):
+                raise ArgumentValueError(
+                    f"cannot share {path} with the sandbox: it is a relative path, or would expose your whole home "
+                    "directory, your secrets or your session's sockets",
+                    hint="in `files` under [agents], list only what the command needs, for example ~/.cache",
+                )
+            if not os.path.exists(real):
+                continue
+            if is_fixed:
+                self.cover(real, ("--ro-bind", real, real))
+            if self.find_mount(real) is None:
+                self._mounts[real] = ("--ro-bind" if is_fixed else "--bind", real, real)
+        for path in places:
+            if (real := os.path.realpath(path)) != path and self.find_mount(real) and self.find_mount(path) is None:
+                self._mounts[path] = ("--symlink", real, path)
+
+    def protect(self, path: str) -> None:
+        """Let the command read a file or directory, but not change it."""
+        if self.find_mount(path) is None or not os.path.lexists(path):
+            return
+        if os.path.islink(path):
+            raise ArgumentValueError(
+                f"cannot protect {path} in the sandbox: it is a symbolic link, which the command could replace",
+                hint="replace the link with the file it points to",
+            )
+        self.cover(path, ("--ro-bind", path, path))
+
+    def cover(self, path: str, mount: Sequence[str]) -> None:
+        """Put something over a path that the command sees.
+
+        The directories above it become mounts, too: the command could move another one away and put its own there.
+        """
+        above = self.find_mount(path)
+        if above is None or (kind := self._mounts[above][0]) == "--tmpfs":
+            return
+        parent = os.path.dirname(path)
+        while contains_path(above, parent) and parent != above:
+            self._mounts.setdefault(parent, (kind, parent, parent))
+            parent = os.path.dirname(parent)
+        self._mounts[path] = mount
+
+    def find_mount(self, path: str) -> str | None:
+        """The nearest mount that has a path."""
+        found = [each for each, mount in self._mounts.items() if mount[0] != "--symlink" and contains_path(each, path)]
+        return max(found, key=len, default=None)
+
+    def hide_private_directories(self) -> None:
+        """Cover our own data, the keyrings and the session's sockets wherever a shared directory contains them."""
+        for path in list_private_directories():
+            if self.find_mount(path) is not None and ensure_directory(path):
+                self.cover(path, ("--tmpfs", path))
+
+    def list_writable(self) -> list[str]:
+        """Return the paths that are shared for writing."""
+        return [path for path, mount in self._mounts.items() if mount[0] == "--bind"]
+
+    def list_arguments(self) -> list[str]:
+        """Return bubblewrap's arguments, parent directories first."""
+        return [word for path in sorted(self._mounts, key=lambda each: each.split("/")) for word in self._mounts[path]]
+
+
+def list_private_directories() -> list[str]:
+    """The places of this program, of the keyrings, and of the session's sockets."""
+    data = data_home()
+    places = [default_home(), state_directory(), cache_directory(), config_directory()]
+    places += [f"{data}/keyrings", f"{data}/kwalletd", os.environ.get("XDG_RUNTIME_DIR"), "/run"]
+    return [os.path.realpath(each) for each in places if each]
+
+
+def ensure_directory(path: str) -> bool:
+    """Have a directory there, so that the command cannot make it; returns whether there is one."""
+    with suppress(OSError):  # what its user cannot make, the command cannot either
+        os.makedirs(path, 0o700, exist_ok=True)
+    return os.path.isdir(path)
+
+
+def contains_path(directory: str, path: str) -> bool:
+    return path == directory or path.startswith(f"{directory.rstrip('/')}/")
