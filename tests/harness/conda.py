@@ -1,4 +1,4 @@
-"""Real servers from conda-forge, at pinned versions, each installed once into the user's cache.
+"""Real servers and runtimes from conda-forge, at pinned versions, each installed once into the user's cache.
 
 ``PYTHONPATH=tests python -m harness.conda`` installs them all ahead of the tests.
 """
@@ -22,6 +22,8 @@ PACKAGES: Final = MappingProxyType(
         "postgresql": ("postgresql=18.6",),
         "mysql": ("mysql-server=9.6.0", "mysql-client=9.6.0"),
         "valkey": ("valkey-server=9.1.0",),
+        "node22": ("nodejs=22.22.3",),
+        "node24": ("nodejs=24.16.0",),
     }
 )
 

@@ -33,6 +33,7 @@ _PACKAGES = {
     "keepassxc-cli": "the Debian package `keepassxc`",
     "secret-tool": "the Debian package `libsecret-tools`",
     "unshare": "the Debian package `util-linux`",
+    "nsenter": "the Debian package `util-linux`",
     "bwrap": "the Debian package `bubblewrap`",
     "tini": "the Debian package `tini`",
     "dumb-init": "the Debian package `dumb-init`",

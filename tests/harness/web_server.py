@@ -37,7 +37,9 @@ class WebServer:
         busy: so many of the next requests are put off, by `DELAY` seconds.
     """
 
-    def __init__(self, script: Script, context: ssl.SSLContext | None = None) -> None:
+    def __init__(
+        self, script: Script, context: ssl.SSLContext | None = None, listener: socket.socket | None = None
+    ) -> None:
         self.requests: list[bytes] = []
         self.own = threading.local()
         self.connections = 0
@@ -45,7 +47,7 @@ class WebServer:
         self._script = script
         self._context = context
         self._over = threading.Event()
-        self._listener = socket.create_server(("127.0.0.1", 0))
+        self._listener = listener or socket.create_server(("127.0.0.1", 0))
         self.port = self._listener.getsockname()[1]
         self.url = f"{'https' if context else 'http'}://127.0.0.1:{self.port}"
         self._open: list[socket.socket] = []
