@@ -238,8 +238,6 @@ def test_a_url_sent_to_the_proxy_is_reached_with_tls_and_no_value(running: Runni
                 f"GET https://{host}/a?b HTTP/1.1\r\nHost: else.test\r\n{login}X-Api-Key: {MARK}\r\n\r\n".encode()
             )
             assert read_until(client, b"}").startswith(b"HTTP/1.1 200 ")
-        client.sendall(f"GET http://{API}/a HTTP/1.1\r\nHost: {API}\r\n{login}\r\n".encode())
-        assert b"403 factorywager: the broker does not forward http:// requests" in read_until(client, b"https://\n")
     assert [(each.target, each.headers) for each in upstream.seen] == [
         ("/a?b", {"host": host, "x-api-key": MARK}) for host in (API, OTHER)
     ]

@@ -126,7 +126,7 @@ class Forwarding:
         client, values = self._client, self._values
         request, ahead = await self._read_ahead(request)
         try:
-            head = admitted(request, ()) if values is None else await values.admitted(request)
+            head = await self._admit(request)
             server, is_new = await self._connected(request.host, request.port)
         except Refusal as refusal:
             return await self.refuse(refusal, request)
@@ -165,6 +165,12 @@ class Forwarding:
         finally:
             if sending is not None:
                 sending.cancel()
+
+    async def _admit(self, request: Request) -> Admitted:
+        return admitted(request, ()) if self._values is None else await self._values.admitted(request)
+
+    async def _connect(self, host: str, port: int) -> Peer:
+        return Peer(await self._routes.connect(host, port, protocol="http/1.1"), h11.CLIENT)
 
     async def _read_ahead(self, request: Request) -> tuple[Request, list[Event]]:
         """The request with what must be known of its body, and the events of that, if they were read for it."""
@@ -213,7 +219,7 @@ class Forwarding:
         if self._server is not None and self._address == (host, port) and self._server.stream.is_quiet():
             return self._server, False
         self.close()
-        self._server = Peer(await self._routes.connect(host, port, protocol="http/1.1"), h11.CLIENT)
+        self._server = await self._connect(host, port)
         self._address = host, port
         return self._server, True
 

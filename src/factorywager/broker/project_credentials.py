@@ -11,8 +11,9 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ..errors import FactoryWagerError
 from ..project.manifest.compiled import Manifest
-from ..project.manifest.requests import AllowedRequest, parse_host
+from ..project.manifest.requests import AllowedRequest
 from .credential import Credential
+from .hosts import HostPolicy, is_listed
 
 if TYPE_CHECKING:
     from .project_reader import ProjectReader
@@ -21,11 +22,14 @@ if TYPE_CHECKING:
 _BETWEEN_READS: Final = 2.0
 
 
-class ProjectCredentials:
+class ProjectCredentials(HostPolicy):
     """See `credential.Credentials`.
 
     Rules count if the project is allowed as it is now.  Until its user allows a change, the earlier state decides:
     which requests may carry a value, and which entry has it.
+
+    With ``public_only`` in the handed document, every public server passes.  Any other one must be in the project's
+    ``hosts`` or in the document's ``extra_hosts``, which has the same form.
     """
 
     def __init__(self) -> None:
@@ -66,9 +70,14 @@ class ProjectCredentials:
 
     def passes(self, host: str, port: int) -> bool:
         """Whether the project lets its programs reach a server that no rule names."""
-        said = self._manifest.agents
-        is_open = said.get("others") != "refuse" and not self._handed["contained"]
-        return is_open or any(parse_host(each).reaches(host, port) for each in said.get("hosts", ()))
+        is_open = self._manifest.agents.get("others") != "refuse" and not self._handed["contained"]
+        return is_open or self._handed.get("public_only") or is_listed(self._list_hosts(), host, port)
+
+    def must_be_public(self, host: str, port: int) -> bool:
+        return bool(self._handed.get("public_only")) and not is_listed(self._list_hosts(), host, port)
+
+    def _list_hosts(self) -> list[str]:
+        return [*self._manifest.agents.get("hosts", ()), *self._handed.get("extra_hosts", ())]
 
     def record(self) -> None:
         """Write the records that wait."""

@@ -13,7 +13,7 @@ import secrets
 import socket
 import traceback
 from base64 import b64decode
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
@@ -31,7 +31,9 @@ from .certificates import Authority
 from .credential import Credential, Credentials
 from .exchange import Request
 from .forwarding import Forwarding, Peer
-from .refusal import Refusal, name_command
+from .hosts import HTTP, HTTPS, BlockedHost, HostPolicy
+from .plain_http import PlainForwarding
+from .refusal import Refusal
 from .routes import Routes
 from .streams import Stream, accept_clients, tunnel
 from .values import Values
@@ -44,7 +46,7 @@ _HOST: Final = r"(?P<host>\[[0-9a-f:.]+\]|(?:[\w-]{1,63}\.)*[\w-]{1,63}\.?)"
 _SERVER: Final = re.compile(rf"{_HOST}:(?P<port>[0-9]{{1,5}})", re.ASCII | re.IGNORECASE)
 _LONGEST_LOGIN: Final = 1 << 20  # bytes, with its name; a part of one is no login
 _MOMENT: Final = 0.05  # seconds in which nothing passes a tunnel whose client waits for something else
-_URL: Final = re.compile(rf"https://{_HOST}(?::(?P<port>[0-9]{{1,5}}))?(?P<target>/[^#]*)?", re.ASCII | re.IGNORECASE)
+_URL: Final = re.compile(rf"https?://{_HOST}(?::(?P<port>[0-9]{{1,5}}))?(?P<target>/[^#]*)?", re.ASCII | re.IGNORECASE)
 
 
 class _Tunnel(NamedTuple):
@@ -63,8 +65,8 @@ class Broker:
 
     Args:
         password, authority: made before; ``None``: new ones.
-        places, trusted, proxy, no_proxy: see `Routes`.
-        passes: whether a server that no rule names may be reached.
+        places, trusted, proxy, no_proxy, http_proxy: see `Routes`.
+        policy: decides about servers that no rule names; by default, all pass.
 
     Attributes:
         password: whoever has it may use the broker: ``http://fw:PASSWORD@127.0.0.1:PORT`` is the proxy's URL.
@@ -85,15 +87,16 @@ class Broker:
         trusted: str | None = None,
         proxy: str | None = None,
         no_proxy: str = "",
-        passes: Callable[[str, int], bool] = lambda host, port: True,
+        http_proxy: str | None = None,
+        policy: HostPolicy | None = None,
     ) -> None:
         self.password = password or secrets.token_urlsafe(24)
         self._authority = authority or Authority()
         self.authority = self._authority.pem
         self.environment: dict[str, str] = {}
-        self._routes = Routes(places, trusted, proxy, no_proxy)
+        self._policy = policy or HostPolicy()
+        self._routes = Routes(places, trusted, proxy, no_proxy, http_proxy, policy)
         self._credentials = credentials
-        self._passes = passes
         self._tasks: set[asyncio.Task[None]] = set()
         self._tunnels: dict[asyncio.Task[Any], _Tunnel] = {}
 
@@ -146,15 +149,16 @@ class Broker:
     async def _serve(self, stream: Stream, values: Values) -> None:
         """Answer one client."""
         client = Peer(stream, h11.SERVER)
-        forwarding = Forwarding(client, self._routes)
+        forwarding, plain = Forwarding(client, self._routes), PlainForwarding(client, self._routes)
 
         async def answer(request: Request) -> bool:
             try:
                 self._check_password(request)
                 if request.method != "CONNECT":
-                    asked = _of_url(request)
-                    await self._check_server(asked.host, asked.port, values)
-                    return await forwarding.forward(asked)
+                    is_plain = request.target.lower().startswith("http://")
+                    asked = _of_url(request, HTTP if is_plain else HTTPS)
+                    await self._check_server(asked.host, asked.port, values, has_tls=not is_plain)
+                    return await (plain if is_plain else forwarding).forward(asked)
                 await self._connect(client, request, values)
                 return False
             except Refusal as refusal:
@@ -169,6 +173,7 @@ class Broker:
         except OSError:  # the client has gone, or does not trust the certificate
             pass
         finally:
+            plain.close()
             stream.close()
 
     def _check_password(self, request: Request) -> None:
@@ -183,14 +188,13 @@ class Broker:
                     return
         raise Refusal(407, "proxy authentication required: use the password in HTTPS_PROXY")
 
-    async def _check_server(self, host: str, port: int, values: Values) -> None:
+    async def _check_server(self, host: str, port: int, values: Values, *, has_tls: bool = True) -> None:
         for look_again in (True, False):
-            if values.may_reach(host, port) or self._passes(host, port):
+            if (has_tls and values.may_reach(host, port)) or self._policy.passes(host, port):
                 return
             if look_again:
                 await values.doubted()
-        fix = f"add it to `hosts` under [agents] in factorywager.toml, then run `{name_command()} allow`"
-        raise Refusal(403, f"{host} is not an allowed host; {fix}")
+        raise BlockedHost(host, port)
 
     async def _connect(self, client: Peer, request: Request, values: Values) -> None:
         """Lead a client to a server, or answer in the server's place."""
@@ -275,24 +279,22 @@ async def _agree(client: Peer) -> None:
     client.stream.put_back(client.http.trailing_data[0])
 
 
-def _address(found: re.Match[str] | None) -> tuple[str, int]:
+def _address(found: re.Match[str] | None, default_port: int = HTTPS) -> tuple[str, int]:
     """The server that a client asks a proxy for."""
-    port = int(found["port"] or 443) if found is not None else 0
+    port = int(found["port"] or default_port) if found is not None else 0
     if found is None or not 0 < port < 65536:
         raise Refusal(400, "invalid proxy request: expected CONNECT with a host and port, or an absolute URL")
     return found["host"].strip("[]").lower(), port
 
 
-def _of_url(request: Request) -> Request:
+def _of_url(request: Request, default_port: int) -> Request:
     """The request to a server, from one that a proxy gets.
 
     Raises:
-        Refusal: it is for no URL with https.
+        Refusal: it is for no HTTP or HTTPS URL.
     """
-    if request.target.lower().startswith("http://"):
-        raise Refusal(403, "the broker does not forward http:// requests; use https://")
     found = _URL.fullmatch(request.target)
-    host, port = _address(found)
+    host, port = _address(found, default_port)
     target = (found and found["target"]) or "/"
     headers = [each for each in request.headers if each[0].lower() != b"host"]  # RFC 9112, 3.2.2: the URL's counts
     return Request(request.method, target, headers, host, port)

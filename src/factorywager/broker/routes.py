@@ -5,19 +5,23 @@ from __future__ import annotations
 import asyncio
 import os
 import ssl
-from collections.abc import Iterator, Mapping
+from asyncio.staggered import staggered_race
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
+from functools import partial
 from typing import Final
 
 import h11
 
 from ..errors import FactoryWagerError
-from ..transports.http_network import Proxy, is_spared, parsed, trust
+from ..transports.http_network import Proxy, is_here, is_spared, parsed, trust
 from ..transports.sockets import TLS_ENDED, tls_failure
+from .hosts import BlockedHost, HostPolicy
 from .refusal import Refusal
 from .streams import Stream
 
 _PATIENCE: Final = 30  # seconds for each connection, with the proxy's answer and TLS
+_NEXT_ADDRESS: Final = 0.25  # seconds until the next address is tried as well (RFC 8305)
 
 
 class Routes:
@@ -29,14 +33,24 @@ class Routes:
         trusted: see `http_network.trust`.
         proxy: the caller's proxy, as ``HTTPS_PROXY`` has it.
         no_proxy: the servers that are reached without it, as in ``NO_PROXY``.
+        http_proxy: the caller's proxy for plain HTTP.
+        policy: tells which servers must have a public address.
 
     Raises:
         ArgumentValueError: the proxy is one that cannot be used.
     """
 
     def __init__(
-        self, places: Mapping[tuple[str, int], int] | None, trusted: str | None, proxy: str | None, no_proxy: str
+        self,
+        places: Mapping[tuple[str, int], int] | None,
+        trusted: str | None,
+        proxy: str | None,
+        no_proxy: str,
+        http_proxy: str | None = None,
+        policy: HostPolicy | None = None,
     ) -> None:
+        self._http_proxy = http_proxy
+        self._policy = policy or HostPolicy()
         self._places = places
         self._proxy = parsed(proxy, "HTTPS_PROXY") if proxy else None
         self._no_proxy = no_proxy
@@ -65,26 +79,42 @@ class Routes:
             ) from None
         return context
 
-    async def connect(self, host: str, port: int, *, protocol: str = "", direct: bool = False) -> Stream:
+    def find_proxy(self, host: str, port: int, *, plain: bool = False) -> Proxy | None:
+        """The caller's proxy for a server, with TLS or for plain HTTP.
+
+        Raises:
+            Refusal: it cannot be used.
+        """
+        if not (self._http_proxy if plain else self._proxy) or is_here(host) or is_spared(host, port, self._no_proxy):
+            return None
+        with refusing(host):
+            return parsed(self._http_proxy, "HTTP_PROXY") if plain and self._http_proxy else self._proxy
+
+    async def connect(
+        self, host: str, port: int, *, protocol: str = "", direct: bool = False, plain: bool = False
+    ) -> Stream:
         """A connection to a server.
 
         Args:
             protocol: what is spoken there, with TLS; by default, the client speaks with the server itself.
             direct: without the caller's proxy, which is for HTTP.
+            plain: for plain HTTP requests.  If `find_proxy` has a proxy for them, the connection ends there.
 
         Raises:
             Refusal: it cannot be reached, or its certificate is not trusted.
         """
         stream = None
-        proxy = None if direct or is_spared(host, port, self._no_proxy) else self._proxy
+        proxy = None if direct else self.find_proxy(host, port, plain=plain)
         way = "" if proxy is None else f" through the proxy {proxy.host}:{proxy.port}"
         try:
             async with asyncio.timeout(_PATIENCE):
+                addresses = await self._check_addresses(host, port, proxy)
                 if proxy is None:
-                    stream = await self._open(host, port)
+                    stream = await (self._open_any(addresses, port) if addresses else self._open(host, port))
                 else:
                     stream = await self._open(proxy.host, proxy.port)
-                    await _ask(proxy, stream, host, port)
+                    if not plain:
+                        await _ask(proxy, stream, host, port)
                 if protocol:
                     await stream.secure(self._context(protocol), host)
                     if protocol == "h2" and stream.protocol != protocol:
@@ -98,13 +128,30 @@ class Routes:
             why = _words(error, host)
         raise Refusal(502, why + way)
 
+    async def _check_addresses(self, host: str, port: int, proxy: Proxy | None) -> Sequence[str]:
+        """The addresses that were checked, if the server must be a public one.  A second lookup could give others."""
+        if self._places is not None or not self._policy.must_be_public(host, port):
+            return ()
+        from .addresses import resolve_public
+
+        addresses = await resolve_public(host, port, has_proxy=proxy is not None)
+        if addresses is None:
+            raise BlockedHost(host, port, "is on this machine or a private network")
+        return addresses
+
+    async def _open_any(self, addresses: Sequence[str], port: int) -> Stream:
+        stream, _, errors = await staggered_race([partial(self._open, each, port) for each in addresses], _NEXT_ADDRESS)
+        if not isinstance(stream, Stream):
+            raise errors[-1] or ConnectionError
+        return stream
+
     async def _open(self, host: str, port: int) -> Stream:
         if self._places is not None:
             if (host, port) not in self._places:
                 raise Refusal(502, f"{host}:{port} is not in the list of reachable servers")
             host, port = "127.0.0.1", self._places[host, port]
         loop = asyncio.get_running_loop()
-        _, stream = await loop.create_connection(Stream, host, port, happy_eyeballs_delay=0.25)  # RFC 8305
+        _, stream = await loop.create_connection(Stream, host, port, happy_eyeballs_delay=_NEXT_ADDRESS)
         return stream
 
 

@@ -44,7 +44,8 @@ class BrokerSession:
             trusted=opening.trusted or None,
             proxy=proxy,
             no_proxy=spared,
-            passes=self._credentials.passes,
+            http_proxy=named_proxy(os.environ, "http")[0],
+            policy=self._credentials,
         )
 
     def take(self, handed: Mapping[str, Any]) -> None:

@@ -64,11 +64,11 @@ def proxy_for(host: str, port: int, *, thorough: bool) -> Proxy | None:
     return parsed(url, "HTTPS_PROXY")
 
 
-def named_proxy(environment: Mapping[str, str]) -> tuple[str | None, str]:
-    """The URL of the proxy that an environment names for TLS, if it does, and the servers that are spared."""
+def named_proxy(environment: Mapping[str, str], scheme: str = "https") -> tuple[str | None, str]:
+    """The URL of the proxy that an environment names for a scheme, if it does, and the servers that are spared."""
     named = {name.lower(): text for name, text in environment.items() if text and name.lower().endswith("_proxy")}
     named |= {name: text for name, text in environment.items() if text and name in named}  # small letters come first
-    return named.get("https_proxy") or _for_all(named), named.get("no_proxy", "")
+    return named.get(f"{scheme}_proxy") or _for_all(named), named.get("no_proxy", "")
 
 
 def parsed(url: str, variable: str) -> Proxy:
