@@ -20,11 +20,11 @@ from ...transports.processes import find
 from ..environment import OWN_SERVERS
 from .mounts import Mounts, contains_path
 from .programs import AGENT_FILES, check_program
-from .project import protect_project_files
 from .system import list_system_mounts
 
 if TYPE_CHECKING:
     from ...project.project import Project
+    from .project import Workspace
 
 # Not the caller's PATH: an earlier contained command may have left a program of this name there.
 _PLACES: Final = "/usr/bin:/bin:/usr/local/bin"
@@ -58,6 +58,7 @@ class Containment:
 
     network: PrivateNetwork
     _bubblewrap: str
+    _workspace: Workspace | None = None
 
     def __init__(self) -> None:
         if sys.platform != "linux":
@@ -85,6 +86,8 @@ class Containment:
         Raises:
             ArgumentValueError: it would see too much, or could replace what it must not change.
         """
+        from .project import Workspace  # only Linux can import it
+
         home = os.path.realpath(user_home() or "/")
         if contains_path(project.root, home):
             raise ArgumentValueError(
@@ -92,10 +95,10 @@ class Containment:
                 hint="move the project to its own directory, or run without --contain",
             )
         self._mounts = Mounts()
-        self._mounts.bind(project.root)
+        self._workspace = Workspace(self._mounts, project.root, project.present)
         self._mounts.share([*AGENT_FILES.get(program, ()), *project.manifest.agents.get("files", ())], home)
         self._mounts.hide_private_directories()
-        protect_project_files(self._mounts, project.present)
+        self._workspace.protect()
 
     def around(self, program: Program, files: Iterable[str], kept: int) -> Program:
         """What starts a command in its view and network.
@@ -110,20 +113,19 @@ class Containment:
         check_program(program, self._mounts)
         environment = {name: value for name, value in program.environment.items() if name not in _LEADING_OUT}
         environment |= dict.fromkeys((b"NO_PROXY", b"no_proxy"), OWN_SERVERS.encode())
-        words = [self._bubblewrap, *_APART, *list_system_mounts(), "--sync-fd", str(kept)]
+        words = [self._bubblewrap, *_APART, "--sync-fd", str(kept)]
         if not _is_safe_terminal():
             words.append("--new-session")
-        if home := user_home():
-            words += ["--dir", home]  # empty, but for what follows
-        words += self._mounts.list_arguments()
+        mounts = [*list_system_mounts(), *self._mounts.list_arguments()]
         for folder in dict.fromkeys(map(os.path.dirname, files)):
-            words += ["--ro-bind", folder, folder]
-        words += ["--chdir", here(), "--"]
+            mounts += ["--ro-bind", folder, folder]
+        assert self._workspace is not None
+        words += [*self._workspace.attach(mounts), "--chdir", here(), "--"]
         return self.network.inside(Program([*map(os.fsencode, words), *program.argv], environment), kept)
 
     def finish(self) -> list[str]:
         """Clean up after the command has ended, and return warnings for the user."""
-        return []
+        return [] if self._workspace is None else self._workspace.finish()
 
 
 def _is_safe_terminal() -> bool:

@@ -1,0 +1,88 @@
+"""`SharedState`: a directory in our state directory that all sandboxes of one project or repository share."""
+
+from __future__ import annotations
+
+import fcntl
+import json
+import os
+import re
+import sys
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any, Final
+
+from ...errors import PlatformError, UnavailableError
+from ...model.digests import sha256
+from ...model.home import state_directory
+from ...transports.files.private import make_directory
+from .untrusted import read_file, write_file
+
+assert sys.platform == "linux"
+
+_WAIT: Final = 60.0  # seconds for which another sandbox may be starting or ending
+
+
+def locate_state(path: str, kind: str) -> str:
+    """Return the directory for one kind of state about a path."""
+    state = state_directory()
+    if state is None:
+        raise UnavailableError("cannot keep the sandbox's files: no home directory found", hint="set HOME")
+    name = re.sub(r"[^\w.-]", "_", os.path.basename(path), flags=re.ASCII)[:40]
+    return f"{os.path.realpath(state)}/sandboxes/{name}-{sha256(os.fsencode(path)).hexdigest()[:12]}/{kind}"
+
+
+class SharedState:
+    """A JSON record, and locks that tell whether other sandboxes are running. The kernel frees them after a kill.
+
+    Attributes:
+        record: valid inside `update`, which saves it.
+    """
+
+    def __init__(self, path: str, kind: str) -> None:
+        self.directory = locate_state(path, kind)
+        self.record: dict[str, Any] = {}
+        self._running: int | None = None
+
+    @contextmanager
+    def update(self, *, running: bool) -> Iterator[bool]:
+        """Lock and load the record. Yield whether no other sandbox is running.
+
+        Args:
+            running: whether this sandbox counts as running afterwards.
+        """
+        make_directory(self.directory)
+        lock = self._open("lock")
+        try:
+            limit = time.monotonic() + _WAIT
+            while not _try_lock(lock):
+                if time.monotonic() > limit:
+                    raise PlatformError(
+                        f"another sandbox has locked {self.directory}", hint="wait until it has started or ended"
+                    )
+                time.sleep(0.02)
+            self.record = json.loads(read_file(f"{self.directory}/record.json") or b"{}")
+            if self._running is None:
+                self._running = self._open("running")
+            try:
+                yield _try_lock(self._running)
+            finally:
+                fcntl.flock(self._running, fcntl.LOCK_SH if running else fcntl.LOCK_UN)
+                self.save()
+        finally:
+            os.close(lock)
+
+    def save(self) -> None:
+        """Write the record now, before a step that the next run must know about if this one is killed."""
+        write_file(f"{self.directory}/record.json", json.dumps(self.record).encode())
+
+    def _open(self, name: str) -> int:
+        return os.open(f"{self.directory}/{name}", os.O_RDWR | os.O_CREAT, 0o600)
+
+
+def _try_lock(descriptor: int) -> bool:
+    try:
+        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
+        return False
+    return True

@@ -1,0 +1,107 @@
+"""File operations in directories that a sandboxed command can change, even while they run.
+
+Paths are absolute and real. No function follows a symbolic link in any component, or waits for a FIFO.
+"""
+
+from __future__ import annotations
+
+import os
+import stat
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from typing import Final
+
+assert sys.platform == "linux"
+
+ASIDE: Final = ".sandbox"  # the suffix of a file that was renamed to get it out of the way
+LONGEST: Final = 64 << 20  # bytes of a file that is read
+
+
+@contextmanager
+def open_parent(path: str, *, create: bool = False) -> Iterator[tuple[int, str]]:
+    """Yield a descriptor of the path's directory, and the last component."""
+    *parents, name = path.split("/")
+    directory = os.open("/", os.O_PATH)
+    try:
+        for each in filter(None, parents):
+            if create:
+                with suppress(FileExistsError):
+                    os.mkdir(each, dir_fd=directory)
+            above, directory = directory, os.open(each, os.O_PATH | os.O_DIRECTORY | os.O_NOFOLLOW, dir_fd=directory)
+            os.close(above)
+        yield directory, name
+    finally:
+        os.close(directory)
+
+
+def read_mode(path: str) -> int:
+    """Return the file's type and permissions, or 0 if there is no such file."""
+    try:
+        with open_parent(path) as (directory, name):
+            return os.lstat(name, dir_fd=directory).st_mode
+    except OSError:
+        return 0
+
+
+def read_file(path: str) -> bytes | None:
+    """Return the contents, or ``None`` unless this is a readable regular file of at most `LONGEST` bytes."""
+    with suppress(OSError), open_parent(path) as (directory, name):
+        descriptor = os.open(name, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK, dir_fd=directory)
+        try:
+            found = os.fstat(descriptor)
+            if stat.S_ISREG(found.st_mode) and found.st_size <= LONGEST:
+                return os.read(descriptor, found.st_size)
+        finally:
+            os.close(descriptor)
+    return None
+
+
+def list_names(path: str) -> list[str]:
+    """Return the sorted names in a directory, or none if it cannot be read."""
+    with suppress(OSError), open_parent(path) as (directory, name):
+        descriptor = os.open(name, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW, dir_fd=directory)
+        try:
+            return sorted(os.listdir(descriptor))
+        finally:
+            os.close(descriptor)
+    return []
+
+
+def write_file(path: str, data: bytes, mode: int = 0o600) -> None:
+    """Create or replace a file atomically."""
+    with open_parent(path, create=True) as (directory, name):
+        temporary = f".{os.urandom(8).hex()}.tmp"
+        with open(os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode, dir_fd=directory), "wb") as file:
+            file.write(data)
+        os.rename(temporary, name, src_dir_fd=directory, dst_dir_fd=directory)
+
+
+def move_aside(path: str) -> str:
+    """Rename a file to an unused name that ends with `ASIDE`, and return its new path."""
+    number, aside = 1, path + ASIDE
+    while read_mode(aside):
+        number += 1
+        aside = f"{path}.{number}{ASIDE}"
+    with open_parent(path) as (directory, name):
+        os.rename(name, os.path.basename(aside), src_dir_fd=directory, dst_dir_fd=directory)
+    return aside
+
+
+def remove_file(path: str) -> None:
+    """Remove a file, a link or an empty directory, if possible."""
+    with suppress(OSError), open_parent(path) as (directory, name):
+        (os.rmdir if stat.S_ISDIR(read_mode(path)) else os.unlink)(name, dir_fd=directory)
+
+
+def remove_tree(path: str) -> None:
+    """Remove as much as possible of a tree that no running sandbox can change."""
+    pending, found = [path], []
+    while pending:
+        found.append(each := pending.pop())
+        if stat.S_ISDIR(read_mode(each)):
+            with suppress(OSError):
+                os.chmod(each, 0o700)  # Go and Nix leave read-only directories
+            pending += [f"{each}/{name}" for name in list_names(each)]
+    for each in reversed(found):
+        remove_file(each)
