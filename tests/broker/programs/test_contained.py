@@ -183,14 +183,14 @@ def test_a_command_that_it_would_not_see_is_named(shop: Shop) -> None:
     program = Path(os.environ["HOME"], "tool")
     program.write_text("#!/bin/sh\necho it runs\n")
     program.chmod(0o755)
-    done = shop.behind(str(program), options=["--contain"])
-    assert (done.status, f"error: cannot run {program}: {program} is outside the sandbox" in done.err) == (
-        126,
-        True,
-    )
+    (shop.directory / "link").symlink_to(program)
+    done = shop.behind("./link", options=["--contain"])
+    assert (done.status, f"error: cannot run ./link: {program} is outside the sandbox" in done.err) == (126, True)
     assert shop.behind("no-such-command", options=["--contain"]).status == 127
-    _extend(shop, '[agents]\nfiles = ["~/tool:ro"]\n')
-    assert shop.behind(str(program), options=["--contain"]).out == b"it runs\n"
+    setting = done.err.partition("to share it")[2].split("`")[1]
+    (shop.directory / "factorywager.local.toml").write_text(f"[agents]\n{setting}\n")
+    assert shop("allow").status == 0
+    assert shop.behind("./link", options=["--contain"]).out == b"it runs\n"
 
 
 @pytest.mark.long

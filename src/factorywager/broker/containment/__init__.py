@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Iterable
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
 from ...errors import ArgumentValueError, PlatformError
@@ -18,9 +18,10 @@ from ...transports.launch import Program
 from ...transports.private_network import PrivateNetwork
 from ...transports.processes import find
 from ..environment import OWN_SERVERS
+from .agent_files import hide_agent_servers, share_agent_files
 from .mounts import Mounts, contains_path
-from .programs import AGENT_FILES, check_program
 from .system import list_system_mounts
+from .view import ToolView
 
 if TYPE_CHECKING:
     from ...project.project import Project
@@ -77,11 +78,8 @@ class Containment:
         self.network = PrivateNetwork([self._bubblewrap, *_APART, *list_system_mounts(), "--", "true"])
         self._mounts = Mounts()
 
-    def look(self, project: Project, program: str) -> None:
-        """Find what the command will see.
-
-        Args:
-            program: its name.
+    def look(self, project: Project, command: Sequence[str]) -> list[str]:
+        """Find what the command will see, and return warnings for the user.
 
         Raises:
             ArgumentValueError: it would see too much, or could replace what it must not change.
@@ -96,27 +94,33 @@ class Containment:
             )
         self._mounts = Mounts()
         self._workspace = Workspace(self._mounts, project.root, project.present)
-        self._mounts.share([*AGENT_FILES.get(program, ()), *project.manifest.agents.get("files", ())], home)
+        shared = project.manifest.agents.get("files", ())
+        self._mounts.share(shared, home)
+        share_agent_files(self._mounts, command, home)
+        hide_agent_servers(self._mounts)
+        self._tools = ToolView(self._mounts, project.root, command, shared)
         self._mounts.hide_private_directories()
         self._workspace.protect()
+        return self._tools.warnings
 
-    def around(self, program: Program, files: Iterable[str], kept: int) -> Program:
+    def around(self, program: Program, files: Sequence[str], kept: int) -> Program:
         """What starts a command in its view and network.
 
         Args:
-            files: the paths of its other files, each in a folder that has no others.
+            files: the paths of its other files, each in a folder that has no others.  The first folder is temporary.
             kept: the descriptor that is open as long as the command runs; the command itself does not get it.
 
         Raises:
             NotStartedError: there is no such command, or it would not see itself.
         """
-        check_program(program, self._mounts)
+        self._tools.check_program(program)
         environment = {name: value for name, value in program.environment.items() if name not in _LEADING_OUT}
         environment |= dict.fromkeys((b"NO_PROXY", b"no_proxy"), OWN_SERVERS.encode())
         words = [self._bubblewrap, *_APART, "--sync-fd", str(kept)]
         if not _is_safe_terminal():
             words.append("--new-session")
         mounts = [*list_system_mounts(), *self._mounts.list_arguments()]
+        mounts += self._tools.write_settings(os.path.dirname(files[0]))
         for folder in dict.fromkeys(map(os.path.dirname, files)):
             mounts += ["--ro-bind", folder, folder]
         assert self._workspace is not None

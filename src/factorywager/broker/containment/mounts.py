@@ -20,6 +20,18 @@ class Mounts:
         """Share a directory for reading and writing."""
         self._mounts[path] = ("--bind", path, path)
 
+    def add(self, path: str, mount: Sequence[str]) -> None:
+        """Add a mount or a symbolic link, unless the path is already visible or behind a link."""
+        parent = path
+        while parent:
+            if parent in self._mounts:
+                return
+            parent = parent.rpartition("/")[0]
+        below = f"{path}/"
+        for each in [each for each in self._mounts if each.startswith(below) and self._mounts[each][0] == "--symlink"]:
+            del self._mounts[each]
+        self._mounts[path] = mount
+
     def share(self, named: Sequence[str], home: str) -> None:
         """Share paths, which may start with ``~/`` and end with ``:ro``.
 

@@ -5,7 +5,10 @@ from __future__ import annotations
 import os
 from typing import Final
 
+from .installations import match_paths
+
 SYSTEM_DIRECTORIES: Final = ("/usr", "/bin", "/sbin", "/lib", "/lib32", "/lib64", "/libx32")
+SYSTEM_PREFIXES: Final = (*(f"{each}/" for each in SYSTEM_DIRECTORIES), "/etc/alternatives/")
 _OWN_FILES: Final = ("--proc", "/proc", "--dev", "/dev", "--tmpfs", "/tmp")  # noqa: S108 - the command's own
 # Programs need these to find libraries, users, the time zone and CAs. None holds a key.
 _CONFIGURATION: Final = (
@@ -30,6 +33,20 @@ _CONFIGURATION: Final = (
     "ssl/certs",
     "ssl/openssl.cnf",
 )
+# What the distribution's languages and tools load from /etc.  Files that may hold a password are left out, such as
+# Java's jmxremote.password; `tool_settings` provides redacted copies of others.
+_OF_TOOLS: Final = (
+    "java*/*.properties java*/*.cfg java*/jfr java*/security java/java-* java/*.conf "
+    "maven/m2.conf maven/logging maven/toolchains.xml m2.conf ant.conf "
+    "php/*/cli php/*/mods-available php.ini php.d php/php.ini php/conf.d python3* perl R "
+    "fonts groff terminfo inputrc locale.alias magic timezone debian_version shells gai.conf host.conf "
+    "xml/catalog ssl/cert.pem ssl/ca-bundle.pem pki/tls/cert.pem pki/java/cacerts gnutls/config"
+)
+
+
+def is_system_path(path: str) -> bool:
+    """Whether every sandbox sees a path."""
+    return f"{path}/".startswith(SYSTEM_PREFIXES)
 
 
 def list_system_mounts() -> list[str]:
@@ -42,4 +59,6 @@ def list_system_mounts() -> list[str]:
             words += ["--ro-bind", path, path]
     for name in _CONFIGURATION:
         words += ["--ro-bind-try", f"/etc/{name}", f"/etc/{name}"]
+    for path in dict.fromkeys([*match_paths("/etc", _OF_TOOLS), *match_paths("/var/lib", "gems")]):
+        words += ["--ro-bind-try", path, path]
     return [*words, *_OWN_FILES]

@@ -94,10 +94,11 @@ class BrokeredRun:
 
             Trust().require(project, "its broker rules are not in effect")
         if self._containment is not None:
-            word = self._options.command[0]
-            if word.startswith("@"):
-                word = project.manifest.commands[word[1:]]["run"][0]
-            self._containment.look(project, os.path.basename(word))
+            words = self._options.command
+            if words[0].startswith("@"):
+                words = (*project.manifest.commands[words[0][1:]]["run"], *words[1:])
+            for text in self._containment.look(project, words):
+                warn_once(self._session.output, text)
         kept = [name for name in names if not declarations[name].reaches("run")]
         if wrong := [name for name in kept if name in self.given]:
             raise ArgumentValueError(
