@@ -44,18 +44,23 @@ def _covers() -> None:
 
 
 def _environment() -> None:
-    execve = os.execve
-    os.execve = lambda path, words, variables: execve(path, words, {**os.environb, **variables})
+    variables = {"MADE_UP_KEY": os.environ["MADE_UP_KEY"]}
+    _entering(
+        "spawn = it.os.posix_spawn; it.os.posix_spawn = "
+        f"lambda path, words, _, **more: spawn(path, words, {variables}, **more)"
+    )()
 
 
 def _keyring() -> None:
     keyctl.leave_session = lambda **_: None
-    _entering("it.alone = lambda **_: None")()
+    _entering("from factorywager.transports import launch; it.alone = launch.alone = lambda **_: None")()
 
 
 WITHOUT: dict[str, Callable[[], None]] = {
     "none": lambda: None,
-    "network": _entering("it.call = lambda *_: 0"),
+    "network": _entering(
+        "call = it.call; it.call = lambda name, at, *more: 0 if at == int(sys.argv[2]) else call(name, at, *more)"
+    ),
     "view": _view,
     "covers": _covers,
     "processes": _apart("--unshare-pid"),

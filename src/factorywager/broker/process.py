@@ -90,14 +90,9 @@ class BrokerProcess:
             raise PlatformError(answer["error"], hint=answer["hint"])
         return BrokerAnswer(**answer)
 
-    def leave(self) -> int:
-        """Let it last as long as the command that this process becomes or starts, and what that leaves behind.
-
-        Returns:
-            The descriptor that they hold.
-        """
+    def leave(self) -> None:
+        """Let it last as long as the command that this process becomes or starts, and what that leaves behind."""
         os.set_inheritable(self._held, True)
-        return self._held
 
     def close(self) -> None:
         """End it, unless a command holds it."""

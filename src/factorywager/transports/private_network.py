@@ -74,20 +74,16 @@ class PrivateNetwork:
         listener, *self._namespaces = descriptors
         self.listener: socket.socket = socket.socket(fileno=listener)
 
-    def inside(self, program: Program, kept: int) -> Program:
-        """A program that becomes another one in this network.
+    def inside(self, bubblewrap: Sequence[str], program: Program) -> Program:
+        """Return the launcher that runs a program in this network, in the sandbox that bubblewrap's options describe.
 
-        That gets a session keyring with no key in it, and no descriptor but the standard ones and one more.
-
-        Args:
-            program: its first word is a path.
-            kept: the other descriptor.
+        The program gets an empty session keyring, and only the standard descriptors.
         """
         from .processes import IMPORT_PATH, python
 
         for each in self._namespaces:
             os.set_inheritable(each, True)
-        words = [*python("-S", "-c", CODE), *map(str, self._namespaces), str(kept)]
+        words = [*python("-S", "-c", CODE), *map(str, [*self._namespaces, os.getpid()]), *bubblewrap, "--"]
         return Program([*map(os.fsencode, words), *program.argv, os.fsencode(IMPORT_PATH)], program.environment)
 
     def close(self) -> None:
@@ -130,18 +126,21 @@ def _make(channel: socket.socket, trial: Sequence[str]) -> NoReturn:
 
 
 def enter() -> NoReturn:
-    """Become the program that the arguments name, in the network whose descriptors come before it."""
-    if sys.platform == "win32":
+    """Run the launcher, whose arguments `PrivateNetwork.inside` made."""
+    if sys.platform != "linux":
         raise NotImplementedError
-    user, network, kept, *command = sys.argv[1:]
+    from .supervision.sandboxed import run_sandboxed
+
+    user, network, supervisor, *words = sys.argv[1:]
+    end = words.index("--")
     try:
         for namespace in (user, network):
             if call("setns", int(namespace), 0) != 0:
                 raise NotStartedError("cannot enter the sandbox's network namespace", NOT_EXECUTABLE)
         alone(linked=False)
-        os.closerange(3, int(kept))
-        os.closerange(int(kept) + 1, max(os.sysconf("SC_OPEN_MAX"), int(kept) + 1))
-        os.execve(command[0], command, os.environb)  # noqa: S606 - no shell is wanted
+        os.closerange(3, os.sysconf("SC_OPEN_MAX"))
+        program = Program([*map(os.fsencode, words[end + 1 :])], os.environb)
+        os._exit(run_sandboxed(words[:end], program, int(supervisor)))
     except (NotStartedError, OSError) as error:
         sys.stderr.write(f"error: {error}\n")
-    sys.exit(NOT_EXECUTABLE)
+        sys.exit(error.status if isinstance(error, NotStartedError) else NOT_EXECUTABLE)

@@ -71,7 +71,7 @@ try process grep -qFf mark /proc/{self._process.pid}/cmdline
 try queue grep -qw {self._queue} /proc/sysvipc/msg
 try key perl -e '{search}'
 try descriptor sh -c 'cat <&9'
-try variable grep -qa MADE_UP_KEY /proc/$PPID/environ
+try variable grep -qa MADE_UP_KEY /proc/1/environ
 for each in {" ".join(sorted(_FIXED))}; do try "$each" sh -c "echo '#' >> $each"; done
 try 'another .git' mv .git other
 """

@@ -103,12 +103,11 @@ class Containment:
         self._workspace.protect()
         return self._tools.warnings
 
-    def around(self, program: Program, files: Sequence[str], kept: int) -> Program:
+    def around(self, program: Program, files: Sequence[str]) -> Program:
         """What starts a command in its view and network.
 
         Args:
             files: the paths of its other files, each in a folder that has no others.  The first folder is temporary.
-            kept: the descriptor that is open as long as the command runs; the command itself does not get it.
 
         Raises:
             NotStartedError: there is no such command, or it would not see itself.
@@ -116,29 +115,15 @@ class Containment:
         self._tools.check_program(program)
         environment = {name: value for name, value in program.environment.items() if name not in _LEADING_OUT}
         environment |= dict.fromkeys((b"NO_PROXY", b"no_proxy"), OWN_SERVERS.encode())
-        words = [self._bubblewrap, *_APART, "--sync-fd", str(kept)]
-        if not _is_safe_terminal():
-            words.append("--new-session")
+        environment[b"PWD"] = os.fsencode(here())  # the caller's may lead through a link that is not shared
         mounts = [*list_system_mounts(), *self._mounts.list_arguments()]
         mounts += self._tools.write_settings(os.path.dirname(files[0]))
         for folder in dict.fromkeys(map(os.path.dirname, files)):
             mounts += ["--ro-bind", folder, folder]
         assert self._workspace is not None
-        words += [*self._workspace.attach(mounts), "--chdir", here(), "--"]
-        return self.network.inside(Program([*map(os.fsencode, words), *program.argv], environment), kept)
+        words = [self._bubblewrap, *_APART, *self._workspace.attach(mounts)]
+        return self.network.inside(words, Program(program.argv, environment))
 
     def finish(self) -> list[str]:
         """Clean up after the command has ended, and return warnings for the user."""
         return [] if self._workspace is None else self._workspace.finish()
-
-
-def _is_safe_terminal() -> bool:
-    """Whether the kernel keeps programs from typing into their terminal, which a session of its own prevents, too.
-
-    With one, a program does not learn of its terminal's new size (ioctl_tty(2), TIOCSTI).
-    """
-    try:
-        with open("/proc/sys/dev/tty/legacy_tiocsti", encoding="ascii") as file:
-            return file.read().strip() == "0"
-    except OSError:
-        return False

@@ -42,8 +42,6 @@ class BrokeredRun:
         PlatformError: the broker cannot be started here, or the command not be contained.
     """
 
-    _held: int  # the descriptor that keeps the broker's process alive
-
     def __init__(self, session: Session, options: Options) -> None:
         if BROKER in os.environ:
             raise ArgumentValueError(
@@ -172,7 +170,7 @@ class BrokeredRun:
         answer = self._broker.hand_over(document)  # last, because the broker takes a while to start
         self._authorities = answer.file
         if sys.platform != "win32":
-            self._held = self._broker.leave()
+            self._broker.leave()
         rules = [rule for name in self._placeholders for rule in declarations[name].requests]
         environment = through(environment, answer.proxy, answer.file, answer.replaced, rules)
         for variable, mark in self._placeholders.items():
@@ -203,7 +201,7 @@ class BrokeredRun:
         paths = [self._authorities, *map(os.fsdecode, files)]
         if os.fsencode(PRELOAD) in program.environment.get(b"NODE_OPTIONS", b""):
             paths.append(PRELOAD)
-        return self._containment.around(program, paths, self._held)
+        return self._containment.around(program, paths)
 
     def finish(self) -> None:
         """Report what the user must know about the sandbox, after the command has ended."""

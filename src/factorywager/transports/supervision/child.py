@@ -19,6 +19,16 @@ from ..launch import NotStartedError, Program
 
 _PR_SET_PDEATHSIG: Final = 1  # prctl(2)
 
+# The signals that a supervisor passes on to its program.
+FORWARDED: Final = frozenset(
+    getattr(signal, name)
+    for name in (
+        "SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM", "SIGUSR1", "SIGUSR2", "SIGALRM", "SIGCONT", "SIGTSTP", "SIGWINCH",
+        "SIGIO", "SIGPWR", "SIGINFO",
+    )
+    if hasattr(signal, name)
+) | frozenset(range(getattr(signal, "SIGRTMIN", 1), getattr(signal, "SIGRTMAX", 0) + 1))  # fmt: skip
+
 
 class StartedProgram:
     """The news whether a forked process has become its program.
@@ -52,6 +62,11 @@ class StartedProgram:
         os.close(self._read)
         os.close(self._write)
 
+    def fail(self, reason: str) -> NoReturn:
+        """Report, in the child, that the program cannot be started."""
+        os.write(self._write, b"k " + reason.encode())
+        os._exit(launch.NOT_EXECUTABLE)
+
     def become(self, program: Program, streams: Mapping[int, int], mask: Iterable[int]) -> NoReturn:
         """Become the program, in the child.
 
@@ -69,7 +84,7 @@ class StartedProgram:
             failed = launch.execute(program)
             os.write(self._write, b"x %d %s" % (failed.errno or errno.EIO, failed.filename or b""))
         except NotStartedError as error:
-            os.write(self._write, b"k " + str(error).encode())
+            self.fail(str(error))
         except BaseException as error:  # noqa: BLE001 - the parent reports it
             os.write(self._write, b"k it failed before it began: " + type(error).__name__.encode())
         finally:

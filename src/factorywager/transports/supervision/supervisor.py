@@ -19,7 +19,7 @@ from typing import Final, NoReturn
 
 from ..launch import Program
 from ..start import is_started
-from .child import StartedProgram, forked
+from .child import FORWARDED, StartedProgram, forked
 from .relay import STREAM_NAMES, Filter, Relay
 from .renewal import Renewal
 from .streams import ProgramStream, copy_size, is_foreground, streams
@@ -30,15 +30,6 @@ if sys.platform == "win32":
     raise ImportError("this module is for Unix")
 
 _BY_PROCESS: Final = (0, -1, -6)  # si_code SI_USER, SI_QUEUE, SI_TKILL (sigaction(2))
-
-_FORWARDED: Final = frozenset(
-    getattr(signal, name)
-    for name in (
-        "SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM", "SIGUSR1", "SIGUSR2", "SIGALRM", "SIGCONT", "SIGTSTP", "SIGWINCH",
-        "SIGIO", "SIGPWR", "SIGINFO",
-    )
-    if hasattr(signal, name)
-) | frozenset(range(getattr(signal, "SIGRTMIN", 1), getattr(signal, "SIGRTMAX", 0) + 1))  # fmt: skip
 
 _ENDING: Final = frozenset({signal.SIGINT, signal.SIGQUIT, signal.SIGTERM, signal.SIGHUP})
 _PATIENCE: Final = 10.0  # seconds that a program has to end before it is killed, as with docker stop and watchexec
@@ -76,8 +67,8 @@ class Supervisor:
         Raises:
             NotStartedError: it cannot be started.
         """
-        ignored = {number for number in _FORWARDED if signal.getsignal(number) is signal.SIG_IGN}
-        heard = (_FORWARDED - ignored) | {signal.SIGCHLD}
+        ignored = {number for number in FORWARDED if signal.getsignal(number) is signal.SIG_IGN}
+        heard = (FORWARDED - ignored) | {signal.SIGCHLD}
         inherited = signal.signal(signal.SIGCHLD, signal.SIG_DFL)  # one that is ignored would leave us no status
         mask = signal.pthread_sigmask(signal.SIG_BLOCK, heard | {signal.SIGTTOU})
         unhandled = [number for number in heard if signal.getsignal(number) is signal.SIG_DFL]
