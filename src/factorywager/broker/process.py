@@ -1,8 +1,8 @@
 """`BrokerProcess`: the broker as a process of its own, beside the command that `run` becomes.
 
 It starts first, so that its imports take place while `run` reads the store.  Then `run` hands over the values by a
-socket: no argument, variable or file has them.  The command inherits one end of a pipe.  When nobody holds that end any
-more, the broker ends; no process number is watched, so `kill -9` of the command is enough.
+socket: no argument, variable or file has them.  The broker ends once the command and all its descendants have
+ended, however they end (`lifetime.py`).
 
 Each line on the socket is a JSON document; `run` sends one, and gets one back.  `process_main.py` is the other end.
 """
@@ -18,6 +18,7 @@ from typing import Any, Final
 
 from ..errors import PlatformError
 from ..model.named_tuple import NamedTuple
+from ..transports.descendants import create_mark, set_mark
 from ..transports.detached import Companion
 from ..transports.processes import IMPORT_PATH, Command, python
 
@@ -66,6 +67,8 @@ class BrokerProcess:
         watched, self._held = os.pipe()
         self._companion.socket.settimeout(_PATIENCE)
         handed = [watched] if listener is None else [watched, listener.fileno()]
+        self._mark = create_mark()
+        self._previous_mark: int | None = None
         if sys.platform != "win32":  # there, `BrokerThread` takes this class's place
             socket.send_fds(self._companion.socket, [b"\n"], handed)
         os.close(watched)
@@ -78,7 +81,7 @@ class BrokerProcess:
             FactoryWagerError: it cannot work.
         """
         try:
-            self._companion.socket.sendall(json.dumps(document).encode() + b"\n")
+            self._companion.socket.sendall(json.dumps({**document, "mark": self._mark}).encode() + b"\n")
             line = self._lines.readline()
         except OSError:
             line = ""
@@ -93,9 +96,13 @@ class BrokerProcess:
     def leave(self) -> None:
         """Let it last as long as the command that this process becomes or starts, and what that leaves behind."""
         os.set_inheritable(self._held, True)
+        if self._previous_mark is None:
+            self._previous_mark = set_mark(self._mark)
 
     def close(self) -> None:
         """End it, unless a command holds it."""
+        if self._previous_mark is not None:
+            set_mark(self._previous_mark)
         os.close(self._held)
         self._lines.close()
         self._companion.close()

@@ -35,7 +35,7 @@ def main(places: Mapping[str, int] | None = None) -> None:
 
 
 def _work(places: Mapping[str, int] | None) -> NoReturn:
-    """Answer `run`, and serve its command, until nobody holds the other end of the pipe."""
+    """Answer `run`, and serve its command, until that has ended."""
     folder = None
     try:
         channel = socket.socket(fileno=os.dup(0))

@@ -12,6 +12,7 @@ from typing import Any, Final
 
 from ..errors import FactoryWagerError
 from ..transports.http_network import named_proxy
+from .lifetime import wait_for_command
 from .opening import Opening, send
 from .project_credentials import ProjectCredentials
 from .proxy import Broker
@@ -64,15 +65,15 @@ class BrokerSession:
             self._credentials.close()
 
     def serve_process(self, channel: socket.socket, alive: int) -> None:
-        """Serve as a process of its own, until the other end of a pipe is closed, or SIGTERM.
+        """Serve as a process of its own, until the command and its descendants have ended, or SIGTERM.
 
         Args:
             channel: the socket to `run`.
-            alive: this end of the pipe.
+            alive: this end of the pipe that the command inherits.
         """
         lines = channel.makefile(encoding="ascii")
 
-        async def follow_run() -> None:
+        async def follow_run(mark: int) -> None:
             loop, over = asyncio.get_running_loop(), asyncio.Event()
 
             def hear() -> None:
@@ -81,18 +82,16 @@ class BrokerSession:
                 else:
                     loop.remove_reader(channel)  # `run` has become the command
 
-            def end() -> None:
-                loop.remove_reader(alive)
-                over.set()
-
             loop.add_reader(channel, hear)
-            loop.add_reader(alive, end)
+            waiting = asyncio.create_task(wait_for_command(alive, mark, self._opening.password))
+            waiting.add_done_callback(lambda _: over.set())
             loop.add_signal_handler(signal.SIGTERM, over.set)
             await over.wait()
 
         if line := lines.readline():  # else `run` has found no command to start
-            self.take(json.loads(line))
-            self.serve(follow_run)
+            handed = json.loads(line)
+            self.take(handed)
+            self.serve(lambda: follow_run(handed["mark"]))
 
     async def _serve(self, until: Callable[[], Awaitable[object]]) -> None:
         ending = asyncio.ensure_future(until())

@@ -11,11 +11,13 @@ import subprocess
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from types import SimpleNamespace
 from uuid import uuid4
 
 import pytest
 
 from factorywager.errors import PlatformError
+from factorywager.transports import descendants
 from harness.brokered import Shop
 from harness.parts import require
 from harness.process import PATIENCE, eventually
@@ -82,6 +84,43 @@ print(u.urlopen(u.Request("https://api.example.test/user", headers=headers)).sta
     (shop.directory / "fifo").write_text("go\n")
     answer = shop.directory / "answer"
     eventually(lambda: answer.exists() and answer.read_text() == "200\n", "its request works")
+
+
+# Each prints a line and starts `later`, a script that waits for the test and then makes a request.
+_WITHOUT_DESCRIPTORS = {
+    "exec": "import os; print(flush=True); os.closerange(1, 1024); os.execv('/bin/sh', ['sh', 'later'])",
+    "child": "import subprocess as s; print(); s.Popen(['sh', 'later'], stdout=-3, stderr=-3, start_new_session=True)",
+    "double fork": "import subprocess as s; print(); s.run('(sh later &) &', shell=True, stdout=-3, stderr=-3)",
+    "empty environment": "import subprocess as s; print(); s.run('export -p > saved', shell=True); "
+    "s.Popen(['/bin/sh', '-c', '. ./saved; . ./later'], stdout=-3, stderr=-3, env={})",
+}
+
+
+@pytest.mark.parametrize("options", [(), ("--mask",)], ids=["plain", "masked"])
+@pytest.mark.parametrize("how", _WITHOUT_DESCRIPTORS)
+def test_a_process_without_descriptors_keeps_the_broker(shop: Shop, how: str, options: Sequence[str]) -> None:
+    require("curl")
+    request = 'curl -sS -H "Authorization: Bearer $GITHUB_TOKEN" https://api.example.test/user'
+    (shop.directory / "later").write_text(
+        f"exec > /dev/null 2>&1; read -r line < fifo; {request} > part; mv part answer"
+    )
+    os.mkfifo(shop.directory / "fifo")
+    with _started(shop, sys.executable, "-c", _WITHOUT_DESCRIPTORS[how], options=options) as process:
+        process.stdout.readline()
+        if how != "exec":
+            assert process.wait(PATIENCE) == 0
+        (shop.directory / "fifo").write_text("go\n")
+        eventually((shop.directory / "answer").exists, "the request has ended")
+    assert (shop.directory / "answer").read_text() == '{"login": "ada"}'
+
+
+def test_macos_finds_descendants_by_their_environment(monkeypatch: pytest.MonkeyPatch) -> None:
+    """`ps` is a mock here: Linux's has other options."""
+    listed = b"  301 /bin/zsh TERM=xterm\n 4711 node dev.js HTTPS_PROXY=http://fw:made-up@127.0.0.1:5\n"
+    monkeypatch.setattr(descendants, "sys", SimpleNamespace(platform="darwin"))
+    monkeypatch.setattr(subprocess, "run", lambda *_, **__: SimpleNamespace(stdout=listed))
+    assert descendants.find_descendant(1, "made-up") == 4711
+    assert descendants.find_descendant(1, "another") is None
 
 
 @pytest.mark.parametrize(("victim", "status"), [("run", -signal.SIGKILL), ("broker", PlatformError.exit_status)])
