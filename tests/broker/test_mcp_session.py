@@ -1,13 +1,20 @@
-"""The environment in which agents start `mcp`."""
+"""The environment in which agents start `fw mcp`, and its handling of invalid messages."""
 
 from __future__ import annotations
 
+import json
 import os
+import re
 from pathlib import Path
 
 import pytest
 
-from factorywager.broker.commands import mcp
+from factorywager.broker import recovery
+from factorywager.broker.commands.mcp_server import MAX_TIMEOUT, build_server
+from factorywager.errors import CorruptError
+from factorywager.running.environment import environment, inherited
+from factorywager.tools.agent_variables import FORWARDED, is_store_variable
+from factorywager.tools.integrations.codex import TOOL_TIMEOUT
 from factorywager.transports.bus.address import Address, session_bus_addresses
 
 
@@ -16,13 +23,62 @@ def test_the_keyring_is_found_although_the_agent_passes_on_few_variables(
 ) -> None:
     own = tmp_path / str(os.getuid())
     own.mkdir()
-    monkeypatch.setattr(mcp, "_RUNTIME", str(tmp_path))
-    mcp._find_session()
+    monkeypatch.setattr(recovery, "_RUNTIME", str(tmp_path))
+    recovery.restore_variables({})
     assert os.environ["XDG_RUNTIME_DIR"] != str(own)
     for name in ("DBUS_SESSION_BUS_ADDRESS", "XDG_RUNTIME_DIR"):
         monkeypatch.delenv(name, raising=False)
-    mcp._find_session()
+    recovery.restore_variables({})
     assert "XDG_RUNTIME_DIR" not in os.environ  # there is no session
     (own / "bus").touch()
-    mcp._find_session()
+    recovery.restore_variables({})
     assert session_bus_addresses() == [Address(str(own / "bus"))]
+
+
+def test_settings_are_restored_and_store_tokens_stay_private(own_environment: None) -> None:
+    os.environ["FACTORYWAGER_SERVICE"] = "from-the-entry"
+    agent = {"FACTORYWAGER_PROFILE": "staging", "FACTORYWAGER_SERVICE": "x", "BAO_TOKEN": "made-up", "MODEL_KEY": "k"}
+    recovery.restore_variables(agent)
+    assert [os.environ.get(name) for name in agent] == ["staging", "from-the-entry", "made-up", None]
+    assert b"BAO_TOKEN" not in environment(inherited(), {})
+    assert environment(inherited(), {b"BAO_TOKEN": b"declared"})[b"BAO_TOKEN"] == b"declared"
+
+
+def test_given_values_are_not_packed_and_their_loss_is_reported(own_environment: None) -> None:
+    packed = recovery.pack_variables({b"MARK": b"placeholder", b"LONG": b"x" * 5000}, [b"GIVEN"]).decode()
+    assert recovery.restore_variables({"FACTORYWAGER_BROKER_ENV": packed, "GIVEN": "made-up"}) == ["LONG"]
+    assert (os.environ["MARK"], os.environ["GIVEN"]) == ("placeholder", "made-up")
+    os.environ["FACTORYWAGER_BROKER_ENV"] = packed[:-8]
+    with pytest.raises(CorruptError):
+        recovery.restore_variables({})
+
+
+def test_every_variable_that_a_store_reads_is_restored() -> None:
+    stores = Path(recovery.__file__).parents[1] / "stores"
+    sources = [path.read_text() for path in stores.glob("*/*.py")]
+    names = {name for text in sources for name in re.findall(r'environ(?:ment)?(?:\.get\(|\[)f?"([A-Z_]+)', text)}
+    names |= set(re.findall(r'^    "([A-Z_]+)",$', (stores / "programs.py").read_text(), re.MULTILINE))
+    assert "AWS_PROFILE" in names
+    assert {name for name in names if name not in FORWARDED and not is_store_variable(name)} == set()
+
+
+def test_agents_wait_longer_than_the_longest_time_limit() -> None:
+    assert TOOL_TIMEOUT > MAX_TIMEOUT + 30
+
+
+@pytest.mark.parametrize(
+    ("line", "code"),
+    [
+        ("{", -32700),
+        ("[1]", -32600),
+        ('{"id": [], "method": "ping"}', -32600),
+        ('{"id": 1, "method": "resources/list"}', -32601),
+        ('{"id": 1, "method": "tools/call", "params": {"name": "__init__"}}', -32602),
+        ('{"id": 1, "method": "ping", "params": {"_meta": {"io.modelcontextprotocol/protocolVersion": "x"}}}', -32022),
+    ],
+)
+def test_an_invalid_message_gets_an_error_and_the_server_goes_on(line: str, code: int) -> None:
+    sent: list[bytes] = []
+    build_server(None, None, sent.append, debug=False).serve([line.encode(), b'{"id": 2, "method": "ping"}'])
+    assert json.loads(sent[0])["error"]["code"] == code
+    assert json.loads(sent[1]) == {"jsonrpc": "2.0", "id": 2, "result": {}}

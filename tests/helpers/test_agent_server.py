@@ -34,7 +34,7 @@ def _remove_package(place: Place, package: str) -> None:
 @pytest.mark.long
 @pytest.mark.parametrize("words", [["claude"], ["codex"], ["cursor", "--dry-run"]])
 def test_a_missing_extra_is_reported_with_the_command_that_installs_it(place: Place, words: list[str]) -> None:
-    _remove_package(place, "mcp")
+    _remove_package(place, "h11")
     before = texts_of(place)
     done = integrate(place, *words)
     assert done.status == 10
@@ -49,7 +49,7 @@ def test_a_missing_extra_is_reported_with_the_command_that_installs_it(place: Pl
 @pytest.mark.long
 def test_an_existing_setup_is_not_reported_as_working_and_can_be_undone(place: Place) -> None:
     done_by(place, "claude")
-    _remove_package(place, "mcp")
+    _remove_package(place, "h11")
     assert integrate(place, "claude").status == 10
     listed = {each["tool"]: each["startable"] for each in json.loads(integrate(place, "--list", "--json").out)}
     assert (listed["claude"], listed["git"]) == (False, True)

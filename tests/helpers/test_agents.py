@@ -9,7 +9,11 @@ from pathlib import Path
 import pytest
 
 from factorywager.errors import ConflictError, CorruptError
+from factorywager.formats.json_editing import load_json
+from factorywager.model.settings import SETTINGS
+from factorywager.tools.agent_variables import FORWARDED
 from factorywager.tools.integrations.agents import Agent
+from factorywager.tools.integrations.difference import shown
 
 from .conftest import Helpers
 from .integrating import done_by, installed, integrate
@@ -71,7 +75,49 @@ def test_codex_gets_time_to_start_the_server() -> None:
     after = _changed("codex", before)
     assert after.startswith(f"{before}\n\n[mcp_servers.factorywager]\n")
     server = tomllib.loads(after)["mcp_servers"]["factorywager"]
-    assert {**_OURS, "startup_timeout_sec": 30}.items() <= server.items()
+    assert {**_OURS, "startup_timeout_sec": 30, "required": True}.items() <= server.items()
+    assert {setting.variable for setting in SETTINGS} <= {*server["env_vars"]}
+
+
+@pytest.mark.parametrize("newline", ["\n", "\r\n"])
+@pytest.mark.parametrize(
+    "listed", ["", 'env_vars = ["MINE"] # kept\n', 'env_vars = [\n  "FACTORYWAGER_HOME", "MINE",\n]\n']
+)
+def test_an_older_codex_entry_is_updated(listed: str, newline: str) -> None:
+    entry = f'command = "factorywager"\nargs = ["mcp"]\nrequired = false\n{listed}'
+    before = f"\ufeff[mcp_servers.factorywager]\n{entry}[other]\nx = 1".replace("\n", newline)
+    after = _changed("codex", before)
+    assert after.count("\n") == after.count(newline)
+    document = tomllib.loads(after.removeprefix("\ufeff"))
+    server = document["mcp_servers"]["factorywager"]
+    assert (server["required"], server["tool_timeout_sec"], document["other"]) == (False, 3660, {"x": 1})
+    assert sorted(server["env_vars"]) == sorted([*FORWARDED, *(["MINE"] if listed else [])])
+
+
+@pytest.mark.parametrize(("tool", "key"), [("gemini", "mcpServers"), ("opencode", "mcp"), ("cursor", "mcpServers")])
+def test_comments_and_trailing_commas_are_kept(tool: str, key: str) -> None:
+    head, rest = f'\ufeff// mine\r\n{{\r\n  "{key}": {{', '\r\n    "a": {"x": [1,],}, /* b */\r\n  },\r\n}\r\n'
+    after = _changed(tool, head + rest)
+    assert (after[: len(head)], after[-len(rest) :], after.count("\n")) == (head, rest, after.count("\r\n"))
+    assert [*load_json(after)[key]] == ["factorywager", "a"]
+
+
+def test_opencode_gets_its_entry_in_the_file_that_exists_and_only_once() -> None:
+    agent = Agent("opencode")
+    assert agent.paths({}, "/p", lambda path: path == "/p/opencode.jsonc") == ["/p/opencode.jsonc"]
+    texts = ["{}", _changed("opencode", None)]
+    assert [*agent.change(["/p/opencode.json", "/p/opencode.jsonc"], texts, (), "").texts] == texts
+
+
+def test_a_token_on_the_edited_line_is_not_shown() -> None:
+    before = '{"mcp": {"a": {"environment": {"TOKEN": "made-up-7Qb2"},}}} // one line'
+    assert "7Qb2" not in "".join(shown(before, _changed("opencode", before)))
+
+
+def test_another_server_below_fw_run_is_not_our_entry() -> None:
+    text = '{"mcpServers": {"a": {"command": "factorywager", "args": ["run", "--", "a"]}}}'
+    assert not Agent("gemini").has_entry(text, "settings.json")
+    assert Agent("gemini").has_entry(_changed("gemini", text), "settings.json")
 
 
 @pytest.mark.parametrize(

@@ -117,9 +117,11 @@ from factorywager.broker.proxy import Broker
 assert "BEGIN CERTIFICATE" in Broker(None).authority
 """,
     "agents": """
-from factorywager.broker.commands.mcp_server import server
+from factorywager.broker.commands.mcp_server import build_server
 from factorywager.broker.proxy import Broker
-assert server(None, debug=False).name == "factorywager"
+lines = []
+build_server(None, None, lines.append, debug=False).serve([b'{"id": 1, "method": "tools/list"}'])
+assert b"ask_for_secret" in lines[0]
 """,
     "testing": """
 from factorywager.testing import FakeSecretService

@@ -1,7 +1,7 @@
 """One request, made by a process of its own behind the broker, so that the broker treats it like any program's.
 
 Standard input has the request as a JSON document.  Standard output gets a line with the answer's status and headers, or
-with the error, and below it the answer's text.
+with the error, and below it the answer's text as it arrives.  The caller enforces the time limit.
 """
 
 from __future__ import annotations
@@ -17,7 +17,6 @@ from urllib.request import HTTPErrorProcessor, Request, build_opener
 NAMED: Final = re.compile(r"\$(?:(\w+)|\{(\w+)\})", re.ASCII)
 
 _LONGEST: Final = 1 << 20  # bytes; an event stream has no end
-_PATIENCE: Final = 60.0  # seconds
 
 
 class _AsItIs(HTTPErrorProcessor):
@@ -40,9 +39,20 @@ def main() -> None:
         headers = {name: filled(text) for name, text in asked["headers"].items()}
         body = None if asked["body"] is None else asked["body"].encode()
         request = Request(filled(asked["url"]), body, headers, method=asked["method"])  # noqa: S310 - it is https
-        with build_opener(_AsItIs).open(request, timeout=_PATIENCE) as answer:
-            head = {"status": answer.status, "headers": dict(answer.headers.items())}
-            text = answer.read(_LONGEST)
+        answer = build_opener(_AsItIs).open(request)
     except (OSError, ValueError, HTTPException) as error:
-        head, text = {"error": str(error)}, b""
-    sys.stdout.buffer.write(json.dumps(head).encode() + b"\n" + text)
+        return _write(json.dumps({"error": str(error)}).encode() + b"\n")
+    _write(json.dumps({"status": answer.status, "headers": dict(answer.headers.items())}).encode() + b"\n")
+    room = _LONGEST
+    try:
+        while room > 0 and (chunk := answer.read1(room)):
+            _write(chunk)
+            room -= len(chunk)
+    except (OSError, HTTPException):
+        sys.exit(1)
+    return None
+
+
+def _write(data: bytes) -> None:
+    sys.stdout.buffer.write(data)
+    sys.stdout.buffer.flush()

@@ -15,7 +15,7 @@ from ..transports.http_network import named_proxy
 from .lifetime import wait_for_command
 from .opening import Opening, send
 from .project_credentials import ProjectCredentials
-from .proxy import Broker
+from .status import ReportingBroker
 
 _BETWEEN_RECORDS: Final = 60.0  # seconds
 _HTTPS: Final = 443
@@ -37,7 +37,7 @@ class BrokerSession:
         self._opening = opening
         self._credentials = ProjectCredentials()
         proxy, spared = named_proxy(os.environ)
-        self._broker = Broker(
+        self._broker = ReportingBroker(
             self._credentials,
             password=opening.password,
             authority=opening.authority,
@@ -52,6 +52,7 @@ class BrokerSession:
     def take(self, handed: Mapping[str, Any]) -> None:
         """Take the credentials from `run`; later others, such as those of a new lease, from any thread."""
         self._credentials.take(handed)
+        self._broker.handed = handed
         variables, now = self._broker.environment, handed["tls_variables"]
         variables.update(now)  # before anything is removed: a connection must not miss PGSSLMODE meanwhile
         for name in variables.keys() - now.keys():

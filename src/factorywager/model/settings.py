@@ -95,6 +95,8 @@ POWERSHELL_PID: Final = "FACTORYWAGER_POWERSHELL"  # the PowerShell whose alias 
 
 # `run --broker` sets it for its command, to the broker's address; it is not a setting.
 BROKER: Final = "FACTORYWAGER_BROKER"
+BROKER_ENV: Final = "FACTORYWAGER_BROKER_ENV"  # the proxy settings and placeholders again; see `broker.recovery`
+WITHHELD: Final = "FACTORYWAGER_WITHHELD"  # comma-separated variables that are for the store, not for `run`'s command
 
 SETTINGS: Final = (
     STORE,
@@ -157,7 +159,7 @@ class Settings:
 
     def unknown(self) -> list[str]:
         """Variables that begin as ours do and are not settings; probably misspelt."""
-        known = {HOOK_STATE, POWERSHELL_PID, BROKER, *(setting.variable for setting in SETTINGS)}
+        known = {HOOK_STATE, POWERSHELL_PID, BROKER, BROKER_ENV, WITHHELD, *(setting.variable for setting in SETTINGS)}
         environment = self._layers.get("environment", {})
         return sorted(name for name in environment if name.startswith(PREFIX) and name not in known)
 

@@ -12,7 +12,7 @@ import sys
 from collections.abc import Collection, Mapping
 from typing import Final
 
-from ..model.settings import BROKER, PREFIX, SETTINGS
+from ..model.settings import BROKER, BROKER_ENV, PREFIX, SETTINGS, WITHHELD
 
 # Variables that programs need to run at all, and others that reveal no secret (POSIX, 8.3; the XDG base directories).
 _PLAIN: Final = frozenset(
@@ -36,7 +36,9 @@ _SHORTEST: Final = 4  # bytes of a value that is looked for in a stash; a shorte
 _LONGEST_STASH: Final = 1 << 24  # bytes, unpacked
 
 _PREFIX: Final = PREFIX.encode()
-_PUBLIC: Final = frozenset([BROKER.encode(), *(setting.variable.encode() for setting in SETTINGS if setting.public)])
+_PUBLIC: Final = frozenset(
+    [BROKER.encode(), BROKER_ENV.encode(), *(setting.variable.encode() for setting in SETTINGS if setting.public)]
+)
 
 
 def inherited() -> Mapping[bytes, bytes]:
@@ -45,6 +47,23 @@ def inherited() -> Mapping[bytes, bytes]:
         return {os.fsencode(name): os.fsencode(value) for name, value in os.environ.items()}
     else:
         return os.environb
+
+
+def is_filtered(parent: int) -> bool:
+    """Whether the parent process runs behind the broker, or is an agent that has started us as an MCP server."""
+    try:
+        with open(f"/proc/{parent}/environ", "rb") as file:
+            variables = b"\0" + file.read()
+        if f"\0{BROKER_ENV}=".encode() in variables:
+            return True
+        if "GEMINI_CLI" in os.environ:  # Gemini sets it for its children
+            return b"\0GEMINI_CLI=" not in variables
+        if "PWD" in os.environ:  # a shell has started us
+            return False
+        with open(f"/proc/{parent}/comm", "rb") as file:
+            return file.read().startswith(b"codex")
+    except OSError:  # not Linux, or the parent's environment is private
+        return False
 
 
 def spelled(name: str) -> bytes:
@@ -79,6 +98,8 @@ def environment(
         inherit: whether the program gets the caller's environment; without that, only what every program needs.
     """
     made = {name: value for name, value in parent.items() if _passes(name) and (inherit or _is_plain(name))}
+    for name in parent.get(WITHHELD.encode(), b"").split(b","):
+        made.pop(name, None)
     made.update(given)
     for name in withheld:
         made.pop(name, None)

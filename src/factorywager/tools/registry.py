@@ -13,7 +13,7 @@ SET_UP: Final = (
     *("npm", "pnpm", "pip", "uv", "ssh", "google", "bazel"),
 )
 # coding agents, which are set up for one project
-AGENTS: Final = ("claude", "codex", "cursor")
+AGENTS: Final = ("claude", "codex", "cursor", "gemini", "opencode")
 # npm asks no program, pip and uv ask `factorywager-keyring`, and ssh asks `askpass`
 ANSWERED: Final = (*(tool for tool in SET_UP if tool not in ("npm", "pip", "uv", "ssh")), "askpass")
 

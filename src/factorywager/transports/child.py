@@ -98,6 +98,11 @@ class Child:
         self.stop()
 
     @property
+    def pid(self) -> int:
+        """Its process ID, which on POSIX systems is also that of its process group."""
+        return self._process.pid
+
+    @property
     def errors(self) -> str:
         """The beginning of its standard error; complete once the program has ended."""
         self._join()

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 import os
+import socket
+import subprocess
 import sys
 from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager
@@ -204,3 +206,66 @@ def test_a_canceled_command_ends(shop: Shop) -> None:
     anyio.run(cancel, lambda: started.exists() and started.read_text().endswith("\n"))
     process = Path("/proc", started.read_text().strip())
     eventually(lambda: not process.exists(), "the command has ended")
+
+
+def test_a_command_is_stopped_at_its_time_limit_with_its_output(shop: Shop) -> None:
+    (shop.directory / "leaked").write_text(TOKEN)
+    script = "cat leaked; echo; setsid sleep 1000 & echo $! $$; trap '' TERM; sleep 1000"
+
+    async def use() -> dict[str, Any]:
+        async with _agent(shop) as call:
+            assert "must be a number" in await call("run", command=["true"], timeout="1")
+            assert "at most 3600" in await call("run", command=["true"], timeout=60_000)
+            assert "unknown argument: `cwd`" in await call("run", command=["true"], cwd="/")
+            assert "an array of strings" in await call("run", command="true")
+            return await call("run", command=["sh", "-c", script], timeout=10)
+
+    done = anyio.run(use)
+    leaked, numbers, note = done["output"].splitlines()
+    assert (done["status"], done["timed_out"], leaked) == (124, True, "[masked:GITHUB_TOKEN]")
+    assert note.startswith("[timed out after 10 s")
+    for number in numbers.split():
+        eventually(lambda number=number: not Path("/proc", number).exists(), "the process has ended")
+
+
+def test_a_request_without_a_response_times_out(shop: Shop) -> None:
+    async def use() -> str:
+        async with _agent(shop) as call:
+            return await call("request", method="GET", url=f"https://{API}/user", headers=_BEARER, timeout=3)
+
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        shop.places[API] = silent.getsockname()[1]
+        assert anyio.run(use).startswith("timed out after 3 s without a response")
+
+
+def test_behind_a_broker_a_placeholder_is_not_a_stored_secret(shop: Shop) -> None:
+    (shop.directory / "leaked").write_text(DATABASE)
+    words = ["run", "--broker", "--", "factorywager", "mcp"]
+
+    async def use() -> None:
+        async with _agent(shop, words=words) as call:
+            listed = {each["name"]: each["stored"] for each in await call("list_secrets")}
+            assert listed == {"GITHUB_TOKEN": True, "STRIPE_KEY": False, "DATABASE_URL": True}
+            assert (await call("ask_for_secret", name="STRIPE_KEY")).startswith("STRIPE_KEY is not stored yet")
+            assert shop("set", "STRIPE_KEY", stdin=b"made-up-key-aZ93").status == 0
+            assert await call("ask_for_secret", name="STRIPE_KEY") == "STRIPE_KEY is stored"
+            assert (await call("run", command=["cat", "leaked"]))["output"] == "[masked:DATABASE_URL]"
+
+    anyio.run(use)
+
+
+def test_options_that_contradict_the_broker_are_rejected(shop: Shop) -> None:
+    async def use() -> str:
+        async with _agent(shop, words=["run", "--broker", "--", "factorywager", "mcp", "--profile", "x"]) as call:
+            return await call("list_secrets")
+
+    assert anyio.run(use).startswith("the --profile of `fw mcp` differs")
+
+
+def test_the_tools_are_listed_before_anything_heavy_is_imported(shop: Shop) -> None:
+    argv = [sys.executable, "-X", "importtime", "-m", "factorywager", "mcp"]
+    lines = '{"id": 1, "method": "initialize"}\n{"id": 2, "method": "tools/list"}\n'
+    done = subprocess.run(argv, input=lines, env=shop.env, capture_output=True, text=True, check=True)
+    assert "ask_for_secret" in done.stdout.splitlines()[1]
+    imported = {line.rpartition("|")[2].strip() for line in done.stderr.splitlines()}
+    assert not imported & {"mcp", "pydantic", "asyncio", "ssl", "cryptography", "factorywager.project.resolver"}

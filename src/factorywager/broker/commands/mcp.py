@@ -1,7 +1,7 @@
 """Start an MCP server that lets a coding agent use secrets without seeing them.
 
 The agent starts this command and talks to it over standard input and output, using the Model Context Protocol. To set
-that up, run `fw integrate claude` (or `codex`, `cursor`).
+that up, run `fw integrate claude` (or `codex`, `cursor`, `gemini`, `opencode`).
 
 The agent can list secret names, run commands, send HTTPS requests, and ask you to store a missing secret. Commands and
 requests get placeholders, as with `fw run --broker`, and secrets in their output are masked.
@@ -10,16 +10,15 @@ requests get placeholders, as with `fw run --broker`, and secrets in their outpu
 from __future__ import annotations
 
 import os
+import signal
 import sys
-from typing import Final
+from importlib.util import find_spec
 
 from ...cli.options import ReadingOptions, optional
 from ...cli.results import Result
 from ...cli.session import Session
-from ...errors import ArgumentValueError
+from ...errors import ArgumentValueError, UnavailableError
 from ...project.location import started_from
-
-_RUNTIME: Final = "/run/user"  # has each user's XDG_RUNTIME_DIR (pam_systemd(8))
 
 
 class Options(ReadingOptions):
@@ -27,28 +26,32 @@ class Options(ReadingOptions):
 
 
 def run(session: Session, options: Options) -> Result[None]:
+    from ..recovery import read_agent_environment, restore_variables
+    from .mcp_server import build_server
+
     if options.json:
         raise ArgumentValueError(
             "--json cannot be used with `fw mcp`, which needs standard output for MCP messages", hint="remove --json"
         )
+    if find_spec("h11") is None:
+        from ...model.installation import with_extra
+
+        raise UnavailableError("the MCP server requires the `agents` extra", hint=with_extra("agents"))
     if options.directory is not None:
         os.chdir(started_from(options.directory))
-    _find_session()
-    from .mcp_server import server  # the SDK takes most of the time to start
-
-    from .mcp_project import AgentProject  # isort: skip
-
     if session.at_terminal:
         keys = "Ctrl-Z and Enter" if os.name == "nt" else "Ctrl-D"
         session.output.note(f"waiting for MCP messages on standard input; press {keys} to exit")
-    server(AgentProject(session.output, options), debug=session.settings.debug).run()
+    restore_variables({} if session.at_terminal else read_agent_environment(session.parent))
+    server = build_server(session.output, options, _write_message, debug=session.settings.debug)
+    previous = signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that running commands are stopped
+    try:
+        server.serve(sys.stdin.buffer)
+    finally:
+        signal.signal(signal.SIGTERM, previous)
     return Result()
 
 
-def _find_session() -> None:
-    """Find the keyring if the agent has passed on no variable that leads there, as the protocol's own SDKs do not."""
-    if sys.platform == "win32":
-        return
-    directory = f"{_RUNTIME}/{os.getuid()}"
-    if os.path.exists(f"{directory}/bus") and not {"DBUS_SESSION_BUS_ADDRESS", "XDG_RUNTIME_DIR"} & os.environ.keys():
-        os.environ["XDG_RUNTIME_DIR"] = directory
+def _write_message(line: bytes) -> None:
+    sys.stdout.buffer.write(line)
+    sys.stdout.buffer.flush()

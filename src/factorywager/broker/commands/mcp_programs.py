@@ -1,21 +1,27 @@
-"""`AgentProgram`: a program that an agent runs; `AgentOutput`: what the agent reads of its output."""
+"""`run_program`: runs an agent's command; `AgentOutput`: what the agent reads of its output."""
 
 from __future__ import annotations
 
 import os
 import re
 from codecs import getincrementaldecoder
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
+from ...errors import DeadlineError
 from ...flow import Deadline
 from ...matching.masker import Masker
 from ...running.masking import finder, list_forms
 from ...transports.child import Child
+from ...transports.process_tree import stop_tree
 from ...transports.processes import Command
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
+    from threading import Event
 
+_POLL: Final = 0.2  # seconds between checks for a cancellation
+_GRACE: Final = 3.0  # seconds for a stopped command to clean up, for example to revoke its leases
 _HALF: Final = 49_900  # bytes of the beginning, and of the end; with the line between them 100 kB at most
 
 _SEQUENCE: Final = re.compile(r"\x1b\[[0-?]*[ -/]*[@-~]")  # ECMA-48, 5.4
@@ -67,39 +73,40 @@ class AgentOutput:
             del self._tail[:more]
 
 
-class AgentProgram:
-    """A program without a terminal; what it leaves running ends with it.
+def run_program(
+    argv: Sequence[str], values: Mapping[str, bytes], deadline: Deadline, canceled: Event, given: bytes | None = None
+) -> tuple[int | None, str]:
+    """Run a program without a terminal.  Whatever it leaves running in its process group is stopped with it.
 
     Args:
         argv: the program, by its absolute path, and its arguments.
-        values: what is hidden in its output.
+        values: the values to mask in its output.
         given: its standard input.
+
+    Returns:
+        Its exit status, or ``None`` if it timed out or was canceled; and its output.
+
+    Raises:
+        PlatformError: it cannot be started.
     """
+    if canceled.is_set():
+        return None, ""
+    output, chunk = AgentOutput(values), memoryview(bytearray(1 << 16))
 
-    def __init__(self, argv: Sequence[str], values: Mapping[str, bytes], given: bytes | None = None) -> None:
-        self._command = Command(argv, os.environ)
-        self._output = AgentOutput(values)
-        self._given = given
-        self._child: Child | None = None
-        self._is_stopped = False
+    def follow(child: Child, is_over: Callable[[], bool]) -> int | None:
+        while not is_over():
+            size = child.read(chunk, Deadline(_POLL))
+            if size:
+                output.add(bytes(chunk[:size]))
+            elif size == 0:  # it may have closed its output and still be running
+                with suppress(DeadlineError):
+                    return child.wait(Deadline(_POLL))
+        return None
 
-    def run(self) -> tuple[int, str]:
-        """Its exit status and its output, once it has ended.
-
-        Raises:
-            PlatformError: it cannot be started.
-        """
-        chunk, forever = memoryview(bytearray(1 << 16)), Deadline(None)
-        with Child(self._command, given=self._given, together=True) as child:
-            self._child = child
-            if self._is_stopped:  # while it was being started
-                child.kill()
-            while size := child.read(chunk, forever):
-                self._output.add(bytes(chunk[:size]))
-            return child.wait(forever), self._output.end()
-
-    def stop(self) -> None:
-        """End it; from any thread, and also before it has begun."""
-        self._is_stopped = True
-        if self._child is not None:
-            self._child.kill()
+    with Child(Command(argv, os.environ), given=given, together=True) as child:
+        status = follow(child, lambda: canceled.is_set() or deadline.remaining() == 0)
+        if status is None:
+            with stop_tree(child):
+                grace = Deadline(_GRACE)
+                follow(child, lambda: grace.remaining() == 0)
+    return status, output.end()

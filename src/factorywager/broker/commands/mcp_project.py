@@ -3,25 +3,30 @@
 from __future__ import annotations
 
 import os
-from typing import TYPE_CHECKING, Final
+from contextlib import suppress
+from copy import copy
+from pathlib import Path
+from shlex import quote
+from typing import TYPE_CHECKING, Any, Final
 
 from ...cli.session import Session
-from ...errors import ArgumentValueError, UnavailableError
+from ...errors import ArgumentValueError, FactoryWagerError, UnavailableError
 from ...flow import blocking
 from ...model.named_tuple import NamedTuple
-from ...model.settings import BROKER
+from ...model.settings import BROKER, BROKER_ENV, Settings
 from ...project import current
 from ...project.delivery import check_declared
+from ...project.manifest.compiled import Manifest
 from ...project.outcome import ValueStatus, wipe
 from ...running.environment import inherited, is_secret
 from ...transports.processes import IMPORT_PATH, python
+from ..status_client import fetch_status
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ...cli.options import ReadingOptions
     from ...cli.output import Output
-    from ...project.manifest.compiled import Manifest
+    from .mcp import Options
 
 # Starts this program, whatever is in the current directory.
 CODE: Final = (
@@ -36,36 +41,43 @@ class SecretsNow(NamedTuple):
     """The declared secrets at one moment.
 
     Attributes:
-        statuses: of each, by its name.
+        stored: whether each has a value; ``None`` if it could not be read.
         failures: why some could not be read, by their names.
         values: what no output may show: their values, and those of the server's own environment.
+        selection: the options with which `fw set` reaches the same profile and store.
+        has_leases: whether `fw run` will create values that are not among `values`.
     """
 
     manifest: Manifest
-    statuses: Mapping[str, ValueStatus]
+    stored: Mapping[str, bool | None]
     failures: Mapping[str, str]
     values: Mapping[str, bytes]
+    selection: Sequence[str]
+    has_leases: bool = False
 
     def __repr__(self) -> str:
-        return f"SecretsNow({len(self.statuses)} secrets)"
+        return f"SecretsNow({len(self.stored)} secrets)"
 
     def is_stored(self, name: str) -> bool:
         """
         Raises:
-            ArgumentValueError: it is not declared.
+            ArgumentValueError: it is not declared as a secret.
             UnavailableError: it could not be read, so it may be stored.
         """
         check_declared(self.manifest, [name])
-        if name in self.failures:
-            raise UnavailableError(f"cannot read {name}: {self.failures[name]}")
-        return self.statuses.get(name) not in _MISSING
+        if name not in self.stored:
+            raise ArgumentValueError(f"{name} is not a secret: it is declared with `secret = false`")
+        stored = self.stored[name]
+        if stored is None:
+            raise UnavailableError(f"cannot read {name}: {self.failures.get(name, 'the broker got no value for it')}")
+        return stored
 
     @property
     def sendable(self) -> list[str]:
         """The secrets that requests may carry, and whose values no program has."""
         given = self.manifest.agents.get("give", ())
         declared = self.manifest.declarations
-        return [name for name in self.statuses if declared[name].requests and name not in given]
+        return [name for name in self.stored if declared[name].requests and name not in given]
 
     def check_sendable(self, name: str) -> None:
         """
@@ -77,12 +89,17 @@ class SecretsNow(NamedTuple):
             raise ArgumentValueError(
                 f"no rule allows {name} in requests", hint=f"ask the user to run this in a terminal: fw rule add {name}"
             )
+        if BROKER in os.environ and name not in os.environ:
+            raise ArgumentValueError(
+                f"this agent was started without a placeholder for {name}",
+                hint="ask the user to restart it with `fw run --broker`",
+            )
 
 
 class AgentProject:
     """See the module."""
 
-    def __init__(self, output: Output, options: ReadingOptions) -> None:
+    def __init__(self, output: Output, options: Options) -> None:
         self._output = output
         self._options = options
 
@@ -90,9 +107,22 @@ class AgentProject:
         """
         Raises:
             NotFoundError: there is no project here.
-            ArgumentValueError: its files are wrong, or it demands a reason for reading its values.
+            ArgumentValueError: its files are wrong, it demands a reason for reading its values, or the server's options
+                contradict those of the broker that it runs behind.
+            UnavailableError: that broker does not respond.
         """
-        session = Session("mcp", self._options, self._output)
+        return self._ask_broker() if BROKER in os.environ else self._read_store(self._options)
+
+    def behind(self, now: SecretsNow, command: Sequence[str]) -> list[str]:
+        """The argv that runs a command behind the broker: this server's own, or else a new one."""
+        words = [] if BROKER in os.environ else ["--broker"]
+        if now.has_leases:  # only `run` knows these values
+            words.append("--mask")
+        words += self._options.spelled(_PASSED)
+        return [*python("-c", CODE, IMPORT_PATH), "run", "--quiet", *words, "--", *command]
+
+    def _read_store(self, options: Options) -> SecretsNow:
+        session = Session("mcp", options, self._output)
         try:
             project = current.project_of(session, session.settings.profiles)
             names = [name for name, each in project.manifest.declarations.items() if each.secret]
@@ -103,30 +133,77 @@ class AgentProject:
                 resolver.close()
         finally:
             session.close()
-        values = {
-            name.decode(errors="backslashreplace"): value
-            for name, value in inherited().items()
-            if is_secret(name, value)
-        }
-        if BROKER in os.environ:  # then these are placeholders
-            values = {name: value for name, value in values.items() if name not in outcomes}
+        values = _list_inherited_secrets()
         for name, outcome in outcomes.items():
             if outcome.value is not None:
                 with outcome.value.bytes as view:
                     values[name] = bytes(view)
         wipe(outcomes)
-        statuses = {name: each.status for name, each in outcomes.items()}
         failures = {
             name: each.problem or "its source returned an error"
             for name, each in outcomes.items()
             if each.status is ValueStatus.FAILED
         }
-        return SecretsNow(project.manifest, statuses, failures, values)
+        return SecretsNow(
+            project.manifest,
+            {name: None if name in failures else each.status not in _MISSING for name, each in outcomes.items()},
+            failures,
+            values,
+            _spell_selection(session.settings.profiles, options.store, options.service),
+            any(each.status is ValueStatus.WOULD_LEASE for each in outcomes.values()),
+        )
 
-    def behind(self, now: SecretsNow, command: Sequence[str]) -> list[str]:
-        """The argv that runs a command behind the broker: this server's own, or else a new one."""
-        words = [] if BROKER in os.environ else ["--broker"]
-        if ValueStatus.WOULD_LEASE in now.statuses.values():  # only `run` knows these values
-            words.append("--mask")
-        words += self._options.spelled(_PASSED)
-        return [*python("-c", CODE, IMPORT_PATH), "run", "--quiet", *words, "--", *command]
+    def _ask_broker(self) -> SecretsNow:
+        """The broker's view.  The store is read only to mask its values, if it can be reached from here."""
+        status = fetch_status(os.environ[BROKER])
+        self._check_options(status)
+        manifest, flags = Manifest(status["manifest"]), status["flags"]
+        names = [name for name, each in manifest.declarations.items() if each.secret]
+        values = _list_inherited_secrets() | {
+            name: os.fsencode(os.environ[name]) for name in names if name in os.environ
+        }
+        values.pop(BROKER_ENV, None)
+        if not status["contained"]:
+            options = copy(self._options)
+            vars(options).update(flags, profile=",".join(status["profiles"]))
+            with suppress(FactoryWagerError):
+                values |= self._read_store(options).values
+        marks = [os.fsencode(mark) for mark in status["placeholders"].values()]
+        return SecretsNow(
+            manifest,
+            {name: status["stored"].get(name) for name in names},
+            {},
+            {name: value for name, value in values.items() if value and not any(mark in value for mark in marks)},
+            _spell_selection(status["profiles"], flags["store"], flags["service"]),
+        )
+
+    def _check_options(self, status: Mapping[str, Any]) -> None:
+        """Reject options that ask for other secrets than the broker has."""
+        options = self._options
+        agrees = {
+            "--profile": options.profile is None
+            or Settings.current(profile=options.profile).profiles == status["profiles"],
+            "--store": options.store in (None, status["store"], status["flags"]["store"]),
+            "--service": options.service in (None, status["flags"]["service"]),
+            "DIRECTORY": options.directory is None or Path.cwd().is_relative_to(os.path.realpath(status["root"])),
+        }
+        for option, is_same in agrees.items():
+            if not is_same:
+                raise ArgumentValueError(
+                    f"the {option} of `fw mcp` differs from that of the `fw run --broker` that started this agent",
+                    hint=f"ask the user to remove {option} from the MCP server's arguments, or to make them match",
+                )
+
+
+def _list_inherited_secrets() -> dict[str, bytes]:
+    found = inherited().items()
+    return {name.decode(errors="backslashreplace"): value for name, value in found if is_secret(name, value)}
+
+
+def _spell_selection(profiles: Sequence[str], store: str | None, service: str | None) -> list[str]:
+    chosen = {
+        "--profile": "" if [*profiles] == ["default"] else ",".join(profiles),
+        "--store": store,
+        "--service": service,
+    }
+    return [f"{option} {quote(value)}" for option, value in chosen.items() if value]

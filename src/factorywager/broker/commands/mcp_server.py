@@ -1,32 +1,22 @@
-"""The tools of `mcp`, on the official SDK.  None gives a value, a part of one, its length or a hash."""
+"""The definitions of `fw mcp`'s tools.  `mcp_tools.py` implements them, and is imported at the first call."""
 
-# Without `annotations` from `__future__`: the SDK reads those of functions that are made within `server`.
+from __future__ import annotations
 
-import json
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
-from typing import Annotated, Final
-
-from ...errors import FactoryWagerError, UnavailableError
-from ...model.installation import with_extra
-
-try:
-    from anyio.to_thread import run_sync
-    from mcp.server.mcpserver import Context, Elicit, MCPServer, Resolve
-    from mcp.server.mcpserver.exceptions import ToolError
-    from mcp.server.mcpserver.resolve import AcceptedElicitation, ElicitationResult
-    from mcp_types import ToolAnnotations
-    from pydantic import BaseModel, Field
-except ImportError:
-    raise UnavailableError("the MCP server requires the `agents` extra", hint=with_extra("agents")) from None
+from typing import TYPE_CHECKING, Any, Final
 
 from ... import __version__
 from ...cli.output import name_program
-from ...transports.processes import IMPORT_PATH, python
-from ..client import NAMED
-from ..refusal import name_command
-from .mcp_programs import AgentProgram
-from .mcp_project import AgentProject, SecretsNow
+from ...errors import ArgumentValueError, FactoryWagerError
+from .mcp_protocol import McpServer, ToolCall
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping
+
+    from ...cli.output import Output
+    from .mcp import Options
+
+DEFAULT_TIMEOUT: Final = 50  # seconds; the MCP SDKs, and so OpenCode and Cursor, give up after 60
+MAX_TIMEOUT: Final = 3600  # `fw integrate` tells agents to wait a little longer than this
 
 _INSTRUCTIONS: Final = """\
 Use this project's secrets by name; no tool returns a secret's value. Never ask for a value in the chat, and do not \
@@ -38,133 +28,139 @@ A 403 response whose message starts with "factorywager:" means that the proxy bl
 missing, the message includes the command that adds it. Only the user can run that command, in a terminal: show it to \
 them, and retry after they have run it."""
 
-_HOW: Final = "in a terminal in the project directory"
-_CLIENT: Final = "import sys; sys.path.insert(0, sys.argv.pop()); from factorywager.broker.client import main; main()"
+
+def _describe_object(required: Mapping[str, Any], **optional: Any) -> dict[str, Any]:
+    return {"type": "object", "properties": {**required, **optional}, "required": [*required]}
 
 
-class KnownSecret(BaseModel):
-    name: str
-    stored: bool | None = Field(description="whether the secret has a value; null if it could not be read")
-    requests: list[str] = Field(description="requests in which the secret may be used")
+_STRING: Final = {"type": "string"}
+_STRINGS: Final = {"type": "array", "items": _STRING}
+_HEADERS: Final = {"type": "object", "additionalProperties": _STRING}
+_TIMEOUT: Final = {
+    "type": "number",
+    "description": f"time limit in seconds (default: {DEFAULT_TIMEOUT}, at most {MAX_TIMEOUT})",
+}
+_TIMED_OUT: Final = {"type": "boolean", "description": "whether it was stopped at the time limit"}
+_SECRET: Final = _describe_object(
+    {
+        "name": _STRING,
+        "stored": {
+            "anyOf": [{"type": "boolean"}, {"type": "null"}],
+            "description": "whether the secret has a value; null if it could not be read",
+        },
+        "requests": {**_STRINGS, "description": "requests in which the secret may be used"},
+    }
+)
+_TOOLS: Final[tuple[dict[str, Any], ...]] = (
+    {
+        "name": "list_secrets",
+        "description": "List this project's secrets by name, whether each is stored, and which requests may use it.",
+        "inputSchema": _describe_object({}),
+        "outputSchema": _describe_object({"result": {"type": "array", "items": _SECRET}}),
+        "annotations": {"readOnlyHint": True, "openWorldHint": False},
+    },
+    {
+        "name": "run",
+        "description": "Run a command in the project and wait for it to exit. Its environment has placeholders instead "
+        "of secrets. At the time limit, the command is stopped and its output so far is returned.",
+        "inputSchema": _describe_object(
+            {
+                "command": {
+                    **_STRINGS,
+                    "description": "the executable and its arguments; they are not run through a shell",
+                }
+            },
+            timeout=_TIMEOUT,
+        ),
+        "outputSchema": _describe_object(
+            {
+                "status": {"type": "integer", "description": "exit status of the command; 124 if it timed out"},
+                "output": {**_STRING, "description": "standard output and standard error, with secrets masked"},
+            },
+            timed_out=_TIMED_OUT,
+        ),
+        "annotations": {"destructiveHint": True},
+    },
+    {
+        "name": "request",
+        "description": "Send an HTTPS request. Write $NAME in a header to use the secret NAME. Redirects are not "
+        "followed.",
+        "inputSchema": _describe_object(
+            {"method": _STRING, "url": {**_STRING, "description": "the URL, which must start with https://"}},
+            headers={**_HEADERS, "description": "request headers; write $NAME to insert the secret NAME"},
+            body=_STRING,
+            timeout=_TIMEOUT,
+        ),
+        "outputSchema": _describe_object(
+            {"status": {"type": "integer"}, "headers": _HEADERS, "text": _STRING}, timed_out=_TIMED_OUT
+        ),
+        "annotations": {"destructiveHint": True, "openWorldHint": True},
+    },
+    {
+        "name": "ask_for_secret",
+        "description": "Ask the user to store one of this project's secrets that is missing. You never see its value.",
+        "inputSchema": _describe_object({"name": _STRING}),
+        "outputSchema": _describe_object({"result": _STRING}),
+        "annotations": {"destructiveHint": False, "openWorldHint": False},
+    },
+)
+_TYPES: Final[Mapping[str, tuple[type, ...]]] = {
+    "string": (str,),
+    "number": (int, float),
+    "array": (list,),
+    "object": (dict,),
+}
 
 
-class Finished(BaseModel):
-    status: int = Field(description="exit status of the command")
-    output: str = Field(description="standard output and standard error, with secrets masked")
-
-
-class Answer(BaseModel):
-    status: int
-    headers: dict[str, str]
-    text: str
-
-
-class Done(BaseModel):  # the answer to a question without fields; a client may show a docstring
-    pass
-
-
-@contextmanager
-def _told() -> Iterator[None]:
-    """Tell the agent of failures."""
-    try:
-        yield
-    except FactoryWagerError as error:
-        raise ToolError(f"{error}\n{name_program(error.hint)}" if error.hint else str(error)) from None
-
-
-def server(project: AgentProject, *, debug: bool) -> MCPServer:
+def build_server(output: Output, options: Options, write: Callable[[bytes], object], *, debug: bool) -> McpServer:
     """The server for one agent.
 
     Args:
-        debug: whether it logs what it does.
+        debug: whether to print the traceback of an internal error.
     """
 
-    def list_secrets() -> list[KnownSecret]:
-        """List this project's secrets by name, with whether each is stored and which requests may use it."""
-        with _told():
-            now = project.now()
-            return [
-                KnownSecret(
-                    name=name,
-                    stored=None if name in now.failures else now.is_stored(name),
-                    requests=[*map(str, now.manifest.declarations[name].requests)],
-                )
-                for name in now.statuses
-            ]
+    def call_tool(call: ToolCall) -> Mapping[str, Any]:
+        from .mcp_project import AgentProject
+        from .mcp_tools import AgentTools
 
-    async def finished(now: SecretsNow, command: Sequence[str], given: bytes | None = None) -> Finished:
-        program = AgentProgram(project.behind(now, command), now.values, given)
-        try:
-            status, output = await run_sync(program.run, abandon_on_cancel=True)
-        finally:
-            program.stop()  # the agent may have canceled the call
-        return Finished(status=status, output=output)
+        arguments = _check_arguments(call)
+        result: Mapping[str, Any] = getattr(AgentTools(AgentProject(output, options), call), call.name)(**arguments)
+        return result
 
-    async def run(
-        command: Annotated[
-            list[str], Field(description="the executable and its arguments; they are not run through a shell")
-        ],
-    ) -> Finished:
-        """Run a command in the project and wait for it to exit. Its environment has placeholders instead of secrets."""
-        with _told():
-            if not command:
-                raise ToolError("`command` must not be empty")
-            return await finished(await run_sync(project.now), command)
+    def describe_error(error: Exception) -> str:
+        if isinstance(error, FactoryWagerError):
+            return f"{error}\n{name_program(error.hint)}" if error.hint else str(error)
+        if debug:
+            from traceback import format_tb
 
-    async def request(
-        method: str,
-        url: Annotated[str, Field(description="the URL, which must start with https://")],
-        headers: Annotated[
-            dict[str, str], Field(description="request headers; write $NAME to insert the secret NAME")
-        ] = {},  # noqa: B006
-        body: str | None = None,
-    ) -> Answer:
-        """Send an HTTPS request. Write $NAME in a header to use the secret NAME. Redirects are not followed."""
-        with _told():
-            if not url.lower().startswith("https://"):
-                raise ToolError("invalid URL: it must start with https://")
-            now = await run_sync(project.now)
-            for text in headers.values():
-                for found in NAMED.finditer(text):
-                    now.check_sendable(found[1] or found[2])
-            asked = {"method": method, "url": url, "headers": headers, "body": body, "names": now.sendable}
-            done = await finished(now, python("-c", _CLIENT, IMPORT_PATH), json.dumps(asked).encode())
-        head, _, text = done.output.partition("\n")
-        try:
-            answer = json.loads(head)
-            return Answer(status=answer["status"], headers=answer["headers"], text=text)
-        except KeyError:
-            raise ToolError(answer["error"]) from None
-        except ValueError:  # it was not sent
-            raise ToolError(done.output) from None
+            output.note("".join(format_tb(error.__traceback__)))
+        return f"internal error ({type(error).__name__}); this is a bug in FactoryWager"  # its text may have a value
 
-    def question(name: str, context: Context) -> Elicit[Done] | Done:
-        with _told():
-            if project.now().is_stored(name) or not _shows_forms(context):
-                return Done()
-        return Elicit(f"The agent needs {name}. Run `{name_command()} set {name}` {_HOW}, then accept.", Done)
-
-    def ask_for_secret(name: str, answer: Annotated[ElicitationResult[Done], Resolve(question)]) -> str:
-        """Ask the user to store one of this project's secrets that is missing. You never see its value."""
-        with _told():
-            if project.now().is_stored(name):
-                return f"{name} is stored"
-        if isinstance(answer, AcceptedElicitation):
-            return f"{name} is not stored yet. Ask the user to run `{name_command()} set {name}` {_HOW}."
-        return f"the user declined to store {name}"
-
-    made = MCPServer(
-        "factorywager", version=__version__, instructions=_INSTRUCTIONS, log_level="INFO" if debug else "CRITICAL"
-    )
-    made.add_tool(list_secrets, annotations=ToolAnnotations(read_only_hint=True, open_world_hint=False))
-    made.add_tool(run, annotations=ToolAnnotations(destructive_hint=True))
-    made.add_tool(request, annotations=ToolAnnotations(destructive_hint=True, open_world_hint=True))
-    made.add_tool(ask_for_secret, annotations=ToolAnnotations(destructive_hint=False, open_world_hint=False))
-    return made
+    info = {"name": "factorywager", "version": __version__}
+    return McpServer(info, _INSTRUCTIONS, _TOOLS, call_tool, describe_error, write)
 
 
-def _shows_forms(context: Context) -> bool:
-    """Whether the agent can ask a question; one that names no kind of question means forms."""
-    abilities = context.client_capabilities
-    asks = None if abilities is None else abilities.elicitation
-    return asks is not None and (asks.form is not None or asks.url is None)
+def _check_arguments(call: ToolCall) -> dict[str, Any]:
+    """The arguments of a call, without those that are null.
+
+    Raises:
+        ArgumentValueError: they do not match the tool's schema.
+    """
+    schema = next(tool["inputSchema"] for tool in _TOOLS if tool["name"] == call.name)
+    known = schema["properties"]
+    # Gemini CLI adds `wait_for_previous` to every tool's schema, for its own scheduler
+    given = {name: value for name, value in call.arguments.items() if value is not None and name != "wait_for_previous"}
+    for name in schema["required"]:
+        if name not in given:
+            raise ArgumentValueError(f"missing argument: `{name}`")
+    for name, value in given.items():
+        if name not in known:
+            raise ArgumentValueError(f"unknown argument: `{name}`", hint=f"use only: {', '.join(known) or 'none'}")
+        kind = known[name]["type"]
+        items = value.values() if isinstance(value, dict) else value if isinstance(value, list) else ()
+        if type(value) not in _TYPES[kind] or not all(isinstance(each, str) for each in items):
+            expected = f"an {kind} of strings" if kind in ("array", "object") else f"a {kind}"
+            raise ArgumentValueError(f"`{name}` must be {expected}")
+    if not 0 < given.get("timeout", DEFAULT_TIMEOUT) <= MAX_TIMEOUT:
+        raise ArgumentValueError(f"`timeout` is in seconds, and must be more than 0 and at most {MAX_TIMEOUT}")
+    return given

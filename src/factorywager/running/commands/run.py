@@ -25,6 +25,8 @@ from ...cli.options import ScopedOptions, command, flag, option, repeated
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ArgumentValueError, PlatformError
+from ...model.settings import BROKER, BROKER_ENV
+from ..environment import is_filtered
 from ..execution import carry_out
 from ..plan import RunPlan, build_plan
 from ..resources import RunRequest, RunResources
@@ -68,6 +70,7 @@ class Options(ScopedOptions):
 
 def run(session: Session, options: Options) -> Result[None]:
     request = _read_options(options)
+    _restore_filtered(session)
     session.purpose = os.path.basename(options.command[0])
     if sys.platform == "win32":
         from ...transports.supervision.windows_folder import delete_leftovers
@@ -94,6 +97,17 @@ def run(session: Session, options: Options) -> Result[None]:
         return Result(status=carry_out(plan, resources))
     finally:
         resources.close()
+
+
+def _restore_filtered(session: Session) -> None:
+    """When an agent starts this command as an MCP server, get back the settings and the broker that it has removed."""
+    if BROKER in os.environ and BROKER_ENV in os.environ:
+        return
+    if BROKER_ENV in os.environ or is_filtered(session.parent):
+        from ...broker.recovery import read_environment, restore_variables
+
+        if lost := restore_variables(read_environment(session.parent)):
+            session.output.warning(f"the agent did not pass on {', '.join(lost)}; forward it in this server's entry")
 
 
 def _read_options(options: Options) -> RunRequest:

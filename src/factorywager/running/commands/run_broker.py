@@ -10,7 +10,7 @@ from ...broker.process import BrokerProcess
 from ...cli.output import is_new
 from ...errors import ArgumentValueError
 from ...model import Secret
-from ...model.settings import BROKER
+from ...model.settings import BROKER, BROKER_ENV, PROFILE
 from ...model.suggestions import suggest_name
 from ...project.location import here
 from ...project.outcome import ValueOutcome, ValueStatus
@@ -183,7 +183,27 @@ class BrokeredRun:
             self._tell(program, _texts(left), _texts(inherited), answer.warnings)
         held = {*environment.values()}
         secret = {name: value for name, value in prepared.secret.items() if name in environment or value in held}
+        self._add_recovery(environment, prepared, parent)
         return prepared._replace(environment=environment, secret=secret)
+
+    def _add_recovery(self, environment: dict[bytes, bytes], prepared: Prepared, parent: Mapping[bytes, bytes]) -> None:
+        """Let `fw` find this broker and profile again below an agent that filters the environment."""
+        from ...broker.recovery import pack_variables
+
+        assert self._project is not None
+        if self._options.profile:
+            environment[PROFILE.variable.encode()] = os.fsencode(self._options.profile)
+        declared = self._project.manifest.declarations
+        marks = [mark.encode() for mark in self._placeholders.values()]
+        settings = {spelled(name) for name, each in declared.items() if not each.secret} - prepared.secret.keys()
+        public = {
+            name: value
+            for name, value in environment.items()
+            if value != prepared.environment.get(name) or value in marks or name in settings
+        }
+        others = [name for name, value in environment.items() if value != parent.get(name)]
+        given = [name for name in map(spelled, self.given) if name in environment]
+        environment[BROKER_ENV.encode()] = pack_variables(public, [*others, *given])
 
     def contained(self, program: Program, files: Sequence[bytes]) -> Program:
         """The program, or what starts it where only the broker leads out.

@@ -4,8 +4,8 @@ The changes to the tool's configuration files are shown. Plaintext credentials i
 If the tool then fails to retrieve any of them, nothing is changed. Use PLACE to set up only certain hosts, URLs or
 profiles, and `--undo` to restore the files.
 
-For the coding agents claude, codex and cursor, this adds the `fw mcp` server to the current project. The agent can
-then use the project's secrets without seeing them.
+For the coding agents claude, codex, cursor, gemini and opencode, this adds the `fw mcp` server to the current project.
+The agent can then use the project's secrets without seeing them.
 """
 
 from __future__ import annotations

@@ -5,38 +5,54 @@ Everything else in the file stays as it is, byte for byte.
 
 from __future__ import annotations
 
-import json
 import os
 import re
-import tomllib
 from collections.abc import Mapping, Sequence
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
-from ...errors import ArgumentValueError, CorruptError, PlatformError, UnavailableError
+from ...errors import ArgumentValueError, ConflictError, CorruptError, PlatformError, UnavailableError
 from ...flow import Deadline, Flow
+from ...formats.json_editing import set_value
+from ...formats.json_text import without_comments
 from ...transports.processes import Command, Finished, Run
-from .change import Exists, LoginCall, ToolChange, ToolLogin, appended, json_object, taken
+from . import codex
+from .change import Exists, LoginCall, ToolChange, ToolLogin, json_object, taken
 from .files import startable
-
-# Claude Code's, also read by VS Code and Copilot; Codex's, for projects that it trusts; Cursor's.
-_FILES: Final = {"claude": ".mcp.json", "codex": ".codex/config.toml", "cursor": ".cursor/mcp.json"}
 
 _NAME: Final = "factorywager"
 _SERVER: Final = {"command": "factorywager", "args": ["mcp"]}
-# Cursor may start a server in the home directory, and puts the project's into its arguments.
-_OF_CURSOR: Final = {**_SERVER, "args": ["mcp", "${workspaceFolder}"]}
-# Codex waits for ten seconds, and passes on few variables: openai/codex, codex-rs/rmcp-client/src/utils.rs
-_TABLE: Final = """\
-[mcp_servers.factorywager]
-command = "factorywager"
-args = ["mcp"]
-startup_timeout_sec = 30
-env_vars = [
-  "DBUS_SESSION_BUS_ADDRESS", "XDG_RUNTIME_DIR", "FACTORYWAGER_HOME", "FACTORYWAGER_STORE",
-  "SYSTEMROOT", "APPDATA", "LOCALAPPDATA",
-]
-"""
+_TIMEOUT: Final = {"timeout": codex.TOOL_TIMEOUT * 1000}
 _PATIENCE: Final = 60.0  # seconds for the server's first start, which may have to compile its modules
+
+
+class _Layout(NamedTuple):
+    """
+    Attributes:
+        files: the project's files that the agent reads; the first is created if none exists.
+        key: of the object with the servers.
+        entry: our server.
+        empty: the text of a new file, before the entry is added.
+    """
+
+    files: Sequence[str]
+    key: str
+    entry: Mapping[str, Any]
+    empty: str = "{}\n"
+
+
+_LAYOUTS: Final = {
+    "claude": _Layout((".mcp.json",), "mcpServers", _SERVER),  # VS Code and Copilot read it too
+    "codex": _Layout((".codex/config.toml",), "mcp_servers", _SERVER),
+    # Cursor may start a server in the home directory, and puts the project's into its arguments.
+    "cursor": _Layout((".cursor/mcp.json",), "mcpServers", {**_SERVER, "args": ["mcp", "${workspaceFolder}"]}),
+    "gemini": _Layout((".gemini/settings.json",), "mcpServers", {**_SERVER, **_TIMEOUT}),
+    "opencode": _Layout(
+        ("opencode.json", "opencode.jsonc", ".opencode/opencode.json", ".opencode/opencode.jsonc"),
+        "mcp",
+        {"type": "local", "command": ["factorywager", "mcp"], **_TIMEOUT},
+        '{\n  "$schema": "https://opencode.ai/config.json"\n}\n',  # OpenCode would add it to the file
+    ),
+}
 
 
 class Agent:
@@ -47,9 +63,11 @@ class Agent:
 
     def __init__(self, name: str) -> None:
         self._name = name
+        self._layout = _LAYOUTS[name]
 
     def paths(self, environment: Mapping[str, str], home: str, exists: Exists) -> Sequence[str]:
-        return (f"{home}/{_FILES[self._name]}",)
+        paths = [f"{home}/{file}" for file in self._layout.files]
+        return [*filter(exists, paths)] or paths[:1]
 
     def plan_change(
         self,
@@ -72,28 +90,45 @@ class Agent:
                 f"{self._name} is set up for the whole project, not for individual hosts",
                 hint=f"run `fw integrate {self._name}` without further arguments",
             )
-        path, text = paths[0], texts[0]
-        is_toml = path.endswith(".toml")
-        key = "mcp_servers" if is_toml else "mcpServers"
-        document = _toml(text or "", path) if is_toml else json_object(text, path)
-        servers = document.get(key, {})
-        if not isinstance(servers, dict):
-            raise taken(path, f"`{key}` has an unexpected format")
-        if _NAME in servers:
-            _check_entry(servers[_NAME], path)
-            return ToolChange(texts)
-        if is_toml:
-            new = appended(text, f"\n{_TABLE}" if text and text.strip() else _TABLE)
-            try:
-                tomllib.loads(new)
-            except tomllib.TOMLDecodeError:
-                raise taken(path, f"servers are not defined as [{key}.NAME] tables") from None
+        found = {path: self._read_servers(text, path) for path, text in zip(paths, texts, strict=True)}
+        entries = {path: servers[_NAME] for path, servers in found.items() if _NAME in servers}
+        for path, entry in entries.items():
+            _check_entry(entry, path)
+        path, text = paths[0], texts[0] or ""
+        if entries:
+            return codex.update_entry(text, entries[path], path) if self._name == "codex" else ToolChange(texts)
+        if self._name == "codex":
+            new = codex.add_entry(text, path)
         else:
-            new = _with_server(text, document, key, _OF_CURSOR if self._name == "cursor" else _SERVER)
-        return ToolChange((new,), advice=f"restart {self._name} in this project and approve the new MCP server")
+            text = text if text.strip("\ufeff \t\r\n") else self._layout.empty
+            new = set_value(text, (self._layout.key, _NAME), self._layout.entry)
+        trust = ", trust the project," if self._name in ("codex", "gemini") else ""
+        return ToolChange(
+            (new, *texts[1:]), advice=f"restart {self._name} in this project{trust} and approve the new MCP server"
+        )
 
     def calls(self, login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
         return ()  # no login leaves their files
+
+    def has_entry(self, text: str, path: str) -> bool:
+        """Whether the file defines our server, and not only others that are started with `factorywager run`."""
+        try:
+            return _NAME in self._read_servers(text, path)
+        except (CorruptError, ConflictError):
+            return False
+
+    def _read_servers(self, text: str | None, path: str) -> Mapping[str, Any]:
+        text = (text or "").removeprefix("\ufeff")
+        if self._name == "codex":
+            document = codex.load_toml(text, path)
+        else:  # Claude Code does not accept comments
+            document = json_object(text if self._name == "claude" else without_comments(text), path)
+            if text.strip() and not without_comments(text).strip():
+                raise CorruptError(f"{path} has only comments", hint="add {} to the file, then try again")
+        servers = document.get(self._layout.key, {})
+        if not isinstance(servers, dict):
+            raise taken(path, f"`{self._layout.key}` has an unexpected format")
+        return servers
 
 
 def check_server(environment: Mapping[str, str]) -> Flow[None]:
@@ -124,48 +159,10 @@ def check_server(environment: Mapping[str, str]) -> Flow[None]:
 def _check_entry(server: object, path: str) -> None:
     """Reject an existing entry that does not start our server.  Its arguments are the project's, and are never run."""
     entry = server if isinstance(server, dict) else {}
-    arguments = entry.get("args")
-    if entry.get("command") != _SERVER["command"] or not isinstance(arguments, list) or "mcp" not in arguments:
-        raise taken(path, f"a different server named {_NAME} is already configured")
+    command, arguments = entry.get("command"), entry.get("args")
+    if isinstance(command, list) and command:  # OpenCode's
+        command, *arguments = command
     if entry.get("enabled") is False:
-        raise taken(path, f"the server {_NAME} has `enabled = false`")
-
-
-def _toml(text: str, path: str) -> dict[str, Any]:
-    try:
-        return tomllib.loads(text)
-    except tomllib.TOMLDecodeError:
-        raise CorruptError(f"{path} is not valid TOML", hint="fix the file, then try again") from None
-
-
-def _with_server(text: str | None, document: Mapping[str, Any], key: str, server: Mapping[str, Any]) -> str:
-    """JSON with our server before the others."""
-    member: Mapping[str, Any] = {key: {_NAME: server}}
-    if text is None or not text.strip():
-        return json.dumps(member, indent=2) + "\n"
-    at, depth, members = text.index("{") + 1, 1, document
-    if key in document:
-        at, depth, members, member = _value_of(text, key) + 1, 2, document[key], member[key]
-    line = "\r\n" if "\r\n" in text else "\n"
-    found = re.search(r"\n([ \t]+)", text)
-    indent = found[1] if found else "  "
-    written = json.dumps(member, indent=indent)[1:-2].replace("\n", line + indent * (depth - 1))
-    return f"{text[:at]}{written}{',' if members else line + indent * (depth - 1)}{text[at:]}"
-
-
-def _value_of(text: str, key: str) -> int:
-    """The place of a member's value in a JSON object; of several with this name the last, which readers take."""
-    decoder, space = json.JSONDecoder(), re.compile(r"[\s,:]*")
-    at, place = text.index("{") + 1, 0
-
-    def after_space(at: int) -> int:
-        found = space.match(text, at)
-        return at if found is None else found.end()
-
-    while text[at := after_space(at)] != "}":
-        name, at = decoder.raw_decode(text, at)
-        at = after_space(at)
-        if name == key:
-            place = at
-        _, at = decoder.raw_decode(text, at)
-    return place
+        raise taken(path, f"the server {_NAME} is disabled (`enabled` is false)")
+    if command not in ("factorywager", "fw") or not isinstance(arguments, list) or "mcp" not in arguments:
+        raise taken(path, f"a different server named {_NAME} is already configured")

@@ -10,6 +10,7 @@ from itertools import takewhile
 from typing import Any, Final
 
 from ...errors import ConflictError
+from ...formats.json_editing import load_json
 from .change import written_json
 
 _COMMENT: Final = re.compile(rb"\s*[;#]")
@@ -38,7 +39,7 @@ def _hidden(line: str) -> str:
 def _laid_out(text: str) -> str:
     """JSON with a member on each line: if a file has all on one, every other login of it would be shown as new."""
     try:
-        return json.dumps(json.loads(text), indent=4, ensure_ascii=False)
+        return json.dumps(load_json(text), indent=4, ensure_ascii=False)
     except (ValueError, RecursionError):
         return text
 

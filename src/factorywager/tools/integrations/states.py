@@ -35,8 +35,11 @@ def states(environment: Mapping[str, str] = os.environ, root: str | None = None)
     """
     found = []
     for tool in registry.SET_UP if root is None else (*registry.SET_UP, *registry.AGENTS):
-        path = tool_paths(tool, environment, root if tool in registry.AGENTS else None)[0]
-        integrated = b"factorywager" in (read_if_there(path, CONFIGURATION) or b"")
+        if tool in registry.AGENTS:
+            path, integrated = _find_agent_entry(tool, tool_paths(tool, environment, root))
+        else:
+            path = tool_paths(tool, environment)[0]
+            integrated = b"factorywager" in (read_if_there(path, CONFIGURATION) or b"")
         try:
             startable(registry.integration(tool).PROGRAM, environment)
             there = True
@@ -44,6 +47,16 @@ def states(environment: Mapping[str, str] = os.environ, root: str | None = None)
             there = False
         found.append(IntegrationState(tool, path, integrated, there))
     return found
+
+
+def _find_agent_entry(tool: str, paths: Sequence[str]) -> tuple[str, bool]:
+    """The agent's file, and whether it defines our MCP server."""
+    from .agents import Agent
+
+    for path in paths:
+        if Agent(tool).has_entry((read_if_there(path, CONFIGURATION) or b"").decode(errors="replace"), path):
+            return path, True
+    return paths[0], False
 
 
 def remarks(tool: str, environment: Mapping[str, str] = os.environ) -> Flow[Sequence[tuple[str, str]]]:

@@ -1,0 +1,54 @@
+"""Stop a running `Child` and its descendants."""
+
+from __future__ import annotations
+
+import os
+import signal
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from .child import Child
+
+
+@contextmanager
+def stop_tree(child: Child) -> Iterator[None]:
+    """Send SIGTERM to the child's process group, and kill whatever is left when the block ends.
+
+    On Linux, this includes descendants that have their own process group.  On Windows, all are killed at once.
+    """
+    descendants = _open_descendants(child.pid)
+    try:
+        if sys.platform == "win32":
+            child.kill()
+        else:
+            with suppress(ProcessLookupError, PermissionError):
+                os.killpg(child.pid, signal.SIGTERM)
+        yield
+    finally:
+        child.kill()
+        if sys.platform == "linux":
+            for descriptor in descendants:
+                with suppress(OSError):  # it has exited
+                    signal.pidfd_send_signal(descriptor, signal.SIGKILL)
+                os.close(descriptor)
+
+
+def _open_descendants(pid: int) -> list[int]:
+    """A pidfd for each descendant, so that a signal cannot reach another process that reuses its ID."""
+    descriptors: list[int] = []
+    if sys.platform == "linux":
+        children: dict[int, list[int]] = {}
+        with suppress(OSError):
+            for name in filter(str.isdigit, os.listdir("/proc")):
+                with suppress(OSError, IndexError), open(f"/proc/{name}/stat", "rb") as file:
+                    children.setdefault(int(file.read().rpartition(b")")[2].split()[1]), []).append(int(name))
+        pending = children.pop(pid, [])
+        while pending:
+            each = pending.pop()
+            pending += children.pop(each, [])
+            with suppress(AttributeError, OSError):
+                descriptors.append(os.pidfd_open(each))
+    return descriptors
