@@ -16,6 +16,7 @@ pytestmark = [pytest.mark.long, pytest.mark.release]
 
 _MANIFEST = f"""{MANIFEST}
 [secrets.STRIPE_KEY]
+required = false
 requests = ["{API}/charges"]
 
 [profiles.staging]
@@ -48,8 +49,8 @@ def machine(tmp_path: Path) -> Iterator[Workstation]:
     """Only the staging profile has the token that the API accepts."""
     with Workstation(tmp_path, _MANIFEST) as made:
         made.check("fw", "set", "GITHUB_TOKEN", stdin=_OTHER.encode())
-        made.check("fw", "set", "--profile", "staging", "GITHUB_TOKEN", stdin=TOKEN.encode())
-        made.check("fw", "allow", "--profile", "staging")
+        made.check("fw", "set", "--service", "shop/staging", "github-token", stdin=TOKEN.encode())
+        made.check("env", "FACTORYWAGER_PROFILE=staging", "fw", "allow")
         yield made
 
 
@@ -86,7 +87,7 @@ def test_servers_use_the_broker_and_its_profile(machine: Workstation, name: str,
     assert "ada" in own
     assert "ada" in other
     assert "STRIPE_KEY is not stored yet" in missing
-    assert "fw set --profile staging STRIPE_KEY" in missing
+    assert "fw setup --profile staging STRIPE_KEY" in missing
     assert "GITHUB_TOKEN is stored" in stored
     assert "begun" in slow
     assert "timed out after 10 s" in slow

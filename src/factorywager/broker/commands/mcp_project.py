@@ -44,7 +44,7 @@ class SecretsNow(NamedTuple):
         stored: whether each has a value; ``None`` if it could not be read.
         failures: why some could not be read, by their names.
         values: what no output may show: their values, and those of the server's own environment.
-        selection: the options with which `fw set` reaches the same profile and store.
+        setter: the subcommand, with options, that stores a secret in the same profile and store.
         has_leases: whether `fw run` will create values that are not among `values`.
     """
 
@@ -52,7 +52,7 @@ class SecretsNow(NamedTuple):
     stored: Mapping[str, bool | None]
     failures: Mapping[str, str]
     values: Mapping[str, bytes]
-    selection: Sequence[str]
+    setter: str
     has_leases: bool = False
 
     def __repr__(self) -> str:
@@ -149,7 +149,7 @@ class AgentProject:
             {name: None if name in failures else each.status not in _MISSING for name, each in outcomes.items()},
             failures,
             values,
-            _spell_selection(session.settings.profiles, options.store, options.service),
+            _spell_setter(session.settings.profiles, options.store, options.service),
             any(each.status is ValueStatus.WOULD_LEASE for each in outcomes.values()),
         )
 
@@ -174,7 +174,7 @@ class AgentProject:
             {name: status["stored"].get(name) for name in names},
             {},
             {name: value for name, value in values.items() if value and not any(mark in value for mark in marks)},
-            _spell_selection(status["profiles"], flags["store"], flags["service"]),
+            _spell_setter(status["profiles"], flags["store"], flags["service"]),
         )
 
     def _check_options(self, status: Mapping[str, Any]) -> None:
@@ -200,10 +200,9 @@ def _list_inherited_secrets() -> dict[str, bytes]:
     return {name.decode(errors="backslashreplace"): value for name, value in found if is_secret(name, value)}
 
 
-def _spell_selection(profiles: Sequence[str], store: str | None, service: str | None) -> list[str]:
-    chosen = {
-        "--profile": "" if [*profiles] == ["default"] else ",".join(profiles),
-        "--store": store,
-        "--service": service,
-    }
-    return [f"{option} {quote(value)}" for option, value in chosen.items() if value]
+def _spell_setter(profiles: Sequence[str], store: str | None, service: str | None) -> str:
+    """`fw set` has no --profile option, and `fw setup` has."""
+    profile = "" if [*profiles] == ["default"] else ",".join(profiles)
+    chosen = {"--profile": profile, "--store": store, "--service": service}
+    options = [f"{option} {quote(value)}" for option, value in chosen.items() if value]
+    return " ".join(["setup" if profile else "set", *options])

@@ -90,7 +90,7 @@ class AgentTools:
         now = self._project.now()
         if now.is_stored(name):
             return {"result": f"{name} is stored"}
-        how = f"`{' '.join([name_command(), 'set', *now.selection, name])}` in a terminal in the project directory"
+        how = f"`{name_command()} {now.setter} {name}` in a terminal in the project directory"
         action = self._call.ask_user(f"The agent needs {name}. Run {how}, then accept.")
         if action is not None and self._project.now().is_stored(name):
             return {"result": f"{name} is stored"}
