@@ -61,7 +61,16 @@ def names(monkeypatch: pytest.MonkeyPatch) -> dict[str, list[str]]:
 
 def make_policy(*extra: str) -> ProjectCredentials:
     policy = ProjectCredentials()
-    policy.take({"manifest": {}, "credentials": {}, "contained": True, "public_only": True, "extra_hosts": extra})
+    policy.take(
+        {
+            "root": "/project",
+            "manifest": {},
+            "credentials": {},
+            "contained": True,
+            "public_only": True,
+            "extra_hosts": extra,
+        }
+    )
     return policy
 
 

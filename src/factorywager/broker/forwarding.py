@@ -188,13 +188,19 @@ class Forwarding:
         return request, []
 
     async def refuse(
-        self, refusal: Refusal, request: Request | None = None, sending: asyncio.Task[None] | None = None
+        self,
+        refusal: Refusal,
+        request: Request | None = None,
+        sending: asyncio.Task[None] | None = None,
+        *,
+        is_last: bool = False,
     ) -> bool:
         """Answer in a server's place; whether another request may follow.
 
         Args:
             request: ``None`` if it could not be read.
             sending: the work on its body, if that has begun.
+            is_last: whether to close the connection after it.
         """
         client = self._client
         headers, text = refusal.answer(dict(_lower(request.headers)).get(b"accept", b"") if request else b"")
@@ -202,7 +208,7 @@ class Forwarding:
             body = client.http.next_event()
             if not isinstance(body, h11.EndOfMessage):
                 sending = asyncio.create_task(self._send([body], None))
-        if sending is not None:
+        if sending is not None or is_last:
             headers.append((b"Connection", b"close"))
         answer: list[h11.Event] = [h11.Response(status_code=refusal.status, headers=headers, reason=refusal.reason)]
         if request is None or request.method != "HEAD":

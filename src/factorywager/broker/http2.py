@@ -102,6 +102,11 @@ class Http2:
                 task.cancel()
             self._server.stream.close()
 
+    async def refuse_connection(self, refusal: Refusal) -> None:
+        """Answer the first request with a refusal, without connecting to the server."""
+        if await self._client.greets(_PREFACE):
+            await self._refuse_first(refusal)
+
     async def _pass_on(self, source: Http2Peer, target: Http2Peer, work: Callable[[Received], Awaitable[None]]) -> None:
         """Do this with each frame that one of the two sends."""
         try:

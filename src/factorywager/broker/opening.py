@@ -15,6 +15,7 @@ from .certificates import Authority
 from .environment import authorities
 
 if TYPE_CHECKING:
+    from ..transports.network_sockets import NetworkSockets
     from ..transports.supervision.private_folder import ValueFiles
 
 
@@ -22,9 +23,10 @@ class Opening:
     """
     Args:
         folder: a place for the CA bundle, which lasts as long as the broker.
-        listener: where the broker waits for its clients.
+        listener: where the broker waits for its clients, or a sandbox's `PrivateNetwork.link`.
 
     Attributes:
+        network: the sockets of the command's sandbox, if it has one.
         password: of this session.
         authority: of this session.
         trusted: the certificates of the caller's authorities, as PEM.
@@ -45,6 +47,12 @@ class Opening:
         if proxy:
             parsed(proxy, "HTTPS_PROXY")
         of_caller = authorities(os.environ)
+        self.network: NetworkSockets | None = None
+        if listener.family != socket.AF_INET:
+            from ..transports import network_sockets
+
+            self.network = network_sockets.NetworkSockets.receive(listener)
+            listener = self.network.proxy
         self.listener = listener
         self.password = os.urandom(24).hex()
         self.authority = Authority()

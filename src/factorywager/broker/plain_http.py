@@ -7,12 +7,15 @@ import h11
 from .exchange import Admitted, Request
 from .forwarding import Forwarding, Peer
 from .hosts import HTTP
+from .refusal import Refusal
 
 
 class PlainForwarding(Forwarding):
     """See the module."""
 
     async def _admit(self, request: Request) -> Admitted:
+        if not request.target.startswith("/"):  # in a URL for a proxy, it could change the host
+            raise Refusal(400, "invalid HTTP/1.1 request")
         name = f"[{request.host}]" if ":" in request.host else request.host
         server = name if request.port == HTTP else f"{name}:{request.port}"
         names = {name.lower() for name, _ in request.headers}

@@ -54,7 +54,7 @@ class BrokerProcess:
 
     Args:
         debug: whether its own mistakes are shown on standard error.
-        listener: where it waits for its clients, if they have a network of their own.
+        listener: `PrivateNetwork.link`, if its clients have a network of their own.
 
     Raises:
         PlatformError: it cannot be started.

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import threading
 import time
 from collections.abc import Mapping, Sequence
@@ -10,12 +11,15 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
 from ..errors import FactoryWagerError
+from ..model.home import state_directory
+from ..project.location import NAME
 from ..project.manifest.compiled import Manifest
 from ..project.manifest.requests import AllowedRequest
 from .credential import Credential
-from .hosts import HostPolicy, is_listed
+from .hosts import HostPolicy, is_listed, list_allowed_hosts
 
 if TYPE_CHECKING:
+    from .blocked_hosts import BlockedHosts
     from .project_reader import ProjectReader
 
 # Seconds: a program may repeat a request that no rule allows, and the store need not be asked each time.
@@ -30,9 +34,17 @@ class ProjectCredentials(HostPolicy):
 
     With ``public_only`` in the handed document, every public server passes.  Any other one must be in the project's
     ``hosts`` or in the document's ``extra_hosts``, which has the same form.
+
+    Args:
+        report: see `BlockedHosts`.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, report: int | None = None) -> None:
+        self._report = report
+        self._blocked: BlockedHosts | None = None
+        self._blocked_lock = threading.Lock()
+        self._watched: Sequence[str] = ()
+        self._stamp: Sequence[int] = ()
         self._lock = threading.Lock()
         self._read_at = float("-inf")
         self._now: Sequence[Credential] = ()
@@ -45,6 +57,9 @@ class ProjectCredentials(HostPolicy):
             if not self._handed:
                 self._handed = handed
                 self._manifest = Manifest(handed["manifest"])
+                allowed = os.path.join(state_directory() or "", "allowed")  # `Trust` renames its records into this
+                self._watched = [allowed, os.path.join(handed["root"], NAME)]
+                self.has_changed()
             self._now = [
                 Credential(name, mark, None if value is None else value.encode("latin-1"), self._requests(name))
                 for name, (mark, value) in handed["credentials"].items()
@@ -53,11 +68,15 @@ class ProjectCredentials(HostPolicy):
     def now(self) -> Sequence[Credential]:
         return self._now
 
-    def renewed(self) -> Sequence[Credential]:
+    def renewed(self, *, only_if_changed: bool = False) -> Sequence[Credential]:
         with self._lock, suppress(FactoryWagerError, OSError):
             if is_changed := self._reader.reload():
                 self._manifest = self._reader.manifest
                 self._now = [each._replace(requests=self._requests(each.name)) for each in self._now]
+                if self._blocked is not None:
+                    self._blocked.forget_allowed(self.list_hosts())
+            elif only_if_changed:
+                return self._now
             is_missing = any(each.value is None for each in self._now)
             if is_missing or is_changed or time.monotonic() - self._read_at >= _BETWEEN_READS:
                 self._read_at = time.monotonic()
@@ -71,13 +90,35 @@ class ProjectCredentials(HostPolicy):
     def passes(self, host: str, port: int) -> bool:
         """Whether the project lets its programs reach a server that no rule names."""
         is_open = self._manifest.agents.get("others") != "refuse" and not self._handed["contained"]
-        return is_open or self._handed.get("public_only") or is_listed(self._list_hosts(), host, port)
+        return is_open or self._handed.get("public_only") or is_listed(self.list_hosts(), host, port)
 
     def must_be_public(self, host: str, port: int) -> bool:
-        return bool(self._handed.get("public_only")) and not is_listed(self._list_hosts(), host, port)
+        return bool(self._handed.get("public_only")) and not is_listed(self.list_hosts(), host, port)
 
-    def _list_hosts(self) -> list[str]:
-        return [*self._manifest.agents.get("hosts", ()), *self._handed.get("extra_hosts", ())]
+    def list_hosts(self) -> Sequence[str]:
+        return list_allowed_hosts(self._manifest, self._handed)
+
+    def has_changed(self) -> bool:
+        before, self._stamp = self._stamp, [*map(_read_change_time, self._watched)]
+        return before != self._stamp
+
+    def refresh(self) -> None:
+        self.renewed(only_if_changed=True)
+
+    def record_blocked(self, host: str, port: int) -> str:
+        values = [each.value.decode("latin-1") for each in self._now if each.value]
+        return self._open_blocked().record(host, port, [*values, *(each.placeholder for each in self._now)])
+
+    def report_closed_ports(self, ports: Sequence[int]) -> None:
+        if ports:
+            self._open_blocked().report_closed_ports(ports)
+
+    def _open_blocked(self) -> BlockedHosts:
+        from .blocked_hosts import BlockedHosts
+
+        with self._blocked_lock:
+            self._blocked = self._blocked or BlockedHosts(self._handed["root"], self._report)
+            return self._blocked
 
     def record(self) -> None:
         """Write the records that wait."""
@@ -98,3 +139,10 @@ class ProjectCredentials(HostPolicy):
     def _requests(self, name: str) -> Sequence[AllowedRequest]:
         declaration = self._manifest.declarations.get(name)
         return () if declaration is None else declaration.requests
+
+
+def _read_change_time(path: str) -> int:
+    try:
+        return os.stat(path).st_mtime_ns
+    except OSError:
+        return 0

@@ -13,7 +13,7 @@ import secrets
 import socket
 import traceback
 from base64 import b64decode
-from collections.abc import Mapping
+from collections.abc import Coroutine, Mapping
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
@@ -39,12 +39,15 @@ from .streams import Stream, accept_clients, tunnel
 from .values import Values
 
 if TYPE_CHECKING:
+    from ..transports.network_sockets import NetworkSockets
     from .postgresql_sessions import PostgreSqlSessions
     from .redis_sessions import RedisSessions
 
 _HOST: Final = r"(?P<host>\[[0-9a-f:.]+\]|(?:[\w-]{1,63}\.)*[\w-]{1,63}\.?)"
 _SERVER: Final = re.compile(rf"{_HOST}:(?P<port>[0-9]{{1,5}})", re.ASCII | re.IGNORECASE)
+_LONGEST_HOST: Final = 254
 _LONGEST_LOGIN: Final = 1 << 20  # bytes, with its name; a part of one is no login
+_PATIENCE: Final = 20  # seconds for reading the rules again, which may wait for a store
 _MOMENT: Final = 0.05  # seconds in which nothing passes a tunnel whose client waits for something else
 _URL: Final = re.compile(rf"https?://{_HOST}(?::(?P<port>[0-9]{{1,5}}))?(?P<target>/[^#]*)?", re.ASCII | re.IGNORECASE)
 
@@ -98,20 +101,30 @@ class Broker:
         self._routes = Routes(places, trusted, proxy, no_proxy, http_proxy, policy)
         self._credentials = credentials
         self._tasks: set[asyncio.Task[None]] = set()
+        self._refreshing: asyncio.Task[Any] | None = None
         self._tunnels: dict[asyncio.Task[Any], _Tunnel] = {}
 
-    async def serve(self, listener: socket.socket) -> None:
-        """Serve the clients of a socket until this is cancelled; then end their connections, and keep all records."""
+    async def serve(self, listener: socket.socket, network: NetworkSockets | None = None) -> None:
+        """Serve the clients of a socket until this is cancelled; then end their connections, and keep all records.
+
+        Args:
+            network: the sockets of a sandbox, whose direct connections are served too.
+        """
         self._routes.prepare()
         values = Values(self._credentials)
 
-        def accepted(stream: Stream) -> None:
-            task = asyncio.create_task(self._serve(stream, values))
+        def start(work: Coroutine[Any, Any, None]) -> None:
+            task = asyncio.create_task(work)
             self._tasks.add(task)
             task.add_done_callback(self._ended)
 
+        if network is not None:
+            from .direct import DirectConnections
+
+            direct = DirectConnections(network, lambda *client: start(self._serve_direct(*client, values)))
+            start(direct.serve(self._policy, self._refresh_policy))
         try:
-            await accept_clients(listener, accepted)
+            await accept_clients(listener, lambda stream: start(self._serve(stream, values)))
         finally:
             for task in self._tasks:
                 task.cancel()
@@ -176,6 +189,44 @@ class Broker:
             plain.close()
             stream.close()
 
+    async def _serve_direct(self, stream: Stream, host: str, port: int, values: Values) -> None:
+        """Treat a connection that was redirected to the broker like CONNECT."""
+        from .explanation import TLS, peek_greeting
+
+        try:
+            await self._refresh_policy()
+            if host == "localhost" and values.may_reach("127.0.0.1", port):
+                host = "127.0.0.1"
+            has_tls = values.may_reach(host, port) and (await peek_greeting(stream, port)).startswith(TLS)
+            try:
+                await self._check_server(host, port, values, has_tls=has_tls)
+                if has_tls:
+                    await self._intercept(stream, host, port, values)
+                elif port == HTTP and self._routes.find_proxy(host, port, plain=True):  # few allow CONNECT to port 80
+                    plain = PlainForwarding(Peer(stream, h11.SERVER), self._routes)
+                    await plain.serve(plain.forward, host, port)
+                else:
+                    await self._tunnel(stream, host, port, await self._routes.connect(host, port, direct=port == HTTP))
+            except Refusal as refusal:
+                await self._explain(stream, host, port, refusal, values)
+        except OSError:  # the client has gone, or does not trust the certificate
+            pass
+        finally:
+            stream.close()
+
+    async def _explain(self, stream: Stream, host: str, port: int, refusal: Refusal, values: Values) -> None:
+        from .explanation import explain_refusal
+
+        await explain_refusal(stream, host, port, refusal, self._authority, self._routes, values)
+
+    async def _refresh_policy(self) -> None:
+        """Wait for the rules that the user has just allowed."""
+        if self._policy.has_changed():
+            reading = asyncio.get_running_loop().run_in_executor(None, self._policy.refresh)
+            self._refreshing = asyncio.create_task(asyncio.wait({reading}, timeout=_PATIENCE))
+        if self._refreshing is not None and not self._refreshing.done():
+            await asyncio.shield(self._refreshing)
+
     def _check_password(self, request: Request) -> None:
         for name, value in request.headers:
             if name.lower() == b"proxy-authorization":
@@ -189,12 +240,13 @@ class Broker:
         raise Refusal(407, "proxy authentication required: use the password in HTTPS_PROXY")
 
     async def _check_server(self, host: str, port: int, values: Values, *, has_tls: bool = True) -> None:
+        await self._refresh_policy()
         for look_again in (True, False):
             if (has_tls and values.may_reach(host, port)) or self._policy.passes(host, port):
                 return
             if look_again:
                 await values.doubted()
-        raise BlockedHost(host, port)
+        raise BlockedHost(await asyncio.to_thread(self._policy.record_blocked, host, port))
 
     async def _connect(self, client: Peer, request: Request, values: Values) -> None:
         """Lead a client to a server, or answer in the server's place."""
@@ -204,24 +256,35 @@ class Broker:
             await _agree(client)
             await stream.secure(self._authority.context(host))
             return await self._take_logins(Peer(stream, h11.SERVER), values)
-        await self._check_server(host, port, values)
-        if not values.may_reach(host, port):
-            server = await self._routes.connect(host, port)
-            try:
-                await _agree(client)
-            except BaseException:
+        try:
+            await self._check_server(host, port, values)
+            server = None if values.may_reach(host, port) else await self._routes.connect(host, port)
+        except BlockedHost as refusal:
+            await _agree(client)
+            return await self._explain(stream, host, port, refusal, values)
+        try:
+            await _agree(client)
+        except BaseException:
+            if server is not None:
                 server.close()
-                raise
-            task = asyncio.current_task()
-            assert task is not None
-            self._tunnels[task] = _Tunnel(host, port, stream, server)
-            try:
-                return await tunnel(stream, server)
-            finally:
-                del self._tunnels[task]
-        context = self._authority.context(host)
-        await _agree(client)
-        await stream.secure(context)
+            raise
+        if server is None:
+            return await self._intercept(stream, host, port, values)
+        return await self._tunnel(stream, host, port, server)
+
+    async def _tunnel(self, stream: Stream, host: str, port: int, server: Stream) -> None:
+        """Pass everything on unread."""
+        task = asyncio.current_task()
+        assert task is not None
+        self._tunnels[task] = _Tunnel(host, port, stream, server)
+        try:
+            await tunnel(stream, server)
+        finally:
+            del self._tunnels[task]
+
+    async def _intercept(self, stream: Stream, host: str, port: int, values: Values) -> None:
+        """Begin TLS in the place of a server that a rule names, and forward the requests."""
+        await stream.secure(self._authority.context(host))
         if stream.protocol == "h2":
             from .http2 import Http2  # few programs need it
 
@@ -282,7 +345,7 @@ async def _agree(client: Peer) -> None:
 def _address(found: re.Match[str] | None, default_port: int = HTTPS) -> tuple[str, int]:
     """The server that a client asks a proxy for."""
     port = int(found["port"] or default_port) if found is not None else 0
-    if found is None or not 0 < port < 65536:
+    if found is None or not 0 < port < 65536 or len(found["host"]) > _LONGEST_HOST:
         raise Refusal(400, "invalid proxy request: expected CONNECT with a host and port, or an absolute URL")
     return found["host"].strip("[]").lower(), port
 

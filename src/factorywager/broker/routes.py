@@ -136,7 +136,8 @@ class Routes:
 
         addresses = await resolve_public(host, port, has_proxy=proxy is not None)
         if addresses is None:
-            raise BlockedHost(host, port, "is on this machine or a private network")
+            server = await asyncio.to_thread(self._policy.record_blocked, host, port)
+            raise BlockedHost(server, "is on this machine or a private network")
         return addresses
 
     async def _open_any(self, addresses: Sequence[str], port: int) -> Stream:

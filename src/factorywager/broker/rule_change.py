@@ -8,10 +8,11 @@ from contextlib import suppress
 from typing import Any
 
 from .. import __version__
-from ..errors import ArgumentValueError
+from ..errors import ArgumentValueError, ConflictError
 from ..model.named_tuple import NamedTuple
 from ..project.location import started_from
 from ..project.manifest import profiles
+from ..project.manifest.writing import UnwritableError, set_keys, with_text
 from ..project.manifest_file import ManifestChange, ManifestFile, manifest_at, nearest
 from ..project.manifest_search import ManifestSearch
 from ..project.project import Project, load
@@ -19,12 +20,17 @@ from ..project.trust import Trust
 
 
 class RuleChange(NamedTuple):
-    """A change that is not written yet."""
+    """A change that is not written yet.  Without a variable's name, it adds an entry to ``hosts``."""
 
     name: str
     request: str
     file: ManifestFile
     change: ManifestChange
+
+    @property
+    def _place(self) -> tuple[str, ...]:
+        """The path of the list that grows."""
+        return ("secrets", self.name, "requests") if self.name else ("agents", "hosts")
 
     @property
     def difference(self) -> list[str]:
@@ -33,7 +39,7 @@ class RuleChange(NamedTuple):
 
         before, after = self.file.text.splitlines(), self.change.after.decode("utf-8-sig").splitlines()
         changed = [line for line in ndiff(before, after) if line[0] in "+-" and line[1:].strip()]
-        table = f"[{'.'.join((*self.file.below, 'secrets', self.name))}]"
+        table = f"[{'.'.join((*self.file.below, *self._place[:-1]))}]"
         return [f"{self.file.shown}:", *([] if f"+ {table}" in changed else [f"  {table}"]), *changed]
 
     def write(self, selected: Sequence[str]) -> bool:
@@ -58,12 +64,37 @@ class RuleChange(NamedTuple):
 
     def _is_alone(self, before: Mapping[str, Any], after: Mapping[str, Any]) -> bool:
         """Whether this rule is the only difference between two effective manifests."""
-        had, has = (document["secrets"].get(self.name, {}).get("requests", []) for document in (before, after))
-        return has in (had, [*had, self.request]) and self._without(before) == self._without(after)
+        (had, rest), (has, other) = (_split_list({**each, "origins": None}, self._place) for each in (before, after))
+        return has in (had, [*had, self.request]) and rest == other
 
-    def _without(self, document: Mapping[str, Any]) -> Mapping[str, Any]:
-        said = {**document["secrets"].get(self.name, {}), "requests": None}
-        return {**document, "secrets": {**document["secrets"], self.name: said}, "origins": None}
+
+def _split_list(table: Mapping[str, Any], path: Sequence[str]) -> tuple[list[str], Mapping[str, Any]]:
+    """The list at a path, and the table without it."""
+    key, *inner = path
+    found, rest = _split_list(table.get(key, {}), inner) if inner else (table.get(key, []), None)
+    return found, {**table, key: rest}
+
+
+def plan_host(project: Project, host: str) -> RuleChange:
+    """The change that adds an entry to ``hosts``: in the file whose list counts, or else in the nearest one.
+
+    Raises:
+        ConflictError: nothing can be added to the file as it is written.
+    """
+    start = started_from(None)
+    layers = ManifestSearch(start, os.environ).all(project.manifest.profiles).layers
+    trees = [each.tree for each in layers if each.role != "user" and "hosts" in each.tree.values.get("agents", {})]
+    if trees:
+        file = manifest_at(os.path.join(start, str(trees[-1].place(("agents", "hosts"))).rsplit(":", 2)[0]))
+    else:
+        file = nearest(start, project.root)
+    table = (*file.below, "agents")
+    try:
+        text = with_text(file.text, (*table, "hosts"), host) if trees else set_keys(file.text, table, {"hosts": [host]})
+    except UnwritableError as error:
+        hint = f'add "{host}" to `hosts` under [agents] manually, then run `fw allow`'
+        raise ConflictError(f"{file.shown}: {error}", hint=hint) from None
+    return RuleChange("", host, file, file.changed(text))
 
 
 def planned(project: Project, name: str, request: str) -> RuleChange:

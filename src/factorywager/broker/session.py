@@ -35,7 +35,7 @@ class BrokerSession:
 
     def __init__(self, opening: Opening, places: Mapping[str, int] | None = None) -> None:
         self._opening = opening
-        self._credentials = ProjectCredentials()
+        self._credentials = ProjectCredentials(None if opening.network is None else opening.network.report)
         proxy, spared = named_proxy(os.environ)
         self._broker = ReportingBroker(
             self._credentials,
@@ -96,7 +96,7 @@ class BrokerSession:
 
     async def _serve(self, until: Callable[[], Awaitable[object]]) -> None:
         ending = asyncio.ensure_future(until())
-        serving = asyncio.create_task(self._broker.serve(self._opening.listener))
+        serving = asyncio.create_task(self._broker.serve(self._opening.listener, self._opening.network))
         while not (await asyncio.wait({serving, ending}, timeout=_BETWEEN_RECORDS, return_when="FIRST_COMPLETED"))[0]:
             await asyncio.to_thread(self._credentials.record)
         serving.cancel()

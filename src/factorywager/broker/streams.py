@@ -13,7 +13,7 @@ import ssl
 from collections.abc import Callable
 from contextlib import closing, suppress
 from time import monotonic
-from typing import Final
+from typing import Any, Final
 
 PIECE: Final = 1 << 16  # bytes that are read at once, and that wait for a slow reader
 LONGEST_HEAD: Final = 1 << 17  # bytes of a request or an answer; servers that take more than 64 KiB are rare
@@ -116,6 +116,10 @@ class Stream(asyncio.Protocol):
             finally:
                 self._flush()  # an alert, too
         self._tls = tls
+
+    @property
+    def socket(self) -> Any:
+        return self._transport.get_extra_info("socket")
 
     @property
     def tls(self) -> ssl.SSLObject | None:

@@ -24,7 +24,7 @@ from ..transports.files.private import make_directory
 from ..transports.files.reading import read_owned
 from ..transports.files.writing import append, write_over
 
-Outcome: TypeAlias = Literal["used", "refused"]
+Outcome: TypeAlias = Literal["used", "refused", "blocked"]  # "blocked" is for a host, and has no variable
 
 _LONGEST: Final = 1 << 16  # bytes of the file; then its lines are summed up, and the latest are kept
 _LONGEST_REQUEST: Final = 600  # characters
@@ -36,7 +36,7 @@ class Use(NamedTuple):
     """
     Attributes:
         name: the variable.
-        request: a rule that was used, or the description of a request that none allowed.
+        request: a rule that was used, or the description of a request that none allowed, or a blocked host.
         last: seconds since 1970.
     """
 
@@ -138,7 +138,7 @@ def _read(raw: bytes) -> list[Use]:
     for line in raw.splitlines():
         with suppress(ValueError, TypeError):  # a line that was cut off
             name, request, outcome, count, last = json.loads(line)
-            if outcome in ("used", "refused"):
+            if outcome in ("used", "refused", "blocked"):
                 found.append(Use(str(name), str(request), outcome, int(count), int(last)))
     return found
 

@@ -1,23 +1,22 @@
-"""`PrivateNetwork`: a network for one program, with one socket that leads out of it.
+"""`PrivateNetwork`: a network for one program, with sockets that lead out of it.
 
-A socket stays in the network in which it was made (network_namespaces(7)).  So a child makes the network and a listener
-in it, and hands both out: whoever has the listener accepts inside, and connects outside.  This needs no privilege, only
+A socket stays in the network in which it was made (network_namespaces(7)).  So a child makes the network and listeners
+in it, and hands them out: whoever has a listener accepts inside, and connects outside.  This needs no privilege, only
 a user namespace, and no program that passes bytes on.
 """
 
 from __future__ import annotations
 
 import os
+import socket
 import sys
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Final, NoReturn
+from typing import Final, NoReturn
 
 from ..errors import PlatformError
 from .launch import NOT_EXECUTABLE, NotStartedError, Program, alone
 from .libc import call
-
-if TYPE_CHECKING:
-    import socket
+from .network_sockets import MOST_DESCRIPTORS, NetworkSockets
 
 CODE: Final = (
     "import sys; sys.path.insert(0, sys.argv.pop()); from factorywager.transports.private_network import enter; enter()"
@@ -34,19 +33,20 @@ class PrivateNetwork:
         trial: a command that must work in the network; its first word is a path.
 
     Attributes:
-        listener: accepts the connections to a port of the network's own loopback.
+        sockets: through which it is served.
+        link: gives them to the process that serves it; see `NetworkSockets.receive`.
 
     Raises:
         PlatformError: the system does not allow it, or the trial fails.
     """
 
     _namespaces: list[int]
+    link: socket.socket
 
     def __init__(self, trial: Sequence[str]) -> None:
         if sys.platform == "win32":
             raise NotImplementedError
         import fcntl  # noqa: F401 - the child must import nothing: a thread that it lost may hold the lock
-        import socket
         import struct  # noqa: F401
 
         from .files.descriptor import silence  # noqa: F401
@@ -56,11 +56,11 @@ class PrivateNetwork:
         with ours:
             with theirs:
                 child = forked(lambda: _make(theirs, trial))
-            text, descriptors, _, _ = socket.recv_fds(ours, 1, 3)
+            text, descriptors, _, _ = socket.recv_fds(ours, 1, MOST_DESCRIPTORS)
             while more := ours.recv(1 << 12):
                 text += more
         status = os.waitpid(child, 0)[1]
-        if status or len(descriptors) != 3:
+        if status or not descriptors:
             for each in descriptors:
                 os.close(each)
             reason = (
@@ -71,8 +71,11 @@ class PrivateNetwork:
                 f"cannot create the sandbox: {reason}",
                 hint="enable user namespaces on this system (or for this container), or run without --contain",
             )
-        listener, *self._namespaces = descriptors
-        self.listener: socket.socket = socket.socket(fileno=listener)
+        self._namespaces = descriptors[:2]
+        self.sockets: NetworkSockets = NetworkSockets(descriptors[2:])
+        sender, self.link = socket.socketpair()
+        with sender:
+            socket.send_fds(sender, [b"\n"], descriptors[2:])
 
     def inside(self, bubblewrap: Sequence[str], program: Program) -> Program:
         """Return the launcher that runs a program in this network, in the sandbox that bubblewrap's options describe.
@@ -87,7 +90,8 @@ class PrivateNetwork:
         return Program([*map(os.fsencode, words), *program.argv, os.fsencode(IMPORT_PATH)], program.environment)
 
     def close(self) -> None:
-        self.listener.close()
+        self.link.close()
+        self.sockets.close()
         while self._namespaces:
             os.close(self._namespaces.pop())
 
@@ -97,7 +101,6 @@ def _make(channel: socket.socket, trial: Sequence[str]) -> NoReturn:
     if sys.platform == "win32":
         raise NotImplementedError
     import fcntl
-    import socket
     import struct
 
     from .files.descriptor import silence
@@ -114,9 +117,9 @@ def _make(channel: socket.socket, trial: Sequence[str]) -> NoReturn:
             request = struct.pack("16sH14s", b"lo", 0, b"")
             flags = struct.unpack("16sH14s", fcntl.ioctl(control, _GET_FLAGS, request))[1]
             fcntl.ioctl(control, _SET_FLAGS, struct.pack("16sH14s", b"lo", flags | _UP, b""))
-        listener = socket.create_server(("127.0.0.1", 0))
+        sockets = NetworkSockets.create()
         with open("/proc/self/ns/user", "rb") as users, open("/proc/self/ns/net", "rb") as network:
-            socket.send_fds(channel, [b"\n"], [listener.fileno(), users.fileno(), network.fileno()])
+            socket.send_fds(channel, [b"\n"], [users.fileno(), network.fileno(), *sockets.list_descriptors()])
         silence(0, 1)
         os.dup2(channel.fileno(), 2)
         os.execve(trial[0], [*trial], {"PATH": "/usr/bin:/bin"})  # noqa: S606 - no shell is wanted

@@ -107,7 +107,8 @@ def test_a_contained_command_reaches_its_project_and_the_broker(outside: Outside
     more = f"{_GET}curl -sS https://{OTHER}/user 2>&1\necho made > new; ls -A ~"
     assert outside.reached("none", more) == {
         '{"login": "ada"}',
-        "curl: (56) CONNECT tunnel failed, response 403",  # no rule names this host
+        f"factorywager: {OTHER} is not an allowed host",
+        f"to allow it, run: fw rule add --host {OTHER}",
     }
     assert (shop.directory / "new").read_text() == "made\n"
 
@@ -155,7 +156,7 @@ cat ~/.cache/file ~/fixed/file ~/linked/file "$FILED"; echo
 echo changed > ~/.cache/file
 echo changed > ~/fixed/file
 ls -A ~ ~/.cache/factorywager
-curl -sS https://{OTHER}/user
+curl -fsS https://{OTHER}/user
 exit 3
 """
     done = shop.behind("sh", "-c", script, options=["--contain", "--mask"])
@@ -163,7 +164,7 @@ exit 3
     assert lines[:4] == [".cache", "fixed", "elsewhere", "made-up"], done
     assert {*lines[4:]} == {f"{home}:", ".cache", "elsewhere", "fixed", "linked", f"{home}/.cache/factorywager:"}
     assert [(home / name / "file").read_text() for name in (".cache", "fixed")] == ["changed\n", "fixed\n"]
-    assert "CONNECT tunnel failed, response 403" in done.err  # whatever `others` says
+    assert f"the sandbox blocked {OTHER}" in done.err  # whatever `others` says
     assert done.status == 3
 
 

@@ -192,8 +192,8 @@ def test_a_project_can_refuse_hosts_that_it_does_not_name(shop: Shop) -> None:
     script = "".join(f"curl -sS https://{name}/user; echo; " for name in (API, PACKAGES, OTHER))
     done = shop.behind("sh", "-c", script)
     reached = '{"message": "Bad credentials"}'
-    assert done.out.decode().split("\n")[:3] == [reached, reached, ""]
-    assert "CONNECT tunnel failed, response 403" in done.err
+    assert done.out.decode().split("\n")[:3] == [reached, reached, f"factorywager: {OTHER} is not an allowed host"]
+    assert f"fw rule add --host {OTHER}" in shop("rule", "list").err
 
 
 @pytest.mark.long

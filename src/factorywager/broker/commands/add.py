@@ -4,15 +4,19 @@ Rules apply to commands started with `fw run --broker` and to `fw mcp`. REQUEST 
 optionally with methods and a path: `GET,POST api.example.com/repos/*/issues`. It defaults to the API of the token's
 issuer, or to the server in a PostgreSQL or Redis URL.
 
+With --host, it allows connections to a host that the sandbox or `others = "refuse"` blocks. No secret is sent there.
+Without a port, HOST stands for ports 443 and 80.
+
 The change to factorywager.toml is shown for confirmation, so this command needs a terminal. If you have already run
 `fw allow` for the project, you do not need to run it again.
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from ...cli.options import ProjectOptions, RehearsedOptions, argument, optional
+from ...cli.options import ProjectOptions, RehearsedOptions, option, optional
 from ...cli.output import say, shown
 from ...cli.results import Result
 from ...cli.session import Session
@@ -21,37 +25,53 @@ from ...model.fields import InvalidError
 from ...model.shell import quote_argument
 from ...project import current
 from ...project.delivery import check_declared
-from ...project.manifest.requests import AllowedRequest, parse
+from ...project.manifest.requests import AllowedRequest, parse, parse_host
 from ...project.trust import Trust
 from ..database import Database, database_of
-from ..rule_change import planned
+from ..rule_change import RuleChange, plan_host, planned
 
 if TYPE_CHECKING:
     from ...project.manifest.compiled import Declaration
+    from ...project.project import Project
     from .documents import RuleAdded
 
 
-def _request(text: str) -> AllowedRequest:
+def _request(text: str, read: Callable[[str], AllowedRequest] = parse, what: str = "rule") -> AllowedRequest:
     from ...detection.tokens import known
 
     if known(text) is not None:
         raise ArgumentValueError(
-            "the rule contains what looks like a secret, which must not be committed in factorywager.toml"
+            f"the {what} contains what looks like a secret, which must not be committed in factorywager.toml"
         )
     try:
-        return parse(text)
+        return read(text)
     except InvalidError as error:
-        raise ArgumentValueError(f"the rule {error}") from None
+        raise ArgumentValueError(f"the {what} {error}") from None
+
+
+def _read_host(text: str) -> str:
+    _request(text, parse_host, "host")
+    return text.lower()
 
 
 class Options(RehearsedOptions, ProjectOptions):
-    name: str = argument("NAME", "variable that holds the secret")
+    name: str | None = optional("NAME", "variable that holds the secret")
     request: AllowedRequest | None = optional(
         "REQUEST", "requests that may use the secret: [METHODS] HOST[/PATH]", read=_request
+    )
+    host: str | None = option(
+        "--host", "HOST[:PORT]", "allow connections to this host, without any secret", read=_read_host
     )
 
 
 def run(session: Session, options: Options) -> Result[RuleAdded]:
+    if options.host is not None and options.name is None:
+        return _add_host(session, options, options.host)
+    if options.host is not None or options.name is None:
+        raise ArgumentValueError(
+            "specify either a variable or --host",
+            hint="for example: `fw rule add API_TOKEN api.example.com` or `fw rule add --host example.org`",
+        )
     project = current.project(session)
     check_declared(project.manifest, [options.name])
     declaration = project.manifest.declarations[options.name]
@@ -66,10 +86,26 @@ def run(session: Session, options: Options) -> Result[RuleAdded]:
         place = project.manifest.origin(options.name, "requests")[-1]
         allowed = Trust().is_allowed(project)
         return _result(
-            options, rule, place.rsplit(":", 2)[0], allowed, [f"this rule already exists in {place}"], added=False
+            options, str(rule), place.rsplit(":", 2)[0], allowed, [f"this rule already exists in {place}"], added=False
         )
-    change = planned(project, options.name, str(rule))
-    path = change.file.shown
+    return _apply_change(session, options, project, planned(project, options.name, str(rule)), can)
+
+
+def _add_host(session: Session, options: Options, host: str) -> Result[RuleAdded]:
+    project = current.project(session)
+    change = plan_host(project, host)
+    if host in project.manifest.agents.get("hosts", ()):
+        allowed = Trust().is_allowed(project)
+        later = "" if allowed else "; review the file, then run `fw allow`"
+        notes = [f"{host} is already listed in {change.file.shown}{later}"]
+        return _result(options, host, change.file.shown, allowed, notes, added=False)
+    return _apply_change(session, options, project, change, f"commands behind the broker can connect to {host}")
+
+
+def _apply_change(
+    session: Session, options: Options, project: Project, change: RuleChange, outcome: str
+) -> Result[RuleAdded]:
+    rule, path = change.request, change.file.shown
     if options.dry_run:
         change.change.write(rehearse=True)
         notes = [*change.difference, "would add the rule"]
@@ -77,7 +113,7 @@ def run(session: Session, options: Options) -> Result[RuleAdded]:
     if not session.at_terminal:
         raise InteractionNotAllowedError(
             "adding a rule requires your confirmation, but there is no terminal",
-            hint=f"run this in a terminal: fw rule add {options.name} {quote_argument(str(rule))}",
+            hint=f"run this in a terminal: fw rule add {change.name or '--host'} {quote_argument(rule)}",
         )
     for line in change.difference:  # a part of the question, so `--quiet` does not hide it
         say(shown(line))
@@ -85,16 +121,16 @@ def run(session: Session, options: Options) -> Result[RuleAdded]:
         raise CanceledError("nothing was changed")
     allowed = change.write(session.settings.profiles)
     later = " after you review factorywager.toml and run `fw allow`"
-    return _result(options, rule, path, allowed, [can if allowed else can + later], added=True)
+    return _result(options, rule, path, allowed, [outcome if allowed else outcome + later], added=True)
 
 
 def _result(
-    options: Options, rule: AllowedRequest, path: str, allowed: bool, notes: list[str], *, added: bool
+    options: Options, rule: str, path: str, allowed: bool, notes: list[str], *, added: bool
 ) -> Result[RuleAdded]:
     return Result(
         lambda: {
-            "name": options.name,
-            "request": str(rule),
+            "name": options.name or "",
+            "request": rule,
             "path": path,
             "added": added,
             "allowed": allowed,

@@ -8,8 +8,8 @@ from ...cli.schemas import DryRun, Moment, Schema
 
 
 class RuleAdded(TypedDict):
-    name: str
-    request: str
+    name: Annotated[str, Schema(description="the variable; empty for --host")]
+    request: Annotated[str, Schema(description="the rule, or the host")]
     path: Annotated[str, Schema(description="file that contains the rule")]
     added: Annotated[bool, Schema(description="false if the rule already existed, or in a dry run")]
     allowed: Annotated[bool, Schema(description="whether the rule is in effect, which requires `fw allow`")]
@@ -29,6 +29,17 @@ class RuleShown(TypedDict):
     last: Annotated[Moment | None, Schema(description="time of the most recent request")]
 
 
+class HostShown(TypedDict):
+    """An entry of `hosts`, or a blocked host."""
+
+    host: Annotated[str, Schema(description="`*` replaces a part of a blocked name that may be a secret")]
+    listed: Annotated[bool, Schema(description="true for an entry of `hosts`, false for a blocked host")]
+    blocked: Annotated[int, Schema(description="number of connections that were blocked")]
+    last: Annotated[Moment | None, Schema(description="time of the most recent blocked connection")]
+    command: Annotated[str | None, Schema(description="command that allows a blocked host")]
+
+
 class RulesListed(TypedDict):
     allowed: Annotated[bool, Schema(description="whether the rules are in effect, which requires `fw allow`")]
     rules: list[RuleShown]
+    hosts: list[HostShown]

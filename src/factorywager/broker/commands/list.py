@@ -1,6 +1,7 @@
-"""List the broker's rules, how often each was used, and the requests it blocked.
+"""List the broker's rules, how often each was used, and the requests and hosts it blocked.
 
-Add a rule with `fw rule add`. To remove one, edit `requests` in factorywager.toml.
+Add a rule with `fw rule add`, or allow a host with `fw rule add --host`. To remove one, edit `requests` or `hosts` in
+factorywager.toml.
 """
 
 from __future__ import annotations
@@ -14,12 +15,13 @@ from ...cli.results import Result, Table
 from ...cli.session import Session
 from ...cli.spans import iso_of, local
 from ...project import current
-from ...project.manifest.requests import AllowedRequest
+from ...project.manifest.requests import AllowedRequest, parse_host
 from ...project.trust import Trust
+from ..hosts import is_listed, spell_host_command
 from ..uses import Use, Uses, rule_for
 
 if TYPE_CHECKING:
-    from .documents import RuleShown, RulesListed
+    from .documents import HostShown, RuleShown, RulesListed
 
 
 class Options(ProjectOptions):
@@ -29,22 +31,26 @@ class Options(ProjectOptions):
 def run(session: Session, options: Options) -> Result[RulesListed]:
     project = current.project(session)
     rules = {name: each.requests for name, each in project.manifest.declarations.items() if each.reaches("broker")}
-    found = _counted(rules, Uses(project.root).all())
-    rows = [
-        (
-            each["name"],
-            each["request"],
-            _words(each),
-            local(datetime.fromisoformat(each["last"])) if each["last"] else "-",
-        )
-        for each in found
-    ]
+    uses = Uses(project.root).all()
+    found = _counted(rules, [use for use in uses if use.outcome != "blocked"])
+    hosts = _list_hosts(project.manifest.agents.get("hosts", ()), uses)
+    rows = [(each["name"], each["request"], _words(each), _format_time(each["last"])) for each in found]
+    for host in hosts:
+        usage = "allowed host" if host["listed"] else f"host blocked {_times(host['blocked'])}"
+        rows.append(("-", host["host"], usage, _format_time(host["last"])))
     notes = [] if rows else ["this project has no rules; run `fw rule add NAME` to add one"]
+    if commands := [each["command"] for each in hosts if each["command"]]:
+        notes.append(f"to allow {'the' if len(commands) == 1 else 'the last'} blocked host, run: {commands[-1]}")
+    if unused := _list_unused(found):
+        notes.append(
+            f"no request has used {', '.join(unused)} yet; if a server answers 401, check that its host has a rule and "
+            "that the client uses HTTPS_PROXY"
+        )
     allowed = Trust().is_allowed(project)
     if any(rules.values()) and not allowed:
         notes.append("these rules are not in effect yet; review factorywager.toml, then run `fw allow`")
     table = Table(("NAME", "REQUEST", "USAGE", "LATEST"), rows, spare=("LATEST",)) if rows else None
-    return Result(lambda: {"allowed": allowed, "rules": found}, table=table, note=notes)
+    return Result(lambda: {"allowed": allowed, "rules": found, "hosts": hosts}, table=table, note=notes)
 
 
 def _counted(rules: Mapping[str, Sequence[AllowedRequest]], uses: Iterable[Use]) -> list[RuleShown]:
@@ -56,9 +62,35 @@ def _counted(rules: Mapping[str, Sequence[AllowedRequest]], uses: Iterable[Use])
             continue  # there was no such rule yet
         request = use.request if rule is None else str(rule)
         row = found.setdefault((use.name, request), _new(use.name, request, is_rule=False))
-        row[use.outcome] += use.times
+        row["used" if use.outcome == "used" else "refused"] += use.times
         row["last"] = max(row["last"] or "", iso_of(use.last))
     return sorted(found.values(), key=lambda each: each["name"])
+
+
+def _list_hosts(listed: Sequence[str], uses: Iterable[Use]) -> list[HostShown]:
+    """The entries of `hosts`, then the hosts that were blocked and still are, the most recent last."""
+    found: list[HostShown] = [
+        {"host": each, "listed": True, "blocked": 0, "last": None, "command": None} for each in listed
+    ]
+    for use in sorted((each for each in uses if each.outcome == "blocked"), key=lambda each: each.last):
+        if command := spell_host_command(use.request):
+            server = parse_host(use.request)
+            if is_listed(listed, server.host, server.port):
+                continue
+        last = iso_of(use.last)
+        found.append(
+            {"host": use.request, "listed": False, "blocked": use.times, "last": last, "command": command or None}
+        )
+    return found
+
+
+def _list_unused(rows: Sequence[RuleShown]) -> list[str]:
+    """The variables with a rule whose placeholder the broker has never seen."""
+    return sorted({row["name"] for row in rows} - {row["name"] for row in rows if row["used"] or row["refused"]})
+
+
+def _format_time(moment: str | None) -> str:
+    return local(datetime.fromisoformat(moment)) if moment else "-"
 
 
 def _new(name: str, request: str, *, is_rule: bool) -> RuleShown:

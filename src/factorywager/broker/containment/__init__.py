@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Sequence
-from typing import TYPE_CHECKING, Final
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Final
 
 from ...errors import ArgumentValueError, PlatformError
 from ...model.home import user_home
@@ -18,8 +18,10 @@ from ...transports.launch import Program
 from ...transports.private_network import PrivateNetwork
 from ...transports.processes import find
 from ..environment import OWN_SERVERS
+from ..hosts import list_allowed_hosts, list_loopback_ports
 from .agent_files import hide_agent_servers, share_agent_files
 from .mounts import Mounts, contains_path
+from .network import mount_network_files, summarize_network
 from .system import list_system_mounts
 from .view import ToolView
 
@@ -103,11 +105,16 @@ class Containment:
         self._workspace.protect()
         return self._tools.warnings
 
+    def open_ports(self, project: Project, handed: Mapping[str, Any]) -> None:
+        """Listen for the servers on this machine that ``hosts`` names.  The broker may start later than the command."""
+        self.network.sockets.open_ports(list_loopback_ports(list_allowed_hosts(project.manifest, handed)))
+
     def around(self, program: Program, files: Sequence[str]) -> Program:
         """What starts a command in its view and network.
 
         Args:
-            files: the paths of its other files, each in a folder that has no others.  The first folder is temporary.
+            files: the paths of its other files, each in a folder that has no others.  The first is the
+                broker's CA bundle, in a temporary folder.
 
         Raises:
             NotStartedError: there is no such command, or it would not see itself.
@@ -118,6 +125,8 @@ class Containment:
         environment[b"PWD"] = os.fsencode(here())  # the caller's may lead through a link that is not shared
         mounts = [*list_system_mounts(), *self._mounts.list_arguments()]
         mounts += self._tools.write_settings(os.path.dirname(files[0]))
+        if self.network.sockets.is_redirected:
+            mounts += mount_network_files(files[0], environment, self._mounts)
         for folder in dict.fromkeys(map(os.path.dirname, files)):
             mounts += ["--ro-bind", folder, folder]
         assert self._workspace is not None
@@ -126,4 +135,4 @@ class Containment:
 
     def finish(self) -> list[str]:
         """Clean up after the command has ended, and return warnings for the user."""
-        return [] if self._workspace is None else self._workspace.finish()
+        return [] if self._workspace is None else [*self._workspace.finish(), *summarize_network(self.network.sockets)]

@@ -114,12 +114,12 @@ def parse(text: str) -> AllowedRequest:
 
 
 def parse_host(text: str) -> AllowedRequest:
-    """Read a rule that names a server alone.
+    """Read a rule that names a server alone.  ``[::1]`` stands for ``localhost``.
 
     Raises:
         InvalidError: it has another form, or more parts.
     """
-    request = parse(text)
+    request = parse(re.sub(r"\A\[::1\](?=:|\Z)", "localhost", text))
     if request.methods or request.path or request.parameter:
         raise InvalidError("must be a host without a method or path, such as 'docs.example.com'")
     return request

@@ -28,7 +28,10 @@ _SHAPES: Final[Mapping[str, dict[str, Any]]] = {
     "chain": {"$ref": "#/$defs/chain"},
     "required": {"oneOf": [{"type": "boolean"}, _TEXTS]},
     "requests": _REQUESTS,
-    "hosts": _REQUESTS,
+    "hosts": {
+        "type": "array",
+        "items": {"type": "string", "pattern": rf"^(?:{FORM.pattern}|\[::1\](?::[0-9]{{1,5}})?)$"},
+    },
     "any": {},
 }
 

@@ -65,7 +65,7 @@ class BrokeredRun:
 
             self._broker = BrokerThread(debug=session.settings.debug)
         else:
-            listener = None if self._containment is None else self._containment.network.listener
+            listener = None if self._containment is None else self._containment.network.link
             self._broker = BrokerProcess(os.environ, debug=session.settings.debug, listener=listener)
 
     @property
@@ -167,6 +167,8 @@ class BrokeredRun:
         ]
         tls_variables = select_tls_variables({**parent, **prepared.environment})
         document = {**self._document(program), "tls_variables": tls_variables}
+        if self._containment is not None:
+            self._containment.open_ports(self._project, document)
         answer = self._broker.hand_over(document)  # last, because the broker takes a while to start
         self._authorities = answer.file
         if sys.platform != "win32":

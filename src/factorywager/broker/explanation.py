@@ -1,0 +1,72 @@
+"""Tell a client in its own protocol why it cannot reach a server.  Few clients show why CONNECT failed."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+import struct
+from contextlib import suppress
+from typing import Final
+
+import h11
+
+from .certificates import Authority
+from .exchange import Request
+from .forwarding import Forwarding, Peer
+from .hosts import HTTP, HTTPS
+from .refusal import Refusal
+from .routes import Routes
+from .streams import Stream
+from .values import Values
+
+TLS: Final = b"\x16"  # a handshake record
+
+_HTTP: Final = re.compile(rb"[A-Z]{3,10} ")
+_SILENCE: Final = 1.0  # seconds after which a client is taken to wait for the server's greeting
+_PATIENCE: Final = 30.0
+
+
+async def peek_greeting(stream: Stream, port: int) -> bytes:
+    """The client's first bytes, which stay to be read; none in protocols where the server speaks first."""
+    try:
+        async with asyncio.timeout(_PATIENCE if port in (HTTP, HTTPS) else _SILENCE):
+            stream.put_back(greeting := await stream.read())
+    except TimeoutError:
+        return b""
+    return greeting
+
+
+async def explain_refusal(
+    stream: Stream, host: str, port: int, refusal: Refusal, authority: Authority, routes: Routes, values: Values
+) -> None:
+    """Answer in the server's place.  Nothing that the client sends is passed on."""
+    greeting = await peek_greeting(stream, port)
+    if greeting.startswith(TLS):
+        await stream.secure(authority.context(host))
+        if stream.protocol == "h2":
+            from .http2 import Http2
+
+            return await Http2(stream, host, port, values).refuse_connection(refusal)
+    elif not _HTTP.match(greeting):
+        is_ssh = greeting.startswith(b"SSH-") or port == 22
+        await stream.write(_pack_ssh_disconnect(refusal.reason) if is_ssh else refusal.reason + b"\r\n")
+        stream.end()
+        with suppress(TimeoutError):  # closing with unread bytes would discard the answer
+            async with asyncio.timeout(_SILENCE):
+                while await stream.read():
+                    pass
+        return None
+    forwarding = Forwarding(Peer(stream, h11.SERVER), routes)
+
+    async def answer(request: Request) -> bool:
+        return await forwarding.refuse(refusal, request, is_last=True)  # the next connection is checked anew
+
+    return await forwarding.serve(answer)
+
+
+def _pack_ssh_disconnect(text: bytes) -> bytes:
+    """A version line and SSH_DISCONNECT_HOST_NOT_ALLOWED_TO_CONNECT (RFC 4253, 6 and 11.1)."""
+    payload = struct.pack(">BII", 1, 1, len(text)) + text + bytes(4)
+    padding = 4 + -(len(payload) + 9) % 8
+    packet = struct.pack(">IB", len(payload) + padding + 1, padding) + payload + bytes(padding)
+    return b"SSH-2.0-factorywager\r\n" + packet

@@ -1,0 +1,113 @@
+"""Blocked hosts: the answer to the client, the record, and `rule add --host`."""
+
+from __future__ import annotations
+
+import json
+import struct
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+
+from factorywager.broker.blocked_hosts import BlockedHosts, redact_host
+from factorywager.broker.hosts import HostPolicy, list_loopback_ports, spell_host_command
+from factorywager.broker.name_server import NameServer
+from factorywager.broker.uses import Uses
+from harness.command_line import CommandLine
+from harness.terminal import at_terminal
+
+from .conftest import OTHER
+from .running import Running
+from .upstream import Upstream
+
+_PROJECT = '[project]\nname = "p"\n'
+
+
+class Closed(HostPolicy):
+    def passes(self, host: str, port: int) -> bool:
+        return False
+
+
+def pack_query(name: str, kind: int = 1) -> bytes:
+    labels = b"".join(bytes([len(each)]) + each.encode() for each in name.split("."))
+    return b"id\1\0\0\1" + bytes(6) + labels + b"\0" + struct.pack(">HH", kind, 1)
+
+
+def test_a_blocked_client_gets_the_remedy_inside_tls(started: Callable[..., Running], upstream: Upstream) -> None:
+    answer = started(policy=Closed()).ask("POST", "/", body=b"made-up", host=OTHER)
+    assert (answer.status, answer.headers["Connection"], upstream.connections) == (403, "close", 0)
+    assert answer.reason.endswith(f"is not an allowed host; to allow it, run: fw rule add --host {OTHER}")
+
+
+def test_secrets_are_removed_from_a_blocked_name() -> None:
+    secrets = ["Made-Up.Value", "test", "made-up-half-of-a-longer-value"]
+    names = {
+        "my-company-release-artifacts-eu.s3.example.test": "my-company-release-artifacts-eu.s3.example.test",
+        "x-made-up.value-y.a.test": "*.a.test",
+        "made-up-half-of-a.a.test": "*.a.test",
+        f"b.{'0f' * 16}.a.test": "b.*.a.test",
+        "ab." * 60 + "test": "*." + "ab." * 38 + "test",
+    }
+    assert {name: redact_host(name, secrets) for name in names} == names
+    assert [spell_host_command(each) for each in ("b.*.a.test", "*.test", "[2001:db8::1]")] == ["", "", ""]
+
+
+def test_one_run_records_a_limited_number_of_hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("factorywager.broker.blocked_hosts._MOST", 2)
+    blocked = BlockedHosts(str(tmp_path), None)
+    for name in "abca":
+        blocked.record(f"{name}.test", 443, ())
+    assert [(use.request, use.times) for use in Uses(str(tmp_path)).all()] == [("a.test", 2), ("b.test", 1)]
+
+
+def test_names_get_stand_in_addresses_and_no_other_records() -> None:
+    names = NameServer()
+    first, other, again = (names.answer_query(pack_query(each))[-4:] for each in ("A.test", "b.test", "a.test"))
+    assert first == again != other
+    assert names.find_name(".".join(map(str, first))) == "a.test"
+    assert names.answer_query(pack_query("app.localhost"))[-4:] == b"\x7f\0\0\1"
+    assert names.answer_query(pack_query("a.test", 28))[2:8] == b"\x85\x80\0\1\0\0"
+    assert names.answer_query(pack_query("\x1b[2J.test"))[2:8] == b"\x85\x83\0\1\0\0"
+    query = pack_query("a.test")
+    assert {names.answer_query(query[:length]) for length in range(len(query))} == {b""}
+
+
+def test_each_spelling_of_localhost_opens_both_addresses() -> None:
+    for name in ("localhost", "127.0.0.1", "[::1]"):
+        assert list_loopback_ports([f"{name}:11434", "a.test"]) == [("127.0.0.1", 11434), ("::1", 11434)]
+
+
+@pytest.mark.external
+@pytest.mark.parametrize(
+    ("files", "changed"),
+    [
+        ({"factorywager.toml": _PROJECT}, "factorywager.toml"),
+        ({"factorywager.toml": f'{_PROJECT}[agents]\nothers = "refuse"\n'}, "factorywager.toml"),
+        ({"pyproject.toml": '[tool.factorywager.project]\nname = "p"\n'}, "pyproject.toml"),
+        (
+            {"factorywager.toml": _PROJECT, "factorywager.local.toml": '[agents]\nhosts = ["b.test"]\n'},
+            "factorywager.local.toml",
+        ),
+    ],
+)
+@pytest.mark.long
+def test_adding_a_host_keeps_the_project_allowed(command: CommandLine, files: dict[str, str], changed: str) -> None:
+    for name, text in files.items():
+        (command.directory / name).write_text(text)
+    assert command("allow").status == 0
+    terminal = at_terminal(command, "rule", "add", "--host", "a.test")
+    terminal.expect("Add this rule?")
+    terminal.type("y\n")
+    assert terminal.end() == 0, terminal.screen
+    listed = json.loads(command("rule", "list", "--json").out)
+    assert (listed["allowed"], listed["hosts"][-1]["host"]) == (True, "a.test")
+    assert '"a.test"' in (command.directory / changed).read_text()
+    assert "a.test is already listed in" in command("rule", "add", "--host", "a.test").err
+
+
+def test_adding_a_host_needs_a_host_and_a_terminal(command: CommandLine) -> None:
+    (command.directory / "factorywager.toml").write_text(_PROJECT)
+    wrong = [[], ["NAME", "--host", "a.test"], ["--host", "https://a.test"], ["--host", "a.test/path"]]
+    assert [command("rule", "add", *each).status for each in wrong] == [2] * 4
+    assert "run this in a terminal: fw rule add --host a.test" in command("rule", "add", "--host", "a.test").err
+    assert (command.directory / "factorywager.toml").read_text() == _PROJECT
