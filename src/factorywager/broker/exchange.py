@@ -9,11 +9,13 @@ from typing import Final, TypeAlias
 from urllib.parse import quote, unquote_to_bytes
 
 from ..model.named_tuple import NamedTuple
-from ..project.manifest.requests import described
+from ..project.manifest.requests import SECRET, AllowedRequest, described, is_unclear
 from .aws_request import AwsRequest
 from .credential import Credential
 from .fields import fields
-from .refusal import Refusal, misplaced, no_rule, not_stored, signed_for_aws, unsendable
+from .parts import PATH
+from .refusal import Refusal, changed_format, misplaced, no_rule, not_stored, signed_for_aws, unsendable
+from .substitution import Substitution, list_substitutions
 
 Headers: TypeAlias = Sequence[tuple[bytes, bytes]]
 
@@ -23,6 +25,7 @@ _FOR_A_PROXY: Final = frozenset({b"proxy-authorization", b"proxy-connection"})
 _BASIC: Final = re.compile(rb"(basic +)((?:[a-z0-9+/]{4})*(?:[a-z0-9+/]{2,3})?)=*", re.IGNORECASE)
 _AWS: Final = (b"AWS4-", b"AWS ")  # Signature Version 4, for one region or several, and its predecessor
 _AWS_QUERY: Final = "X-Amz-Signature="
+_IN_PATH: Final = "/:@!$&'()*+,;="  # need no escape there (RFC 3986, 3.3)
 _NO_HEADER: Final = re.compile(rb"[\x00\n\v\f\r]|\A[ \t]|[ \t]\Z")  # RFC 9110, 5.5
 
 
@@ -58,9 +61,10 @@ class Admitted(NamedTuple):
 
     Attributes:
         used: the credentials whose values are in it.
-        encoded: the logins with such a value, with those that the client has sent in their place.
+        encoded: encoded forms of such a value, as in a login, with what the client has sent in their place.
         signer: the one of them that is not in it, but has signed it.
         body: in place of the request's.
+        rules: if a value is in the path, the rule that allowed each credential, to be recorded instead of the path.
     """
 
     target: str
@@ -69,6 +73,7 @@ class Admitted(NamedTuple):
     encoded: Mapping[bytes, bytes]
     signer: Credential | None = None
     body: bytes = b""
+    rules: Mapping[str, str] = {}
 
     def __repr__(self) -> str:
         return f"Admitted({', '.join(each.name for each in self.used)})"
@@ -98,7 +103,7 @@ def admitted(request: Request, credentials: Iterable[Credential]) -> Admitted:
     elif len(body) != len(request.body):
         length = str(len(body)).encode()
         filled = [(name, length if name.lower() == b"content-length" else value) for name, value in filled]
-    return Admitted(target, filled, list(filling.used.values()), filling.encoded, filling.signer, body)
+    return Admitted(target, filled, list(filling.used.values()), filling.encoded, filling.signer, body, filling.rules)
 
 
 class _Filling:
@@ -107,9 +112,12 @@ class _Filling:
     def __init__(self, request: Request, credentials: Iterable[Credential]) -> None:
         self.used: dict[str, Credential] = {}
         self.encoded: dict[bytes, bytes] = {}
+        self.rules: dict[str, str] = {}
         self._request = request
         self._path, _, self._query = request.target.partition("?")
-        self._known = [(each.placeholder.encode(), each) for each in credentials]
+        self._known = [(each, known) for known in credentials for each in list_substitutions(known.placeholder)]
+        self._in_path: tuple[Substitution, Credential] | None = None
+        self._marked = self._path  # with `SECRET` in place of that
         self._is_for_aws = _AWS_QUERY in self._query or any(
             name.lower() == b"authorization" and value.startswith(_AWS) for name, value in request.headers
         )
@@ -117,7 +125,7 @@ class _Filling:
         self.signer = None if self._aws is None else self._aws.signer(each for _, each in self._known)
 
     def target(self) -> str:
-        self._filled(unquote_to_bytes(self._path), place="the URL path")
+        path = self._fill_path()
         pairs = self._query.split("&")
         for at, pair in enumerate(pairs):
             key, _, text = pair.partition("=")
@@ -126,10 +134,12 @@ class _Filling:
             filled = self._filled(plain, parameter=key)
             if filled is not plain:
                 pairs[at] = f"{key}={quote(filled, safe='')}"
-        return f"{self._path}?{'&'.join(pairs)}" if self._query else self._request.target
+        return f"{path}?{'&'.join(pairs)}" if "?" in self._request.target else path
 
     def header(self, name: bytes, value: bytes) -> tuple[bytes, bytes]:
         lower = name.lower()
+        if lower == b"baggage":  # Sentry's SDKs send the key of their DSN to every server, for tracing
+            return name, value
         if lower in _NO_PLACE:
             self._filled(value, place=f"the {lower.decode()} header")
         elif lower == b"authorization" and (login := _BASIC.fullmatch(value)):
@@ -153,15 +163,16 @@ class _Filling:
         Elsewhere it may have placeholders: an agent's requests to its model quote what programs have printed.
         """
         body = self._request.body
-        if self._is_for_aws or not any(placeholder in body for placeholder, _ in self._known):
+        if self._is_for_aws or not any(each.text in body for each, _ in self._known):
             return body
-        known = dict(self._known)
+        known = {each.text: (each, credential) for each, credential in self._known}
         pieces: list[bytes] = []
         at = 0
         for field in fields(self._request.headers, body):
-            if (credential := known.get(field.value)) is not None:
+            if field.value in known:
+                each, credential = known[field.value]
                 # a tool's login has no rule, and servers take one from a form, too (docker's OAuth2 token requests)
-                value = self._value(credential, "" if credential.is_login else field.name)
+                value = self._value(each, credential, "" if credential.is_login else field.name)
                 pieces += body[at : field.begin], field.written(value)
                 at = field.end
         return b"".join((*pieces, body[at:]))
@@ -170,7 +181,35 @@ class _Filling:
         """The headers with the signature of the signer's value."""
         assert self._aws is not None
         assert self.signer is not None
-        return self._aws.signed(target, headers, self._value(self.signer, ""))
+        whole = list_substitutions(self.signer.placeholder)[0]
+        return self._aws.signed(target, headers, self._value(whole, self.signer, ""))
+
+    def _fill_path(self) -> str:
+        """The path with the value of the one placeholder in it, if there is one."""
+        plain = unquote_to_bytes(self._path)
+        found = [(each, credential) for each, credential in self._known if each.text in plain]
+        if not found:
+            return self._path
+        marked = self._path
+        for each, credential in found:
+            before = marked
+            for spelling in (each.text.decode(), quote(each.text), quote(each.text, safe="")):
+                marked = marked.replace(spelling, SECRET)
+            if marked != before:
+                self._in_path = each, credential
+        rest = unquote_to_bytes(marked)
+        if self._in_path is None or marked.count(SECRET) > 1 or any(each.text in rest for each, _ in found):
+            where = "the URL path more than once or with unusual escapes"
+            raise misplaced(found[0][1], where, str(self._request._replace(target="/")))
+        each, credential = self._in_path
+        if credential.is_login:
+            raise misplaced(credential, "the URL path", str(self._request._replace(target="/")))
+        self._marked = marked
+        value = self._value(each, credential, "", is_in_path=True)
+        escaped = quote(value, safe=_IN_PATH + "%" if each.place == PATH else _IN_PATH)
+        if escaped.encode() != value:
+            self.encoded[escaped.encode()] = each.text
+        return marked.replace(SECRET, escaped)
 
     def _filled(self, text: bytes, *, parameter: str = "", place: str = "") -> bytes:
         """The text with its values; the same object if it has none.
@@ -179,20 +218,56 @@ class _Filling:
             parameter: the one of the query that it is the value of, as the URL has it.
             place: what it is, if no value may be there.
         """
-        for placeholder, credential in self._known:
-            if placeholder in text:
+        for each, credential in self._known:
+            if each.text in text:
                 if place:
                     raise misplaced(credential, place, str(self._request._replace(target="/")))
-                text = text.replace(placeholder, self._value(credential, parameter))
+                text = text.replace(each.text, self._value(each, credential, parameter))
         return text
 
-    def _value(self, credential: Credential, parameter: str) -> bytes:
-        method, _, _, host, port, *_ = self._request
+    def _value(self, each: Substitution, credential: Credential, parameter: str, *, is_in_path: bool = False) -> bytes:
         if self._is_for_aws and self.signer is None:
             raise signed_for_aws(credential, str(self._request))
-        if not any(rule.allows(method, host, port, self._path, parameter) for rule in credential.requests):
-            raise no_rule(credential, method, host, port, self._path, parameter)
+        rule = self._find_rule(each, credential, parameter, is_in_path=is_in_path)
         if credential.value is None:
-            raise not_stored(credential, str(self._request))
+            raise not_stored(credential, str(rule) if self._in_path else str(self._request))
+        value = each.read_value(credential)
+        if value is None:
+            raise changed_format(credential, str(self._request))
         self.used[credential.name] = credential
-        return credential.value
+        if self._in_path is not None:
+            self.rules[credential.name] = str(rule._replace(host=self._request.host))
+        return value
+
+    def _find_rule(
+        self, each: Substitution, credential: Credential, parameter: str, *, is_in_path: bool
+    ) -> AllowedRequest:
+        """The rule that allows the text here.
+
+        A part of a URL needs no ``{secret}`` or ``?parameter`` in the rule to go where the stored URL has it.
+
+        Raises:
+            Refusal: there is none.
+        """
+        method, _, _, host, port, *_ = self._request
+        paths = [self._path]
+        if self._in_path is not None:
+            part, owner = self._in_path
+            if owner is not credential:
+                paths.append(self._marked.replace(SECRET, "*"))
+            elif is_in_path and not (
+                part.place == PATH
+                and part.server == (host, port)
+                and f"{self._marked}/".startswith(f"{part.prefix}{SECRET}/")
+                and not is_unclear(self._path)
+            ):
+                paths = [self._marked]
+            else:
+                paths.append(self._marked)
+        names = [parameter]
+        if parameter and each.is_own_parameter(host, port, self._path, parameter) and not is_unclear(self._path):
+            names.append("")
+        for rule in credential.requests:
+            if any(rule.allows(method, host, port, path, name) for path in paths for name in names):
+                return rule
+        raise no_rule(credential, method, host, port, paths[-1], names[-1])

@@ -2,7 +2,7 @@
 
 It has the form of the real thing, because some clients check the form before they send anything, and its length, where
 that is known: then an answer that repeats the value is as long as its header says.  Nothing else of the value is in it
-but the issuer's mark.
+but the issuer's mark, or the public parts of a URL (see `shapes`).
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from typing import Final
 
 from ..detection.tokens import GENERAL, TOKENS, known
 from ..project.kinds.encoded import issuer_of
+from .shapes import imitate_key, imitate_structure
 
 _DRAWN: Final = 24  # characters, of which nobody guesses one
 _EXAMPLE: Final = re.compile(rf"[A-Za-z0-9._-]{{5,200}}[A-Za-z0-9]{{{_DRAWN}}}")
@@ -34,10 +35,15 @@ def placeholder(name: str, *, example: str | None = None, value: str | None = No
         value: the real one, if it is known.
         issuer: who issues it, as the project's file names the type.
     """
+    shown = (value or example or "").strip()
+    if made := imitate_structure(shown):
+        return made
     for sample in filter(None, (example, value)):
         token = known(sample)
         if token is not None and token not in GENERAL and re.fullmatch(token.pattern, sample):
             return _like(token.pattern, sample)
+    if made := imitate_key(shown):
+        return made
     if example and _EXAMPLE.fullmatch(example):
         return example[:-_DRAWN] + token_hex(_DRAWN // 2)
     for token in TOKENS:

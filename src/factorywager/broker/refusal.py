@@ -110,6 +110,11 @@ def not_stored(credential: Credential, request: str) -> Refusal:
     return Refusal(403, words, name=credential.variable, request=request)
 
 
+def changed_format(credential: Credential, request: str) -> Refusal:
+    words = f"the value of {credential.name} no longer has the format of its placeholder; restart `fw run`"
+    return Refusal(403, words, name=credential.variable, request=request)
+
+
 def misplaced(credential: Credential, place: str, request: str) -> Refusal:
     words = f"{credential.name} cannot be sent in {place}"
     return Refusal(403, words, name=credential.variable, request=request)

@@ -9,13 +9,28 @@ from typing import Final
 from urllib.parse import quote
 
 from .credential import Credential
+from .parts import PATH, USER
+from .substitution import list_substitutions
 
 _SHORTEST: Final = 8  # bytes; a shorter value stands in many answers by chance
+_SHORTEST_ID: Final = 16  # bytes; a shorter user name or path segment is likely an ordinary word
 
 
 def repeated(credential: Credential) -> dict[bytes, bytes]:
     """The forms in which a server repeats a value: as it is, in a URL, and in JSON; with the placeholder in each."""
-    value, placeholder = credential.value or b"", credential.placeholder.encode()
+    found: dict[bytes, bytes] = {}
+    for each in list_substitutions(credential.placeholder):
+        value = each.read_value(credential) or b""
+        if each.place != USER or len(value) >= _SHORTEST_ID:
+            found |= _list_encodings(value, each.text)
+        if each.place == PATH:  # Discord's answers have a webhook's token as a field of its own
+            *ids, last = zip(value.split(b"/"), each.text.split(b"/"), strict=False)
+            for segment, other in (*(pair for pair in ids if len(pair[0]) >= _SHORTEST_ID), last):
+                found |= _list_encodings(segment, other)
+    return found
+
+
+def _list_encodings(value: bytes, placeholder: bytes) -> dict[bytes, bytes]:
     if len(value) < _SHORTEST:
         return {}
     return {

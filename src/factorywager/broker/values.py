@@ -80,7 +80,7 @@ class Values:
     def used(self, request: Request, head: Admitted) -> None:
         """Keep a record of what a server has got."""
         for credential in head.used:
-            self.noted(credential, str(request))
+            self.noted(credential, head.rules.get(credential.name) or str(request))
 
     def noted(self, credential: Credential, request: str) -> None:
         """Keep a record of a use."""

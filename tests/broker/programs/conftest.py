@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from harness.brokered import TOKEN, Services, Shop
+from harness.client_table import ClientTable
 from harness.process import eventually
 
 
@@ -26,3 +27,8 @@ def shop(own_environment: None, servers: Services, tmp_path: Path) -> Iterator[S
     made = Shop(tmp_path, servers)
     yield made
     eventually(made.is_clean, "no process and no file is left")
+
+
+@pytest.fixture
+def client_table(request: pytest.FixtureRequest) -> ClientTable:
+    return ClientTable(write=request.config.getoption("--write-pages"))

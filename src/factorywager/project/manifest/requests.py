@@ -5,6 +5,7 @@
 A part that is left out limits nothing: any method, port 443, any path.  ``GET`` includes ``HEAD``.  In a path, ``*`` is
 one segment or a part of one, and ``**`` any number of segments; ``*.`` at the beginning of a host is one label.
 ``?key`` allows the value in this query parameter, or field of a form or JSON object, instead of a header.
+``{secret}`` in a path allows the value at that position, as well as in a header.
 
 `described` writes a request that was made in the same form, so that a refusal can name the rule that is missing.
 """
@@ -17,6 +18,8 @@ from typing import Final
 
 from ...model.fields import InvalidError
 from ...model.named_tuple import NamedTuple
+
+SECRET: Final = "{secret}"  # noqa: S105 - the marker, not a secret
 
 _HTTPS: Final = 443
 _LAST_PORT: Final = 65535
@@ -67,12 +70,13 @@ class AllowedRequest(NamedTuple):
         """Whether a value may go into this request, in the query parameter if one is named.
 
         Args:
-            path: without the query.
+            path: without the query, and with `SECRET` wherever the value is to go.
         """
         return (
             self.reaches(host, port)
             and self.parameter == parameter
             and (not self.methods or not {method.upper(), _without_body(method)}.isdisjoint(self.methods))
+            and path.count(SECRET) == self.path.count(SECRET)  # no wildcard stands for it
             and (not self.path or self._fits(path))
         )
 
@@ -108,6 +112,8 @@ def parse(text: str) -> AllowedRequest:
         raise InvalidError(f"must have a port from 1 to {_LAST_PORT}")
     if re.search(r"[^/]\*\*|\*\*[^/]", path):
         raise InvalidError("must use ** only as a whole path segment, as in /repos/**")
+    if path.count(SECRET) > 1:
+        raise InvalidError(f"must contain {SECRET} at most once")
     return AllowedRequest(
         tuple(methods.upper().split(",")) if methods else (), host.lower(), int(port or _HTTPS), path, parameter
     )

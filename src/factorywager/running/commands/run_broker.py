@@ -142,8 +142,10 @@ class BrokeredRun:
             PlatformError: the broker cannot work.
             ArgumentValueError: a name of ``--give`` is not one of the variables.
         """
+        from ...broker.database import database_of
         from ...broker.database_url import at_broker
         from ...broker.environment import through
+        from ...broker.runtimes import configure_runtimes
         from ...transports.database_tls.client_defaults import select_tls_variables
 
         environment = dict(prepared.environment)
@@ -175,6 +177,10 @@ class BrokeredRun:
             self._broker.leave()
         rules = [rule for name in self._placeholders for rule in declarations[name].requests]
         environment = through(environment, answer.proxy, answer.file, answer.replaced, rules)
+        for_https = [name for name in self._placeholders if database_of(self._values.get(name)) is None]
+        environment |= configure_runtimes(
+            environment, [rule for name in for_https for rule in declarations[name].requests]
+        )
         for variable, mark in self._placeholders.items():
             if url := at_broker(self._values.get(variable), mark, answer.proxy, tls_variables):
                 # its reference has the placeholder too, and may be the only variable that does
@@ -218,9 +224,10 @@ class BrokeredRun:
         """
         if self._containment is None:
             return program
+        from ...broker.runtimes import DIRECTORY
         from ...project.dotenv.preload import PRELOAD
 
-        paths = [self._authorities, *map(os.fsdecode, files)]
+        paths = [self._authorities, DIRECTORY, *map(os.fsdecode, files)]
         if os.fsencode(PRELOAD) in program.environment.get(b"NODE_OPTIONS", b""):
             paths.append(PRELOAD)
         return self._containment.around(program, paths)
