@@ -37,6 +37,10 @@ for line in sys.stdin:
     if message["method"] == "initialize":
         result = {{"protocolVersion": message["params"]["protocolVersion"], "capabilities": {{"tools": {{}}}},
                   "serverInfo": {{"name": "hub", "version": "1"}}}}
+    if message["method"] not in ("initialize", "tools/list", "tools/call"):
+        error = {{"code": -32601, "message": "method not found"}}
+        print(json.dumps({{"jsonrpc": "2.0", "id": message["id"], "error": error}}), flush=True)
+        continue
     if message["method"] == "tools/call":
         text = subprocess.getoutput('echo $GITHUB_TOKEN; curl -sS -H "Authorization: $GITHUB_TOKEN" https://{API}/user')
         result = {{"content": [{{"type": "text", "text": text}}]}}

@@ -5,7 +5,9 @@ from __future__ import annotations
 import json
 import os
 import re
+from collections.abc import Iterator
 from pathlib import Path
+from queue import SimpleQueue
 
 import pytest
 
@@ -42,6 +44,29 @@ def test_settings_are_restored_and_store_tokens_stay_private(own_environment: No
     assert [os.environ.get(name) for name in agent] == ["staging", "from-the-entry", "made-up", None]
     assert b"BAO_TOKEN" not in environment(inherited(), {})
     assert environment(inherited(), {b"BAO_TOKEN": b"declared"})[b"BAO_TOKEN"] == b"declared"
+
+
+def test_a_caller_with_another_home_gets_nothing_restored(own_environment: None) -> None:
+    recovery.restore_variables({"HOME": "/home/somebody-else", "FACTORYWAGER_PROFILE": "staging"})
+    assert "FACTORYWAGER_PROFILE" not in os.environ
+
+
+@pytest.mark.parametrize(("listed", "is_warned"), [("FACTORYWAGER_STORE", True), ("FACTORYWAGER_BROKER_ENV", False)])
+def test_an_older_codex_entry_is_reported_where_nothing_is_restored(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, listed: str, is_warned: bool
+) -> None:
+    (tmp_path / ".codex").mkdir()
+    (tmp_path / ".codex/config.toml").write_text(f'[mcp_servers.factorywager]\nenv_vars = ["{listed}"]\n')
+    monkeypatch.chdir(tmp_path)
+    sent = SimpleQueue[bytes]()
+
+    def send() -> Iterator[bytes]:
+        yield b'{"id": 1, "method": "initialize", "params": {"clientInfo": {"name": "codex-mcp-client"}}}'
+        sent.get()
+        yield b'{"id": 2, "method": "tools/call", "params": {"name": "run"}}'
+        assert (b"fw integrate codex" in sent.get(timeout=30)) == is_warned
+
+    build_server(None, None, sent.put, debug=False, is_restored=False).serve(send())
 
 
 def test_given_values_are_not_packed_and_their_loss_is_reported(own_environment: None) -> None:

@@ -41,7 +41,8 @@ def main() -> None:
         request = Request(filled(asked["url"]), body, headers, method=asked["method"])  # noqa: S310 - it is https
         answer = build_opener(_AsItIs).open(request)
     except (OSError, ValueError, HTTPException) as error:
-        return _write(json.dumps({"error": str(error)}).encode() + b"\n")
+        _write(json.dumps({"error": str(error)}).encode() + b"\n")
+        return
     _write(json.dumps({"status": answer.status, "headers": dict(answer.headers.items())}).encode() + b"\n")
     room = _LONGEST
     try:
@@ -50,7 +51,7 @@ def main() -> None:
             room -= len(chunk)
     except (OSError, HTTPException):
         sys.exit(1)
-    return None
+    sys.exit(1 if room > 0 and answer.length else 0)  # the connection was closed before Content-Length was reached
 
 
 def _write(data: bytes) -> None:

@@ -49,6 +49,8 @@ def restore_variables(agent: Mapping[str, str]) -> list[str]:
     """
     from ..tools.agent_variables import FORWARDED, is_store_variable
 
+    if agent.get("HOME") != os.environ.get("HOME") and "HOME" in agent and "HOME" in os.environ:
+        agent = {}  # agents keep HOME, so the caller has chosen a separate environment
     values, names = _unpack_variables(os.environ.get(BROKER_ENV) or agent.get(BROKER_ENV))
     found = {name: agent[name] for name in (*FORWARDED, *names) if name in agent} | values
     private = [name for name in agent if is_store_variable(name) and name not in found and name not in os.environ]

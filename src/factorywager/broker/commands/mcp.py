@@ -42,8 +42,11 @@ def run(session: Session, options: Options) -> Result[None]:
     if session.at_terminal:
         keys = "Ctrl-Z and Enter" if os.name == "nt" else "Ctrl-D"
         session.output.note(f"waiting for MCP messages on standard input; press {keys} to exit")
-    restore_variables({} if session.at_terminal else read_agent_environment(session.parent))
-    server = build_server(session.output, options, _write_message, debug=session.settings.debug)
+    agent = {} if session.at_terminal else read_agent_environment(session.parent)
+    restore_variables(agent)
+    server = build_server(
+        session.output, options, _write_message, debug=session.settings.debug, is_restored=bool(agent)
+    )
     previous = signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that running commands are stopped
     try:
         server.serve(sys.stdin.buffer)

@@ -40,6 +40,7 @@ class ToolCall:
         client: the name that the agent gives itself.
         canceled: set when the client has canceled the call or disconnected.
         replies: the client's responses to our requests; empty for an error or a cancellation.
+        warnings: texts that the agent gets after the result.
     """
 
     def __init__(self, server: McpServer, params: Mapping[str, Any], client: Mapping[str, Any]) -> None:
@@ -48,6 +49,7 @@ class ToolCall:
         self.client = str(_get_object(client, "clientInfo").get("name"))
         self.canceled = threading.Event()
         self.replies = SimpleQueue[Mapping[str, Any]]()
+        self.warnings: list[str] = []
         self._server = server
         self._params = params
         self._capabilities = _get_object(client, "capabilities")
@@ -186,6 +188,8 @@ class McpServer:
             result = {"resultType": "input_required", "inputRequests": {_QUESTION: needed.args[0]}}
         except Exception as error:  # noqa: BLE001 - the agent must get a response
             result = {"content": [{"type": "text", "text": self._describe_error(error)}], "isError": True}
+        if "content" in result:
+            result["content"] += [{"type": "text", "text": text} for text in call.warnings]
         self._calls.pop(number, None)
         if not call.canceled.is_set():
             self._respond(number, params, result)

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
 from ... import __version__
 from ...cli.output import name_program
 from ...errors import ArgumentValueError, FactoryWagerError
+from ...model.settings import BROKER_ENV
 from .mcp_protocol import McpServer, ToolCall
 
 if TYPE_CHECKING:
@@ -27,6 +29,9 @@ project's rules allow.
 A 403 response whose message starts with "factorywager:" means that the proxy blocked the request. If a rule is \
 missing, the message includes the command that adds it. Only the user can run that command, in a terminal: show it to \
 them, and retry after they have run it."""
+_OUTDATED: Final = """\
+warning: Codex does not pass FACTORYWAGER_PROFILE and other settings to this server, so it may use the wrong profile \
+or store. Ask the user to run `fw integrate codex` and restart Codex."""
 
 
 def _describe_object(required: Mapping[str, Any], **optional: Any) -> dict[str, Any]:
@@ -112,17 +117,22 @@ _TYPES: Final[Mapping[str, tuple[type, ...]]] = {
 }
 
 
-def build_server(output: Output, options: Options, write: Callable[[bytes], object], *, debug: bool) -> McpServer:
+def build_server(
+    output: Output, options: Options, write: Callable[[bytes], object], *, debug: bool, is_restored: bool = True
+) -> McpServer:
     """The server for one agent.
 
     Args:
         debug: whether to print the traceback of an internal error.
+        is_restored: whether the agent's environment could be read, to restore the variables that it has removed.
     """
 
     def call_tool(call: ToolCall) -> Mapping[str, Any]:
         from .mcp_project import AgentProject
         from .mcp_tools import AgentTools
 
+        if not is_restored and call.client.startswith("codex") and _is_codex_entry_outdated():
+            call.warnings.append(_OUTDATED)
         arguments = _check_arguments(call)
         result: Mapping[str, Any] = getattr(AgentTools(AgentProject(output, options), call), call.name)(**arguments)
         return result
@@ -138,6 +148,20 @@ def build_server(output: Output, options: Options, write: Callable[[bytes], obje
 
     info = {"name": "factorywager", "version": __version__}
     return McpServer(info, _INSTRUCTIONS, _TOOLS, call_tool, describe_error, write)
+
+
+def _is_codex_entry_outdated() -> bool:
+    """Whether the nearest Codex configuration with our server lacks the variable that leads to the broker."""
+    from pathlib import Path
+
+    from ...tools.integrations.codex import load_toml
+
+    for directory in (Path.cwd(), *Path.cwd().parents, Path.home()):
+        path = directory / ".codex" / "config.toml"
+        with suppress(OSError, ValueError, LookupError, TypeError, AttributeError, FactoryWagerError):
+            entry = load_toml(path.read_text("utf-8"), str(path))["mcp_servers"]["factorywager"]
+            return BROKER_ENV not in entry.get("env_vars", ())
+    return False
 
 
 def _check_arguments(call: ToolCall) -> dict[str, Any]:
