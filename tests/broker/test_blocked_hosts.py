@@ -12,12 +12,13 @@ import pytest
 from factorywager.broker.blocked_hosts import BlockedHosts, redact_host
 from factorywager.broker.hosts import HostPolicy, list_loopback_ports, spell_host_command
 from factorywager.broker.name_server import NameServer
+from factorywager.broker.refusal import spell_rule_command
 from factorywager.broker.uses import Uses
 from harness.command_line import CommandLine
 from harness.terminal import at_terminal
 
 from .conftest import OTHER
-from .running import Running
+from .running import API, MARK, Running, credential
 from .upstream import Upstream
 
 _PROJECT = '[project]\nname = "p"\n'
@@ -36,7 +37,20 @@ def pack_query(name: str, kind: int = 1) -> bytes:
 def test_a_blocked_client_gets_the_remedy_inside_tls(started: Callable[..., Running], upstream: Upstream) -> None:
     answer = started(policy=Closed()).ask("POST", "/", body=b"made-up", host=OTHER)
     assert (answer.status, answer.headers["Connection"], upstream.connections) == (403, "close", 0)
-    assert answer.reason.endswith(f"is not an allowed host; to allow it, run: fw rule add --host {OTHER}")
+    assert answer.reason.endswith(f"is not an allowed host; to allow it, run: {spell_host_command(OTHER)}")
+
+
+def test_a_placeholder_for_a_blocked_host_is_told_the_rule(started: Callable[..., Running]) -> None:
+    answer = started(credential(API), policy=Closed()).ask("GET", "/user", {"Authorization": MARK}, host=OTHER)
+    assert answer.reason.endswith(spell_rule_command("API_TOKEN", f"GET {OTHER}/user"))
+
+
+def test_a_host_with_a_rule_is_listed_only_for_plain_http(command: CommandLine) -> None:
+    (command.directory / "factorywager.toml").write_text(f'{_PROJECT}[secrets.KEY]\nrequests = ["a.test"]\n')
+    blocked = BlockedHosts(str(command.directory), None, lambda host, port: port == 443)
+    assert [blocked.record("a.test", port, ()) for port in (443, 80)] == ["a.test", "a.test:80"]
+    assert [each["host"] for each in json.loads(command("rule", "list", "--json").out)["hosts"]] == ["a.test:80"]
+    assert "no request has used KEY yet; if a server answers 401" in command("rule", "list").err
 
 
 def test_secrets_are_removed_from_a_blocked_name() -> None:
@@ -54,7 +68,7 @@ def test_secrets_are_removed_from_a_blocked_name() -> None:
 
 def test_one_run_records_a_limited_number_of_hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("factorywager.broker.blocked_hosts._MOST", 2)
-    blocked = BlockedHosts(str(tmp_path), None)
+    blocked = BlockedHosts(str(tmp_path), None, lambda host, port: False)
     for name in "abca":
         blocked.record(f"{name}.test", 443, ())
     assert [(use.request, use.times) for use in Uses(str(tmp_path)).all()] == [("a.test", 2), ("b.test", 1)]
@@ -77,7 +91,6 @@ def test_each_spelling_of_localhost_opens_both_addresses() -> None:
         assert list_loopback_ports([f"{name}:11434", "a.test"]) == [("127.0.0.1", 11434), ("::1", 11434)]
 
 
-@pytest.mark.external
 @pytest.mark.parametrize(
     ("files", "changed"),
     [

@@ -5,6 +5,7 @@ from __future__ import annotations
 import http.client
 import http.server
 import socket
+import subprocess
 import sys
 import threading
 from collections.abc import Callable, Iterator
@@ -16,6 +17,7 @@ from factorywager.broker import addresses
 from factorywager.broker.addresses import is_public
 from factorywager.broker.hosts import is_listed
 from factorywager.broker.project_credentials import ProjectCredentials
+from harness.parts import require
 
 from .running import API, MARK, Answer, Running, ask, credential
 
@@ -91,6 +93,20 @@ def test_local_addresses_are_not_public_in_any_form() -> None:
     assert [each for each in local + public if is_public(each)] == public
     own = [ip_address("203.0.113.7").packed, ip_address("2001:db8::1").packed]
     assert [each for each in public if is_public(each, own)] == ["172.32.0.1", "100.128.0.1"]
+
+
+@linux
+@pytest.mark.long
+def test_the_address_of_a_network_device_is_not_public() -> None:
+    unshare, ip = require("unshare", "ip")
+    devices = ["link add name one type veth peer name two", "addr add 203.0.113.1/24 dev one"]
+    devices += ["addr add 203.0.113.2/24 dev one", "addr add 2001:db8::1/64 dev one"]
+    code = """import asyncio; from factorywager.broker.addresses import resolve_public
+for each in "203.0.113.1", "203.0.113.2", "2001:db8::1", "203.0.113.3":
+    print(asyncio.run(resolve_public(each, 80, has_proxy=False)))"""
+    script = "".join(f"{ip} {each} && " for each in devices) + 'exec "$@"'
+    words = [unshare, "-Urn", "sh", "-c", script, "sh", sys.executable, "-c", code]
+    assert subprocess.check_output(words, text=True).split() == ["None", "None", "None", "['203.0.113.3']"]
 
 
 def test_a_listed_host_without_a_port_stands_for_https_and_http() -> None:

@@ -10,11 +10,11 @@ import os
 import re
 import sys
 import threading
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
 from ..detection.tokens import known
-from .hosts import is_listed, name_server
+from .hosts import HTTP, HTTPS, name_server
 from .uses import Uses
 
 _MOST: Final = 50  # servers in one run
@@ -29,9 +29,11 @@ class BlockedHosts:
     Args:
         root: the project's directory.
         report: the descriptor of the file that `containment.network` reads, if the command is sandboxed.
+        is_allowed: whether the project allows a host and port by now.
     """
 
-    def __init__(self, root: str, report: int | None) -> None:
+    def __init__(self, root: str, report: int | None, is_allowed: Callable[[str, int], bool]) -> None:
+        self._is_allowed = is_allowed
         self._uses = Uses(root)
         self._report = report
         self._lock = threading.Lock()
@@ -42,6 +44,8 @@ class BlockedHosts:
     def record(self, host: str, port: int, secrets: Iterable[str]) -> str:
         """Record a blocked connection, and return the name under which it is shown."""
         server = name_server(redact_host(host, secrets), port)
+        if port == HTTP and self._is_allowed(host, HTTPS):
+            server += f":{HTTP}"
         with self._lock:
             if is_kept := server in self._servers or len(self._servers) < _MOST:
                 self._servers[server] = host, port
@@ -51,9 +55,9 @@ class BlockedHosts:
             self._uses.note("blocked", "", server)
         return server
 
-    def forget_allowed(self, hosts: Sequence[str]) -> None:
+    def forget_allowed(self) -> None:
         with self._lock:
-            self._servers = {name: each for name, each in self._servers.items() if not is_listed(hosts, *each)}
+            self._servers = {name: each for name, each in self._servers.items() if not self._is_allowed(*each)}
             self._write_report()
 
     def report_closed_ports(self, ports: Sequence[int]) -> None:

@@ -13,7 +13,7 @@ import h11
 from .certificates import Authority
 from .exchange import Request
 from .forwarding import Forwarding, Peer
-from .hosts import HTTP, HTTPS
+from .hosts import HTTP, HTTPS, BlockedHost
 from .refusal import Refusal
 from .routes import Routes
 from .streams import Stream
@@ -59,9 +59,16 @@ async def explain_refusal(
     forwarding = Forwarding(Peer(stream, h11.SERVER), routes)
 
     async def answer(request: Request) -> bool:
-        return await forwarding.refuse(refusal, request, is_last=True)  # the next connection is checked anew
+        reason = refusal
+        # With a placeholder, what the client needs is a rule.  That refusal would repeat a redacted host.
+        if stream.tls is not None and isinstance(refusal, BlockedHost) and host in refusal.text:
+            try:
+                await values.admitted(request)
+            except Refusal as other:
+                reason = other if other.name else refusal
+        return await forwarding.refuse(reason, request, is_last=True)  # the next connection is checked anew
 
-    return await forwarding.serve(answer)
+    return await forwarding.serve(answer, host, port)
 
 
 def _pack_ssh_disconnect(text: bytes) -> bytes:

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from ..model.fields import InvalidError
 from ..project.manifest.compiled import Manifest
-from ..project.manifest.requests import parse_host
+from ..project.manifest.requests import AllowedRequest, parse_host
 from .refusal import Refusal, spell_rule_command
 
 HTTP, HTTPS = 80, 443
@@ -83,6 +83,11 @@ def is_listed(hosts: Iterable[str], host: str, port: int) -> bool:
         if port in _list_ports(text, entry.port) and entry.reaches(name, entry.port):
             return True
     return False
+
+
+def is_allowed(hosts: Iterable[str], rules: Iterable[AllowedRequest], host: str, port: int) -> bool:
+    """Whether a server that was blocked no longer is.  A rule allows only TLS, which other ports may not speak."""
+    return is_listed(hosts, host, port) or (port == HTTPS and any(rule.reaches(host, port) for rule in rules))
 
 
 def list_loopback_ports(hosts: Iterable[str]) -> list[tuple[str, int]]:

@@ -16,7 +16,7 @@ from ..project.location import NAME
 from ..project.manifest.compiled import Manifest
 from ..project.manifest.requests import AllowedRequest
 from .credential import Credential
-from .hosts import HostPolicy, is_listed, list_allowed_hosts
+from .hosts import HostPolicy, is_allowed, is_listed, list_allowed_hosts
 
 if TYPE_CHECKING:
     from .blocked_hosts import BlockedHosts
@@ -74,7 +74,7 @@ class ProjectCredentials(HostPolicy):
                 self._manifest = self._reader.manifest
                 self._now = [each._replace(requests=self._requests(each.name)) for each in self._now]
                 if self._blocked is not None:
-                    self._blocked.forget_allowed(self.list_hosts())
+                    self._blocked.forget_allowed()
             elif only_if_changed:
                 return self._now
             is_missing = any(each.value is None for each in self._now)
@@ -117,8 +117,11 @@ class ProjectCredentials(HostPolicy):
         from .blocked_hosts import BlockedHosts
 
         with self._blocked_lock:
-            self._blocked = self._blocked or BlockedHosts(self._handed["root"], self._report)
+            self._blocked = self._blocked or BlockedHosts(self._handed["root"], self._report, self._is_allowed)
             return self._blocked
+
+    def _is_allowed(self, host: str, port: int) -> bool:
+        return is_allowed(self.list_hosts(), [rule for each in self._now for rule in each.requests], host, port)
 
     def record(self) -> None:
         """Write the records that wait."""

@@ -188,3 +188,27 @@ def test_an_added_host_works_without_a_restart(machine: Isolated, options: list[
     terminal.expect("localhost:9000")
     assert (terminal.end(), "the sandbox blocked" in terminal.screen) == (0, False)
     assert "blocked" not in machine.check("fw", "rule", "list")
+
+
+def test_direct_connections_go_through_the_company_proxy(machine: Isolated) -> None:
+    proxy = machine.serve("proxy.test", lambda client: send_response(client, b"no", 503), port=3128, tls=False)
+    variables = dict.fromkeys(("HTTPS_PROXY", "HTTP_PROXY"), "http://proxy.test:3128")
+    script = """curl -s --noproxy '*' -H 'Host: other.test' http://docs.example.test/a https://docs.example.test
+    curl -s --request-target @other.test/ http://docs.example.test"""
+    done = machine.run(*_CONTAINED, "sh", "-c", script, env=variables)
+    assert [each.split(b"\r\n")[:2] for each in proxy.requests] == [
+        [b"GET http://docs.example.test/a HTTP/1.1", b"Host: docs.example.test"],
+        [b"CONNECT docs.example.test:443 HTTP/1.1", b"Host: docs.example.test:443"],
+    ]
+    assert b"did not connect to docs.example.test: 503" in done.out
+
+
+def test_without_nftables_the_proxy_and_local_ports_still_work(machine: Isolated) -> None:
+    serve_text(machine, "api.example.test")
+    serve_text(machine, "localhost", 11434, tls=False)
+    # A mock: the kernel is asked for a netlink protocol that it does not have.
+    code = "import factorywager.transports.redirection as it; it._NETFILTER = 31; import factorywager.cli.main as main"
+    command = ["curl", "-sS", _URL, "http://localhost:11434"]
+    done = machine.run(sys.executable, "-c", f"{code}; main.program()", *_CONTAINED[1:], *command)
+    assert done.out.split() == [b"api.example.test:443", b"localhost:11434"], done
+    assert "nftables is not available" in done.err

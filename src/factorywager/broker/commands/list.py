@@ -17,7 +17,7 @@ from ...cli.spans import iso_of, local
 from ...project import current
 from ...project.manifest.requests import AllowedRequest, parse_host
 from ...project.trust import Trust
-from ..hosts import is_listed, spell_host_command
+from ..hosts import is_allowed, spell_host_command
 from ..uses import Use, Uses, rule_for
 
 if TYPE_CHECKING:
@@ -33,7 +33,9 @@ def run(session: Session, options: Options) -> Result[RulesListed]:
     rules = {name: each.requests for name, each in project.manifest.declarations.items() if each.reaches("broker")}
     uses = Uses(project.root).all()
     found = _counted(rules, [use for use in uses if use.outcome != "blocked"])
-    hosts = _list_hosts(project.manifest.agents.get("hosts", ()), uses)
+    hosts = _list_hosts(
+        project.manifest.agents.get("hosts", ()), [rule for each in rules.values() for rule in each], uses
+    )
     rows = [(each["name"], each["request"], _words(each), _format_time(each["last"])) for each in found]
     for host in hosts:
         usage = "allowed host" if host["listed"] else f"host blocked {_times(host['blocked'])}"
@@ -67,7 +69,7 @@ def _counted(rules: Mapping[str, Sequence[AllowedRequest]], uses: Iterable[Use])
     return sorted(found.values(), key=lambda each: each["name"])
 
 
-def _list_hosts(listed: Sequence[str], uses: Iterable[Use]) -> list[HostShown]:
+def _list_hosts(listed: Sequence[str], rules: Sequence[AllowedRequest], uses: Iterable[Use]) -> list[HostShown]:
     """The entries of `hosts`, then the hosts that were blocked and still are, the most recent last."""
     found: list[HostShown] = [
         {"host": each, "listed": True, "blocked": 0, "last": None, "command": None} for each in listed
@@ -75,7 +77,7 @@ def _list_hosts(listed: Sequence[str], uses: Iterable[Use]) -> list[HostShown]:
     for use in sorted((each for each in uses if each.outcome == "blocked"), key=lambda each: each.last):
         if command := spell_host_command(use.request):
             server = parse_host(use.request)
-            if is_listed(listed, server.host, server.port):
+            if is_allowed(listed, rules, server.host, server.port):
                 continue
         last = iso_of(use.last)
         found.append(
