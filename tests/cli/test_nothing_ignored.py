@@ -32,6 +32,7 @@ def test_a_name_that_no_entry_has_is_refused(verb: str, command: CommandLine) ->
         ("prove --verify x src", "--verify and PATHS"),
         ("adopt --all --service s", "--service and --all"),
         ("adopt --all name", "--all and NAME"),
+        ("rule add --host a.test NAME", "--host and NAME"),
     ],
 )
 def test_options_that_contradict_each_other_are_refused(line: str, pair: str, command: CommandLine) -> None:

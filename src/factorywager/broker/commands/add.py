@@ -69,7 +69,7 @@ def run(session: Session, options: Options) -> Result[RuleAdded]:
         return _add_host(session, options, options.host)
     if options.host is not None or options.name is None:
         raise ArgumentValueError(
-            "specify either a variable or --host",
+            "missing argument NAME" if options.name is None else "--host cannot be used with NAME",
             hint="for example: `fw rule add API_TOKEN api.example.com` or `fw rule add --host example.org`",
         )
     project = current.project(session)
