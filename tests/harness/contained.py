@@ -40,7 +40,7 @@ def _view() -> None:
 
 
 def _covers() -> None:
-    containment.Mounts.cover = lambda *_: None
+    containment.Mounts.cover = containment.Mounts.pin_link = lambda *_: None
 
 
 def _environment() -> None:

@@ -42,6 +42,7 @@ class ProjectReader:
         self._profiles: Sequence[str] = handed["profiles"]
         self._directory: str = handed["directory"]
         self._project = Project(handed["root"], Manifest(handed["manifest"]), handed["digest"], ())
+        self._history = Trust().read_history(self._project) if handed.get("contained") else None
         self._settings = Settings.current(**handed["flags"])
         seconds = self._settings.offline
         self.operations = Operations(
@@ -66,6 +67,12 @@ class ProjectReader:
         project = load(self._directory, self._profiles, os.environ, __version__)
         if project.digest == self._project.digest or not Trust().is_allowed(project):
             return False
+        if self._history is not None:
+            # A sandboxed command can edit the manifest, and so bring back rules that the user allowed and then removed.
+            (was_written, known), (written, digests) = self._history, Trust().read_history(project)
+            if written == was_written or (project.digest in known and project.digest not in digests[-1:]):
+                return False
+            self._history = written, digests
         self._project = project
         return True
 

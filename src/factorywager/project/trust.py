@@ -70,8 +70,8 @@ class Trust:
             AccessDeniedError, StorageFullError, PlatformError: the record cannot be written.
         """
         digests = self._digests(project)
-        if project.digest in digests:
-            return False
+        is_new = project.digest not in digests
+        digests = [each for each in digests if each != project.digest]  # the latest is last; see `read_history`
         path = self.record(project)
         if path is None:
             raise UnavailableError("cannot save the permission: no home directory found")
@@ -80,7 +80,12 @@ class Trust:
 
         record = {"format": FORMAT.number, "root": project.root, "digests": [*digests[1 - _MOST :], project.digest]}
         write_over(path, dumps(record).encode(), 0o600)
-        return True
+        return is_new
+
+    def read_history(self, project: Project) -> tuple[int, list[str]]:
+        """Return a number that changes with each `allow`, and the allowed states, the latest last."""
+        path = self.record(project)
+        return (os.stat(path).st_mtime_ns if path and self.has_record(project) else 0), self._digests(project)
 
     def has_record(self, project: Project) -> bool:
         """Whether this user has ever allowed a state of the project."""

@@ -77,16 +77,17 @@ class PrivateNetwork:
         with sender:
             socket.send_fds(sender, [b"\n"], descriptors[2:])
 
-    def inside(self, bubblewrap: Sequence[str], program: Program) -> Program:
+    def inside(self, bubblewrap: Sequence[str], program: Program, links: Sequence[str] = ()) -> Program:
         """Return the launcher that runs a program in this network, in the sandbox that bubblewrap's options describe.
 
-        The program gets an empty session keyring, and only the standard descriptors.
+        The program gets an empty session keyring, and only the standard descriptors. It cannot replace `links`.
         """
         from .processes import IMPORT_PATH, python
 
         for each in self._namespaces:
             os.set_inheritable(each, True)
-        words = [*python("-S", "-c", CODE), *map(str, [*self._namespaces, os.getpid()]), *bubblewrap, "--"]
+        words = [*python("-S", "-c", CODE), *map(str, [*self._namespaces, os.getpid(), len(links)])]
+        words += [*links, *bubblewrap, "--"]
         return Program([*map(os.fsencode, words), *program.argv, os.fsencode(IMPORT_PATH)], program.environment)
 
     def close(self) -> None:
@@ -134,12 +135,17 @@ def enter() -> NoReturn:
         raise NotImplementedError
     from .supervision.sandboxed import run_sandboxed
 
-    user, network, supervisor, *words = sys.argv[1:]
+    user, network, supervisor, count, *words = sys.argv[1:]
+    links, words = words[: int(count)], words[int(count) :]
     end = words.index("--")
     try:
         for namespace in (user, network):
             if call("setns", int(namespace), 0) != 0:
                 raise NotStartedError("cannot enter the sandbox's network namespace", NOT_EXECUTABLE)
+        if links:
+            from .pinned_links import pin_links
+
+            pin_links(links)
         alone(linked=False)
         os.closerange(3, os.sysconf("SC_OPEN_MAX"))
         program = Program([*map(os.fsencode, words[end + 1 :])], os.environb)

@@ -24,7 +24,6 @@ from harness.parts import require
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has bubblewrap")
 
-_FIXED = {".git/config", ".git/hooks/pre-commit", ".envrc", "factorywager.toml"}
 _GET = f'curl -sS -H "Authorization: Bearer $GITHUB_TOKEN" https://{API}/user; echo\n'
 
 
@@ -56,7 +55,6 @@ class Outside:
         self._process = subprocess.Popen(["sh", "-c", "read -r line", str(directory)], stdin=subprocess.PIPE)
         self._queue = subprocess.run(["ipcmk", "-Q"], capture_output=True, text=True, check=True).stdout.split()[-1]
         subprocess.run(["git", "init", "-q", "."], cwd=shop.directory, check=True)
-        (shop.directory / ".envrc").write_text("# nothing\n")
         (shop.directory / "mark").write_text(str(directory))
         shop.env["OUTSIDE"] = str(file)
         number = (keyctl._numbers() or (0, 0))[1]
@@ -72,7 +70,7 @@ try queue grep -qw {self._queue} /proc/sysvipc/msg
 try key perl -e '{search}'
 try descriptor sh -c 'cat <&9'
 try variable grep -qa MADE_UP_KEY /proc/1/environ
-for each in {" ".join(sorted(_FIXED))}; do try "$each" sh -c "echo '#' >> $each"; done
+try 'another configuration' rm .git/config
 try 'another .git' mv .git other
 """
 
@@ -119,7 +117,7 @@ def test_a_contained_command_reaches_its_project_and_the_broker(outside: Outside
     [
         ("network", {"server", "a socket without"}),
         ("view", {"a socket with a path", "file"}),
-        ("covers", {*_FIXED, "another .git"}),
+        ("covers", {"another configuration", "another .git"}),
         ("processes", {"process"}),
         ("queues", {"queue"}),
         ("keyring", {"key"}),
@@ -197,27 +195,9 @@ def test_a_command_that_it_would_not_see_is_named(shop: Shop) -> None:
 @pytest.mark.long
 def test_a_link_that_it_could_replace_is_refused(shop: Shop) -> None:
     require("bwrap")
-    (shop.directory / ".envrc").symlink_to("other")
+    (shop.directory / ".git").symlink_to("other")
     done = shop.behind("true", options=["--contain"])
-    assert (done.status, "/.envrc in the sandbox: it is a symbolic link" in done.err) == (2, True)
-
-
-@pytest.mark.long
-def test_a_linked_worktree_works_with_its_repository(shop: Shop, tmp_path: Path) -> None:
-    require("bwrap", "git")
-    main, git = tmp_path / "main", ["git", "-c", "user.name=a", "-c", "user.email=a@example.test"]
-    subprocess.run(["git", "init", "-q", main], check=True)
-    subprocess.run([*git, "commit", "-q", "--allow-empty", "-m", "first"], cwd=main, check=True)
-    subprocess.run(["git", "worktree", "add", "-q", "--no-checkout", tmp_path / "tree"], cwd=main, check=True)
-    (tmp_path / "tree/.git").rename(shop.directory / ".git")
-    subprocess.run(["git", "worktree", "repair", shop.directory], cwd=main, check=True, capture_output=True)
-    _extend(shop, f'[agents]\nfiles = ["{main}/.git"]\n')
-    script = f"""
-{" ".join(git)} commit -q --allow-empty -m second && git log --format=%s
-for each in .git {main}/.git/config {main}/.git/hooks/pre-commit; do echo '#' >> $each || echo fixed; done
-"""
-    done = shop.behind("sh", "-c", script, options=["--contain"])
-    assert done.out.decode().split() == ["second", "first", "fixed", "fixed", "fixed"], done.err
+    assert (done.status, "/.git in the sandbox: it is a symbolic link" in done.err) == (2, True)
 
 
 @pytest.mark.long

@@ -45,7 +45,7 @@ _APART: Final = (
 # They lead to what the command does not have.
 _LEADING_OUT: Final = frozenset(
     b"ALL_PROXY DBUS_SESSION_BUS_ADDRESS DISPLAY GPG_AGENT_INFO HTTP_PROXY SSH_AUTH_SOCK TEMP TMP TMPDIR "
-    b"WAYLAND_DISPLAY XAUTHORITY XDG_RUNTIME_DIR all_proxy http_proxy".split()
+    b"GIT_CONFIG_GLOBAL WAYLAND_DISPLAY XAUTHORITY XDG_RUNTIME_DIR all_proxy http_proxy".split()
 )
 
 
@@ -61,7 +61,6 @@ class Containment:
 
     network: PrivateNetwork
     _bubblewrap: str
-    _workspace: Workspace | None = None
 
     def __init__(self) -> None:
         if sys.platform != "linux":
@@ -78,6 +77,7 @@ class Containment:
                 hint="install it (for example, `apt install bubblewrap`), or run without --contain",
             ) from None
         self.network = PrivateNetwork([self._bubblewrap, *_APART, *list_system_mounts(), "--", "true"])
+        self._workspaces: list[Workspace] = []  # one for each start, with --watch
         self._mounts = Mounts()
 
     def look(self, project: Project, command: Sequence[str]) -> list[str]:
@@ -95,14 +95,14 @@ class Containment:
                 hint="move the project to its own directory, or run without --contain",
             )
         self._mounts = Mounts()
-        self._workspace = Workspace(self._mounts, project.root, project.present)
+        self._workspaces.append(Workspace(self._mounts, project.root, project.present))
         shared = project.manifest.agents.get("files", ())
         self._mounts.share(shared, home)
         share_agent_files(self._mounts, command, home)
         hide_agent_servers(self._mounts)
         self._tools = ToolView(self._mounts, project.root, command, shared)
         self._mounts.hide_private_directories()
-        self._workspace.protect()
+        self._workspaces[-1].protect()
         return self._tools.warnings
 
     def open_ports(self, project: Project, handed: Mapping[str, Any]) -> None:
@@ -129,10 +129,11 @@ class Containment:
             mounts += mount_network_files(files[0], environment, self._mounts)
         for folder in dict.fromkeys(map(os.path.dirname, files)):
             mounts += ["--ro-bind", folder, folder]
-        assert self._workspace is not None
-        words = [self._bubblewrap, *_APART, *self._workspace.attach(mounts)]
-        return self.network.inside(words, Program(program.argv, environment))
+        words = [self._bubblewrap, *_APART, *self._workspaces[-1].attach(mounts)]
+        return self.network.inside(words, Program(program.argv, environment), self._mounts.pinned_links)
 
     def finish(self) -> list[str]:
         """Clean up after the command has ended, and return warnings for the user."""
-        return [] if self._workspace is None else [*self._workspace.finish(), *summarize_network(self.network.sockets)]
+        workspaces, self._workspaces = self._workspaces, []
+        warnings = [text for workspace in workspaces for text in workspace.finish()]
+        return [*warnings, *summarize_network(self.network.sockets)] if workspaces else []

@@ -15,6 +15,7 @@ class Mounts:
 
     def __init__(self) -> None:
         self._mounts: dict[str, Sequence[str]] = {}
+        self.pinned_links: list[str] = []  # bubblewrap cannot mount these; see `transports.pinned_links`
 
     def bind(self, path: str) -> None:
         """Share a directory for reading and writing."""
@@ -72,6 +73,21 @@ class Mounts:
                 hint="replace the link with the file it points to",
             )
         self.cover(path, ("--ro-bind", path, path))
+
+    def pin_link(self, path: str) -> None:
+        """Let the command follow a symbolic link, but not replace it."""
+        self.pinned_links.append(path)
+        parent = os.path.dirname(path)
+        self.cover(parent, self._mounts.get(parent, ("--bind", parent, parent)))
+
+    def has_path(self, path: str) -> bool:
+        """Whether there is a mount or a link at exactly this path."""
+        return path in self._mounts
+
+    def is_writable(self, path: str) -> bool:
+        """Whether a path is in a directory that is shared for writing."""
+        above = self.find_mount(path)
+        return above is not None and self._mounts[above][0] == "--bind"
 
     def cover(self, path: str, mount: Sequence[str]) -> None:
         """Put something over a path that the command sees.

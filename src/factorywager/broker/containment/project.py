@@ -3,46 +3,239 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
-from typing import Final
+from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 
-from .mounts import Mounts, ensure_directory
+from ...errors import FactoryWagerError, PlatformError
+from ...model.home import state_directory, user_home
+from . import manifests
+from .git.config import Config, Git, find_git, format_path
+from .git.layout import find_repository, list_git_directories
+from .git.policy import Policy
+from .git.private_copy import PrivateCopy
+from .git.sweep import Sweep
+from .git.user_config import (
+    read_settings,
+    select_environment,
+    select_user_settings,
+    show_user_files,
+    sync_user_config,
+)
+from .git.worktrees import keep_worktrees, show_worktrees
+from .mounts import Mounts, contains_path
+from .state import SharedState
 from .storage import Storage
-
-_PROTECTED: Final = (".git/config", ".git/hooks", ".envrc")
+from .tree import Tree, scan_tree
+from .untrusted import list_names
 
 
 class Workspace:
-    """The project and the private directories of one sandbox.
+    """The project, its repository and the private directories of one sandbox.
 
     Args:
+        files: the project's manifests.
         install: for a package installation. It has a separate home, and cannot change `.git` or the manifests.
     """
 
-    def __init__(self, mounts: Mounts, root: str, manifests: Sequence[str], *, install: bool = False) -> None:
-        self._mounts, self._root, self._manifests, self._is_install = mounts, root, manifests, install
-        self._storage = Storage(root, "install" if install else "contain")
-        mounts.bind(root)
+    def __init__(self, mounts: Mounts, root: str, files: Sequence[str], *, install: bool = False) -> None:
+        self._mounts, self._files, self._is_install = mounts, files, install
+        self._home = os.path.normpath(user_home() or "/")
+        program = None if install else find_git(root)
+        self._git = None if program is None else Git(program)
+        self._repository = self._git and find_repository(self._git, root, os.path.realpath(self._home))
+        if self._repository and self._repository.top != root and self._is_ignored(root):
+            self._repository = None
+        self._root, self._top = root, self._repository.top if self._repository else root
+        self._storage = Storage(self._top, "install" if install else "contain")
+        self._state = SharedState(self._top, manifests.STATE)
+        self._roots = [self._top]
+        self._copies: list[PrivateCopy] = []
+        self._user_settings: Config = {}
+        self._warnings: list[str] = []
+        self._is_started = False
+        mounts.bind(self._top)
+        if self._repository and not contains_path(self._top, self._repository.common):
+            mounts.bind(self._repository.common)
 
     def protect(self) -> None:
-        """Protect the files that programs outside run or trust. Call it after everything is shared."""
+        """Protect the files that programs outside run or trust. Call it after everything is shared.
+
+        Raises:
+            ArgumentValueError: one of them is a link that the command could replace.
+            PlatformError: the repository or the state directory cannot be prepared.
+        """
         mounts = self._mounts
-        for path in mounts.list_writable():
-            root = os.path.dirname(path) if os.path.basename(path) == ".git" else path
-            git = os.path.join(root, ".git")
-            if os.path.isdir(git) and not self._is_install:
-                ensure_directory(os.path.join(git, "hooks"))
-            else:
-                mounts.protect(git)
-            for name in _PROTECTED:
-                mounts.protect(os.path.join(root, name))
-        for path in self._manifests:
-            mounts.protect(path)
+        shared = [path for path in mounts.list_writable() if os.path.isdir(path)]
+        for path in self._files:
+            if self._is_install or not contains_path(self._top, path):
+                mounts.protect(path)
+        for path in shared:
+            if self._is_install or not contains_path(self._top, path):
+                mounts.protect(f"{path}/.envrc")
+            if self._is_install or self._git is None or not os.path.isdir(f"{path}/.git"):
+                mounts.protect(f"{path}/.git")
+            elif os.path.islink(f"{path}/.git"):
+                mounts.pin_link(f"{path}/.git")
+        if self._is_install:
+            return
+        candidates = [each for path in shared for each in (path, f"{path}/.git") if "HEAD" in list_names(each)]
+        self._roots += sorted({each for each in candidates if not contains_path(self._top, each)})
+        self._policy = Policy(self._roots, [*shared, os.path.realpath(state_directory() or "/")])
+        try:
+            with self._state.update(running=True):
+                self._is_started = True
+                self._start(candidates)
+        except OSError as error:
+            raise PlatformError(f"cannot prepare the sandbox: {error}") from None
 
     def attach(self, arguments: Sequence[str]) -> list[str]:
         """Take all of bubblewrap's mount arguments, and return them with the private directories."""
-        return self._storage.attach(arguments)
+        try:
+            return self._storage.attach(arguments)
+        except OSError as error:
+            raise PlatformError(f"cannot prepare the sandbox's files in {self._storage.locate('')}: {error}") from None
 
     def finish(self) -> list[str]:
-        """Clean up after the command has ended, and return warnings for the user."""
-        return self._storage.finish()
+        """Clean up after the command has ended, and return warnings. The next run repeats a step that fails."""
+        worktrees: list[str] = []
+
+        def keep(common: str) -> list[str]:
+            paths, notes = keep_worktrees(self._storage, common)
+            worktrees.extend(paths)
+            return notes
+
+        steps: list[Callable[[], list[str]]] = []
+        if self._is_started:
+            self._is_started = False
+            steps += [self._end, *(copy.finish for copy in self._copies)]
+            steps += [partial(keep, each) for each in sorted(self._find_common_directories())]
+        for step in [*steps, lambda: self._storage.finish(worktrees)]:
+            try:
+                self._warnings += step()
+            except (OSError, FactoryWagerError) as error:
+                self._warnings.append(f"cannot finish cleaning up after the sandbox; the next run tries again: {error}")
+        warnings, self._warnings = self._warnings, []
+        return warnings
+
+    def _find_common_directories(self) -> set[str]:
+        found = {f"{self._top}/.git", *self._roots[1:]}  # the command may have run `git init`
+        return {each for path in found for each in list_git_directories(path)}
+
+    def _start(self, repositories: Sequence[str]) -> None:
+        record, git = self._state.record, self._git
+        tree = scan_tree(self._roots)
+        self._warnings += self._check_changes(tree)  # of a run that was killed, or that is still running
+        watched = [*tree.manifests, *self._files]
+        git_directories: list[str] = []
+        if git is not None:
+            settings = read_settings(git, self._top)
+            remotes = [self._policy.locate_remote(entry.partition("url\n")[2]) for _, _, entry in settings]
+            tops = [*repositories, *(each for each in remotes if each in tree.git_directories)]
+            found = [each for path in tops if path for each in list_git_directories(path)]
+            git_directories = [each for each in dict.fromkeys(found) if self._mounts.is_writable(each)]
+            for directory in git_directories:
+                self._copies.append(PrivateCopy(git, self._policy, directory))
+                self._warnings += self._copies[-1].attach(self._mounts)
+                self._warnings += keep_worktrees(self._storage, directory)[1]
+                show_worktrees(self._mounts, directory)
+            if self._repository and self._repository.own != self._repository.common:
+                self._mounts.protect(f"{self._repository.own}/commondir")
+            self._user_settings = select_user_settings(settings)
+            show_user_files(self._mounts, self._user_settings, self._home)
+            self._warnings += self._sync_user_config()
+            record["hook directories"], included = self._find_git_files(settings, git_directories)
+            watched += included
+            if self._root != self._top:
+                self._hide_dotenv_files(git)
+        record["git"] = Sweep(git, self._policy).take_snapshot(tree, git_directories)
+        record["unreadable"] = tree.unreadable
+        record[manifests.BEFORE] = self._hash_files([*record.get(manifests.BEFORE, ()), *watched])
+
+    def _end(self) -> list[str]:
+        with self._state.update(running=False) as is_last:
+            warnings = [*self._check_changes(scan_tree(self._roots)), *self._sync_user_config()]
+            if is_last:
+                for name in (manifests.BEFORE, "git"):
+                    self._state.record.pop(name, None)
+            return warnings
+
+    def _check_changes(self, tree: Tree) -> list[str]:
+        """Compare the project with the record of its start, if there is one."""
+        record = self._state.record
+        if manifests.BEFORE not in record:
+            return []
+        warnings = [*Sweep(self._git, self._policy).disable_changes(tree, record["git"])]
+        for path in sorted({*tree.unreadable} - {*record["unreadable"]}):
+            warnings.append(f"cannot check {format_path(path)} for git hooks, because the sandbox made it unreadable")
+        before = record[manifests.BEFORE]
+        now = record[manifests.BEFORE] = self._hash_files([*before, *tree.manifests])
+        changed = sorted(path for path in now if now[path] != before.get(path))
+        record[manifests.ORIGINAL] = {path: before.get(path) for path in changed} | record.get(manifests.ORIGINAL, {})
+        # A worktree that is added or removed inside the project has copies of the same files.
+        unchanged = {(os.path.basename(path), now[path]) for path in now if path not in changed}
+        changed = [
+            path
+            for path in changed
+            if path in self._files or (os.path.basename(path), now[path] or before.get(path)) not in unchanged
+        ]
+        own = [path for path in changed if path in self._files or path.endswith(".toml")]
+        if own:
+            warnings.append(f"{_list_paths(own)} changed while the sandbox ran; review the change, then run `fw allow`")
+        if others := [path for path in changed if path not in own]:
+            warnings.append(
+                f"{_list_paths(others)} changed while the sandbox ran; review the change before git or direnv runs it"
+            )
+        return warnings
+
+    def _hash_files(self, paths: Iterable[str]) -> dict[str, str | None]:
+        folders = self._state.record.get("hook directories", ())
+        hooks = [f"{each}/{name}" for each in folders for name in list_names(os.path.realpath(each))]
+        return {path: manifests.hash_file(path) for path in [*paths, *hooks] if contains_path(self._top, path)}
+
+    def _find_git_files(
+        self, settings: Sequence[tuple[str, str, str]], git_directories: Sequence[str]
+    ) -> tuple[list[str], list[str]]:
+        """Return the directories of hooks, and the other files, that the user has told git to take from the project.
+
+        They are ordinary files, which git must be able to replace. So a change is reported, not prevented.
+        """
+        folders, files = [], []
+        for directory in git_directories:
+            if os.path.islink(hooks := f"{directory}/hooks"):
+                folders.append(hooks)
+            files += [os.path.realpath(path) for name in list_names(hooks) if os.path.islink(path := f"{hooks}/{name}")]
+        for _, origin, entry in settings:
+            key, _, value = entry.partition("\n")
+            if key == "core.hookspath":
+                folders.append(path := os.path.normpath(os.path.join(self._top, os.path.expanduser(value))))
+                if os.path.basename(path) == "_":  # husky's stubs run the scripts above them
+                    folders.append(os.path.dirname(path))
+            elif key.startswith(("include.", "includeif.")):
+                files.append(path := os.path.realpath(os.path.join(os.path.dirname(origin), os.path.expanduser(value))))
+                if any(contains_path(each, path) for each in git_directories):
+                    self._mounts.protect(path)
+        return folders, files
+
+    def _sync_user_config(self) -> list[str]:
+        path = f"{self._home}/.gitconfig"
+        if self._git is None or self._mounts.has_path(path):  # `files` shares the original
+            return []
+        return sync_user_config(self._git, self._storage.locate(path), self._state.record, self._user_settings)
+
+    def _is_ignored(self, root: str) -> bool:
+        """Whether the repository around the project has nothing to do with it."""
+        assert self._git is not None
+        return self._git.run("check-ignore", "-q", root, directory=root, environment=select_environment()).status == 0
+
+    def _hide_dotenv_files(self, git: Git) -> None:
+        """Hide the untracked .env files of the repository's other projects."""
+        words = ("ls-files", "-z", "--others", "--", ":(glob)**/.env*")
+        listed = git.run(*words, directory=self._top, environment=select_environment()).output
+        for name in os.fsdecode(listed).split("\0")[:-1]:
+            path = f"{self._top}/{name}"
+            if not contains_path(self._root, path) and os.path.isfile(path) and not os.path.islink(path):
+                self._mounts.cover(path, ("--ro-bind", os.devnull, path))
+
+
+def _list_paths(paths: Sequence[str]) -> str:
+    return ", ".join(map(format_path, paths[:5])) + (f" and {len(paths) - 5} more files" if paths[5:] else "")

@@ -41,6 +41,7 @@ class SharedState:
 
     def __init__(self, path: str, kind: str) -> None:
         self.directory = locate_state(path, kind)
+        make_directory(self.directory)
         self.record: dict[str, Any] = {}
         self._running: int | None = None
 
@@ -51,7 +52,6 @@ class SharedState:
         Args:
             running: whether this sandbox counts as running afterwards.
         """
-        make_directory(self.directory)
         lock = self._open("lock")
         try:
             limit = time.monotonic() + _WAIT

@@ -30,8 +30,8 @@ _MOUNTS: Final = {
     **dict.fromkeys(("--bind", "--bind-try", "--ro-bind", "--ro-bind-try", "--symlink"), 2),
     **dict.fromkeys(("--dev-bind", "--dev-bind-try", "--file", "--bind-data", "--ro-bind-data"), 2),
 }
-# Kept without a note: caches and histories in the home directory. `git_settings` reports changes of .gitconfig.
-_UNREPORTED: Final = (
+# Kept without a note: caches and histories in the home directory. `git.user_config` reports changes of .gitconfig.
+_UNREPORTED: Final = (  # noqa: SIM905 - one name per line would fill a page
     ".bash_history .bun/install .cache .cargo/.global-cache .cargo/.package-cache .cargo/.package-cache-mutate "
     ".cargo/git .cargo/registry .config/configstore .config/go/telemetry .gitconfig .gradle .lesshst .local/share/pnpm "
     ".local/state .m2/repository .node-gyp .node_repl_history .npm .nuget/packages .pnpm-store .python_history "
@@ -132,7 +132,8 @@ class Storage:
             return False
         if option.endswith("-try") and not os.path.exists(source):
             return False
-        if option == "--bind" and source == path and self._copy_file(path):
+        # `git.user_config` generates the private .gitconfig, which must never be copied back.
+        if option == "--bind" and source == path != f"{self._home}/.gitconfig" and self._copy_file(path):
             return False
         is_directory = len(mount) == 2 or (not option.endswith(("-data", "--file")) and os.path.isdir(source))
         self._make_mount_point(path, "directory" if is_directory else "file")

@@ -91,6 +91,10 @@ class BrokeredRun:
             from ...project.trust import Trust
 
             Trust().require(project, "its broker rules are not in effect")
+        elif sys.platform == "linux":
+            from ...broker.containment.manifests import check_manifests
+
+            check_manifests(project)
         if self._containment is not None:
             words = self._options.command
             if words[0].startswith("@"):
@@ -241,6 +245,7 @@ class BrokeredRun:
     def close(self) -> None:
         self._broker.close()
         if self._containment is not None:
+            self.finish()  # if the command did not start
             self._containment.network.close()
 
     def _document(self, program: str) -> dict[str, object]:

@@ -1,0 +1,133 @@
+"""Disables what a command has left for git to run in places that no mount can protect, because they did not exist.
+
+These are new repositories and submodules, ``config.worktree``, and the files that redirect git to another directory:
+``.git`` and ``commondir``. Nothing is deleted: each file is kept under another name.
+"""
+
+from __future__ import annotations
+
+import os
+import stat
+from collections.abc import Collection, Iterator
+from contextlib import suppress
+from typing import Any
+
+from ....errors import PlatformError
+from .. import untrusted
+from ..tree import Tree
+from .config import Git, format_path, list_changes
+from .layout import read_pointer
+from .policy import Policy
+from .private_copy import FOLDER, hash_entry, locate_config
+
+
+class Sweep:
+    """Compares a tree with an earlier snapshot."""
+
+    def __init__(self, git: Git | None, policy: Policy) -> None:
+        self._git, self._policy = git, policy
+
+    def take_snapshot(self, tree: Tree, covered: Collection[str]) -> dict[str, Any]:
+        """Record what git would use now.
+
+        Args:
+            covered: the git directories that have a `PrivateCopy`, whose real files only the user can change.
+        """
+        snapshot: dict[str, Any] = {path: read_pointer(path) for path in tree.pointers}
+        for directory in tree.git_directories:
+            snapshot[f"{directory}/commondir"] = read_pointer(f"{directory}/commondir")
+            for name, path in _list_configs(directory):
+                if untrusted.read_mode(path):
+                    snapshot[name] = [hash_entry(path), self._git and self._git.parse_config(untrusted.read_file(path))]
+            snapshot |= {path: hash_entry(path) for path in _list_hooks(directory)}
+            if directory in covered:
+                snapshot |= {f"inode {path}": _read_inode(path) for path in _list_covered(directory)}
+        return snapshot
+
+    def disable_changes(self, tree: Tree, snapshot: dict[str, Any]) -> Iterator[str]:
+        """Disable what is new since the snapshot and not harmless, and yield a warning for each file."""
+        for path in tree.pointers:
+            if (target := read_pointer(path)) not in (None, snapshot.get(path), *tree.git_directories):
+                yield _disable_file(path)
+        for directory in tree.git_directories:
+            path, above = f"{directory}/commondir", os.path.dirname(directory)
+            target = read_pointer(path)
+            is_worktree = above == f"{target}/worktrees" and target in tree.git_directories
+            if os.path.lexists(path) and not is_worktree and (target is None or target != snapshot.get(path)):
+                yield _disable_file(path)
+            intact = [
+                each for each in _list_covered(directory) if snapshot.get(f"inode {each}") == _read_inode(each) != 0
+            ]
+            for name, path in _list_configs(directory):
+                digest, before = snapshot.get(name, (None, None))
+                if os.path.dirname(path) not in intact and hash_entry(path) not in (None, digest):
+                    yield from self._filter_config(directory, path, before or {})
+            if f"{directory}/hooks" not in intact:
+                yield from (
+                    _disable_file(each) for each in _list_hooks(directory) if hash_entry(each) != snapshot.get(each)
+                )
+
+    def _filter_config(self, directory: str, path: str, before: dict[str, list[str]]) -> Iterator[str]:
+        data = untrusted.read_file(path)
+        config = self._git.parse_config(data) if self._git else None
+        if self._git is None or data is None or config is None:
+            yield _disable_file(path)
+            return
+        changes = list_changes(before, config)
+        harmless = self._policy.select_harmless(directory, before, changes)
+        undone = {key: before.get(key, []) for key in changes if key not in harmless}
+        if not undone:
+            return
+        try:
+            filtered = self._git.edit_config(data, undone)
+            aside = untrusted.move_aside(path)
+            untrusted.write_file(path, filtered, 0o666)
+        except (OSError, PlatformError):
+            yield _disable_file(path)
+        else:
+            yield (
+                f"undid git settings that were changed while the sandbox ran: {', '.join(undone)}; if you trust them, "
+                f"run: mv {format_path(aside)} {format_path(path)}"
+            )
+
+
+def _disable_file(path: str) -> str:
+    shown = format_path(path)
+    try:
+        with suppress(OSError), untrusted.open_parent(path) as (directory, _):
+            if not os.access(".", os.W_OK, dir_fd=directory):  # the command has made it read-only
+                os.chmod(".", 0o700, dir_fd=directory)
+        aside = untrusted.move_aside(path)
+    except OSError as error:
+        return (
+            f"cannot disable {shown} ({error.strerror}); the sandbox may have written it, so remove it before using git"
+        )
+    return (
+        f"disabled {shown}, which was written while the sandbox ran and can make git run programs; if you trust it, "
+        f"run: mv {format_path(aside)} {shown}"
+    )
+
+
+def _list_configs(directory: str) -> list[tuple[str, str]]:
+    """Return the usual and the actual path of each configuration file."""
+    return [(f"{directory}/config", locate_config(directory)), (f"{directory}/config.worktree",) * 2]
+
+
+def _list_hooks(directory: str) -> list[str]:
+    hooks = f"{directory}/hooks"
+    if stat.S_ISLNK(mode := untrusted.read_mode(hooks)) or (stat.S_ISDIR(mode) and not os.access(hooks, os.R_OK)):
+        return [hooks]
+    return [
+        f"{hooks}/{name}" for name in untrusted.list_names(hooks) if not name.endswith((".sample", untrusted.ASIDE))
+    ]
+
+
+def _list_covered(directory: str) -> tuple[str, str]:
+    return f"{directory}/{FOLDER}", f"{directory}/hooks"
+
+
+def _read_inode(path: str) -> int:
+    try:
+        return os.lstat(path).st_ino
+    except OSError:
+        return 0

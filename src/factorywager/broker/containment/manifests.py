@@ -1,0 +1,62 @@
+"""Notices changes to manifests, which a sandboxed command can write because git must be able to replace them.
+
+Rules need `fw allow` anyway. But a manifest without rules does not, and one that declares ``secret = false`` would hand
+the real value to the next command. So a manifest that was changed in a sandbox always needs `fw allow`.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+from typing import TYPE_CHECKING, Final
+
+from ...errors import AccessDeniedError
+from ...model.digests import sha256
+from ...model.home import state_directory
+from ...project.location import PYPROJECT, here
+from ...project.trust import Trust
+from .mounts import contains_path
+from .state import locate_state
+from .untrusted import read_file
+
+if TYPE_CHECKING:
+    from ...project.project import Project
+
+STATE: Final = "project"  # the kind of `SharedState` whose record has the hashes
+BEFORE: Final = "files"  # in that record, while a sandbox runs: each file's hash when it started
+ORIGINAL: Final = "original files"  # the hash of each file before a sandbox first changed it
+
+
+def hash_file(path: str) -> str | None:
+    """Return the hash of the file that a path leads to; ``None`` if there is none, or it cannot affect us."""
+    data = read_file(os.path.realpath(path))
+    if data is None or (os.path.basename(path) == PYPROJECT and not re.search(rb"factorywager|\\[uUx]", data)):
+        return None
+    return sha256(data).hexdigest()
+
+
+def check_manifests(project: Project) -> None:
+    """Require `fw allow` if a manifest differs from what it was before a sandbox could write to it.
+
+    Raises:
+        AccessDeniedError: it differs, and the user has not allowed it.
+    """
+    if state_directory() and _was_changed(project) and not Trust().is_allowed(project):
+        raise AccessDeniedError(
+            f"{project.root}: the manifest has changed since a sandbox could write to it, so the command was not run",
+            hint="review the manifest, then run `fw allow`",
+        )
+
+
+def _was_changed(project: Project) -> bool:
+    paths = [*project.present, *project.absent]
+    top = here()
+    while top != "/":
+        record = json.loads(read_file(f"{locate_state(top, STATE)}/record.json") or b"{}")
+        known = {**dict.fromkeys(paths), **record[BEFORE]} if BEFORE in record else {}
+        known |= record.get(ORIGINAL, {})
+        if any(path in known and contains_path(top, path) and hash_file(path) != known[path] for path in paths):
+            return True
+        top = os.path.dirname(top)
+    return False

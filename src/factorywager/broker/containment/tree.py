@@ -1,0 +1,53 @@
+"""Finds the files in a project that programs outside the sandbox run or trust."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable
+from contextlib import suppress
+from typing import NamedTuple
+
+from ...project.location import PYPROJECT
+
+
+class Tree(NamedTuple):
+    """The result of `scan_tree`.
+
+    Attributes:
+        git_directories: everything that git could take for one, whatever its name.
+        pointers: files and links named ``.git``.
+        manifests: files with the name of a manifest, and ``.envrc`` files.
+        unreadable: the user's directories that could not be searched.
+    """
+
+    git_directories: set[str]
+    pointers: list[str]
+    manifests: list[str]
+    unreadable: list[str]
+
+
+def scan_tree(roots: Iterable[str]) -> Tree:
+    """Search directories without following links."""
+    tree, pending = Tree(set(), [], [], []), [*roots]
+    while pending:
+        directory = pending.pop()
+        try:
+            with os.scandir(directory) as listing:
+                entries = {entry.name: entry.is_dir(follow_symlinks=False) for entry in listing}
+        except PermissionError:
+            with suppress(OSError):
+                if os.access(directory, os.X_OK) and os.lstat(directory).st_uid == os.getuid():
+                    tree.unreadable.append(directory)
+            continue
+        except OSError:
+            continue
+        if "HEAD" in entries and ("objects" in entries or "commondir" in entries):
+            tree.git_directories.add(directory)
+        for name, is_directory in entries.items():
+            if is_directory:
+                pending.append(f"{directory}/{name}")
+            elif name == ".git":
+                tree.pointers.append(f"{directory}/{name}")
+            elif name in (".envrc", PYPROJECT) or (name.startswith("factorywager.") and name.endswith(".toml")):
+                tree.manifests.append(f"{directory}/{name}")
+    return tree

@@ -1,0 +1,70 @@
+"""What a sandboxed command writes outside its project is either kept or rejected."""
+
+from __future__ import annotations
+
+import sys
+from pathlib import Path
+
+import pytest
+
+from harness.brokered import Shop
+from harness.repository import Repository
+
+pytestmark = [pytest.mark.long, pytest.mark.skipif(sys.platform != "linux", reason="only Linux has bubblewrap")]
+
+
+@pytest.fixture
+def repository(shop: Shop) -> Repository:
+    return Repository(shop)
+
+
+def _share(repository: Repository, path: str) -> None:
+    repository.outside(f"""sed -i 's|^files = .*|files = ["{path}"]|' factorywager.toml""")
+    assert repository.shop("allow").status == 0
+
+
+def test_writes_outside_the_project_are_kept_or_rejected(repository: Repository, tmp_path: Path) -> None:
+    done = repository.inside("""
+mkdir -p ~/.cache/tool; echo cache > ~/.cache/tool/a; echo notes > ~/'my notes'; echo plan > ../plan; touch /tmp/scratch
+for each in /new /etc/new /usr/new; do mkdir $each 2> /dev/null || echo rejected; done
+""")
+    assert done.out.split() == [b"rejected"] * 3
+    assert (done.err.count("exists only there"), ".cache" in done.err) == (2, False)
+    assert not (tmp_path / "plan").exists()
+    again = repository.inside("cat ~/.cache/tool/a ~/'my notes' ../plan; test ! -e /tmp/scratch")
+    assert (again.out, "exists only there" in again.err) == (b"cache\nnotes\nplan\n", False)
+    repository.follow_advice(done.err)
+    assert repository.outside("cat ~/'my notes' ../plan") == "notes\nplan\n"
+
+
+def test_a_shared_file_can_be_replaced_by_renaming(repository: Repository) -> None:
+    file = repository.home / "state.json"
+    file.write_text("old\n")
+    _share(repository, "~/state.json")
+    replace = "echo {} > ~/new; mv ~/new ~/state.json"
+    assert "exists only there" not in repository.inside(replace.format("inside")).err
+    assert file.read_text() == "inside\n"
+    with repository.running(replace.format("conflict")) as process:
+        repository.outside(replace.format("outside"))
+        _, err = process.communicate("\n")
+    repository.follow_advice(err)
+    assert repository.outside("cat ~/state.json ~/state.json.sandbox") == "outside\nconflict\n"
+
+
+def test_links_in_the_private_home_are_never_followed(repository: Repository) -> None:
+    victim = repository.home / "victim"
+    victim.mkdir()
+    (victim / "file").write_text("made-up")
+    repository.inside(f"ln -s {victim} ~/a; ln -s {victim} /tmp/b; ln -sf {victim}/file ~/.gitconfig")
+    repository.outside("mkdir -p ~/a/shared; echo seen > ~/a/shared/file")
+    _share(repository, "~/a/shared")
+    assert repository.inside("cat ~/a/shared/file; cat ~/.gitconfig || true").out == b"seen\n"
+    assert [(each.name, each.read_text()) for each in victim.iterdir()] == [("file", "made-up")]
+
+
+def test_a_shared_gitconfig_is_not_replaced(repository: Repository) -> None:
+    repository.inside("true")
+    repository.outside("echo '# comment' >> ~/.gitconfig")
+    _share(repository, "~/.gitconfig")
+    assert repository.inside("cat ~/.gitconfig").out.decode() == repository.outside("cat ~/.gitconfig")
+    assert "# comment" in repository.outside("cat ~/.gitconfig")

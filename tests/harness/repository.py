@@ -1,0 +1,79 @@
+"""`Repository`: a `Shop` under git, in which the same script can run inside and outside the sandbox."""
+
+from __future__ import annotations
+
+import os
+import re
+import subprocess
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from .brokered import Shop
+from .command_line import Done
+from .parts import require
+
+_SETUP = """
+git init -q -b main . && git init -q --bare -b main ../remote.git && git remote add origin "$PWD/../remote.git"
+echo 'export A=1' > .envrc && git add -A && git commit -qm first && git push -qu origin main
+"""
+
+
+class Repository:
+    """The project has one commit and the remote ``../remote.git``, which the sandbox sees too."""
+
+    def __init__(self, shop: Shop) -> None:
+        require("bwrap", "git")
+        self.shop, self.home, self.top = shop, Path(os.environ["HOME"]), shop.directory
+        for name in [name for name in shop.env if name.startswith("GIT_")]:
+            del shop.env[name]
+        shop.env |= dict.fromkeys(("GIT_AUTHOR_DATE", "GIT_COMMITTER_DATE"), "2024-01-01T00:00:00Z")
+        (self.home / ".gitconfig").write_text("[user]\nname = Ada\nemail = ada@example.test\n")
+        with (self.top / "factorywager.toml").open("a") as file:
+            file.write(f'[agents]\nfiles = ["{self.top.parent}/remote.git"]\n')
+        self.outside(_SETUP)
+        assert shop("allow").status == 0
+
+    def outside(self, script: str) -> str:
+        done = subprocess.run(
+            ["sh", "-ec", script],
+            cwd=self.shop.directory,
+            env=self.shop.env,
+            capture_output=True,
+            text=True,
+            check=False,
+        )
+        assert done.returncode == 0, done.stderr
+        return done.stdout
+
+    def inside(self, script: str) -> Done:
+        done = self.shop.behind("sh", "-ec", script, options=["--contain"])
+        assert done.status == 0, done.err
+        assert "cannot finish" not in done.err
+        return done
+
+    @contextmanager
+    def running(self, before: str, after: str = "") -> Iterator[subprocess.Popen[str]]:
+        """Keep a sandbox waiting between two scripts. A line on its input continues it."""
+        words = self.shop.words("sh", "-ec", f"{before}\necho waiting\nread line\n{after}", options=["--contain"])
+        with subprocess.Popen(
+            [sys.executable, "-m", "harness.brokered", *words],
+            cwd=self.shop.directory,
+            env={**self.shop.env, "PYTHONPATH": os.pathsep.join(filter(None, sys.path))},
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            text=True,
+        ) as process:
+            try:
+                assert process.stdout.readline() == "waiting\n", process.stderr.read()
+                yield process
+            finally:
+                process.kill()
+
+    def follow_advice(self, messages: str) -> None:
+        """Run each command that the warnings suggest."""
+        commands = re.findall(r"run: (.*)", messages)
+        assert commands, messages
+        self.outside("\n".join(commands))
