@@ -105,7 +105,8 @@ class Isolated:
     def close(self) -> None:
         """End every process inside, then the servers."""
         self._control.close()
-        self._holder.communicate(timeout=_PATIENCE)
+        if self._holder.returncode is None:
+            self._holder.communicate(timeout=_PATIENCE)
         self._cleanup.close()
 
     def add_name(self, name: str) -> str:

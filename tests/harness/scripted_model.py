@@ -1,7 +1,7 @@
 """`ScriptedModel`: a language model's API that tells an agent to make a list of tool calls, and records its requests.
 
-It speaks OpenAI's Responses (Codex) and chat completions (OpenCode) and Gemini's API, each streamed.  It keeps no state:
-it counts the tool results in a request, and answers with the next call, or with `FAREWELL` after the last.
+It speaks OpenAI's Responses (Codex) and chat completions (OpenCode) and Gemini's API, each streamed.  It counts the
+tool results in a request, and answers with the next call, or with `FAREWELL` after the last.
 """
 
 from __future__ import annotations

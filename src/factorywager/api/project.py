@@ -13,7 +13,7 @@ from ..model import Secret
 from ..model.named_tuple import NamedTuple
 from ..model.operation import Caller
 from ..model.reference import is_reference
-from ..model.settings import Settings, may_prompt
+from ..model.settings import BROKER, Settings, may_prompt
 from ..operations import Operations
 from ..project.delivery import check_declared, deliverable, visible
 from ..project.manifest.delivered import end_in_file
@@ -60,12 +60,13 @@ class ProjectCall:
 
     Args:
         where: see `Where`.
+        real: read secrets from their sources even under ``fw run --broker``.
 
     Raises:
         ArgumentTypeError: there is no argument of that name.
     """
 
-    def __init__(self, where: Where) -> None:
+    def __init__(self, where: Where, *, real: bool = False) -> None:
         unknown = set(where) - {"directory", "profile", "secrets", "timeout", "mint"}
         if unknown:
             raise ArgumentTypeError(f"unexpected keyword argument {sorted(unknown)[0]!r}")
@@ -76,6 +77,7 @@ class ProjectCall:
         named = profile if isinstance(profile, str) else ",".join(profile or ())
         self._profiles = Settings.current(profile=named).profiles
         self._secrets = where.get("secrets")
+        self._is_brokered = BROKER in os.environ and self._secrets is None and not real
         self._timeout = where.get("timeout", 30.0)
         self._mint = where.get("mint", False)
 
@@ -106,7 +108,12 @@ class ProjectCall:
             operations = Operations(
                 late_store(), timeout=self._timeout, interactive=may_prompt(), caller=caller, offline=copies()
             )
-        return Resolver(
+        kind = Resolver
+        if self._is_brokered:
+            from ..project.brokered_resolver import BrokeredResolver
+
+            kind = BrokeredResolver
+        return kind(
             project,
             operations,
             environment=os.environ,
@@ -172,7 +179,7 @@ def find(names: Sequence[str] | None, where: Where) -> Flow[ProjectValues]:
 
 def secrets_of(where: Where) -> Flow[dict[str, str]]:
     """The values of all declared secrets, as far as there are any."""
-    call = ProjectCall(where)
+    call = ProjectCall(where, real=True)  # they are to be redacted
     resolver = yield from call.resolver()
     try:
         declared = resolver.manifest.declarations
@@ -223,7 +230,7 @@ def load(override: bool, environment: MutableMapping[str, str], where: Where) ->
     except NotFoundError:
         return False  # as `load_dotenv` without a file: in production, say, the variables are set in a different way
     try:
-        names = visible(resolver.manifest, "run")
+        names = [name for name in visible(resolver.manifest, "run") if not resolver.is_inherited(name)]
         if resolver.manifest.dotenvs:
             return (
                 yield from _load_imported(

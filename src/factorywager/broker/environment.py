@@ -40,7 +40,12 @@ _LONGEST: Final = 1 << 24  # bytes of a file with authorities
 _CERTIFICATE: Final = re.compile(b"-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----")
 
 # Commands that give a value to their caller, or decide what it may do.
-_GIVING: Final = frozenset({"get", "get-db", "get-token", "export", "env-file", "inject"})
+_GIVING: Final = frozenset({"get", "get-db", "get-token", "export", "env-file", "inject", "otp", "edit", "ui"})
+_GIVING_OPTIONS: Final = {
+    **dict.fromkeys(("list", "set", "generate-jwt"), ("show",)),
+    **dict.fromkeys(("import", "migrate"), ("undo",)),  # which write the values back to files
+    "vault backup": ("sheet", "split"),
+}
 _DECIDING: Final = frozenset({"allow", "rule add"})
 
 
@@ -168,15 +173,16 @@ def _has(exception: str, rule: AllowedRequest) -> bool:
     return is_spared(rule.host.replace("*", "any"), rule.port, exception) or rule.reaches(exception.lower(), rule.port)
 
 
-def refuse(command: str) -> None:
+def refuse(command: str, options: object) -> None:
     """Refuse commands that a program behind the broker must not use.  This prevents accidents, and nothing more.
 
     Raises:
         AccessDeniedError: it is one of them.
     """
-    if command in _GIVING:
+    giving = [f"--{name}" for name in _GIVING_OPTIONS.get(command, ()) if getattr(options, name)]
+    if command in _GIVING or giving:
         _refuse(
-            command,
+            " ".join([command, *giving]),
             "is disabled under `fw run --broker` because it would reveal secrets",
             "use the placeholder in the environment variable; the broker replaces it in allowed requests",
         )

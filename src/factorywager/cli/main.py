@@ -141,7 +141,7 @@ def run_line(argv: Sequence[str], output: Output, alone: bool, begin: Callable[.
     if BROKER in os.environ:
         from ..broker.environment import refuse
 
-        refuse(line.command)
+        refuse(line.command, options)
 
     session = (begin or Session)(line.command, options, output, alone=alone)
     with output.showing_warnings(mark=not session.dry_run):

@@ -143,6 +143,10 @@ class Resolver:
                 if any(table.directory == os.path.realpath(folder) for table in member.manifest.dotenvs):
                     yield member
 
+    def is_inherited(self, name: str) -> bool:
+        """Whether a variable may only come from the environment; see `BrokeredResolver`."""
+        return False
+
     def serve(self, path: str) -> None:
         """Note a file of the values that this process serves itself, so that none is looked for in it."""
         self._sources.served = os.path.realpath(path)

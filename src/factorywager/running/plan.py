@@ -76,6 +76,13 @@ def build_plan(resources: RunResources) -> RunPlan:
     request, broker = resources.request, resources.broker
     command = _find_command(resources)
     parent, warnings, advice = inherited(), list[str](), list[str]()
+    if broker is not None:
+        from .inherited_secrets import unload_hook
+        from .shared_servers import reject_server_commands
+
+        parent = unload_hook(parent, [*broker.given, *request.besides])
+        if not request.contain:  # no server outside can be reached from there
+            reject_server_commands(command.argv)
     is_inner = BROKER.encode() in parent  # the placeholders are there already
     declared = None if is_inner else _find_declared(resources, command, warnings, advice)
     given = () if is_inner else None if broker is None else broker.given
@@ -83,6 +90,10 @@ def build_plan(resources: RunResources) -> RunPlan:
         warnings += _check_unread(parent)
     wish = Wish(request.env_file, request.only, request.besides, not request.no_inherit, given)
     prepared, of_npm = _prepare(resources, command.argv[0], parent, wish, declared)
+    if broker is not None or any("codex" in word for word in command.argv):
+        from .shared_servers import avoid_codex_server
+
+        prepared = prepared._replace(environment=avoid_codex_server(prepared.environment))
     if any(b"op://" in value for value in prepared.environment.values()):
         warnings += _check_op(prepared, command.argv, request.env_file, () if declared is None else declared.known)
     is_chosen = request.env_file or request.only or request.besides or command.scope

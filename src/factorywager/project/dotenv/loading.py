@@ -23,7 +23,7 @@ def begin_delivery(resolver: Resolver, environment: Mapping[str, str], *, overri
     """The delivery to this very process."""
     words = ["pytest"] if "pytest" in sys.modules else sys.argv
     request = Request(environment, lambda text: warn(text, BestPracticeWarning), words, callers_first=not override)
-    return Delivery(resolver, request)
+    return Delivery(resolver, request._replace(admits=lambda name: not resolver.is_inherited(name)))
 
 
 def load_variables(

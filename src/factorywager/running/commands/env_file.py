@@ -160,11 +160,17 @@ def _serve(session: Session, options: Options, pipe: NamedPipe, said: set[str]) 
     """On a thread: answer one reader after the other."""
     from threading import Thread
 
+    from ..served_files import is_read_under_broker
+
     while True:
         try:
             reader = pipe.accept()
         except OSError:
             return  # it is removed
+        if is_read_under_broker(reader):
+            session.output.note(f"a command under `fw run --broker` opened {options.path}, and was given no values")
+            _answer(reader, b"# No values under `fw run --broker`. Use the placeholders in the environment.\n")
+            continue
         try:
             text, remarks, _ = _served(session, options)
             for remark in remarks:

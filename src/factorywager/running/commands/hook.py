@@ -14,7 +14,8 @@ For Nushell, run `mkdir $nu.user-autoload-dirs.0`, then:
 fw hook nushell | save -f ($nu.user-autoload-dirs.0 | path join factorywager.nu)    # once
 
 The hook loads only variables declared with `deliver = "shell"`, and only after you have run `fw allow`. When you leave
-the directory, it restores their previous values, even in a subshell started inside the project.
+the directory, it restores their previous values, even in a subshell started inside the project. It loads nothing under
+`fw run --broker`.
 
 In PowerShell, the hook also removes the built-in alias `fw` (Format-Wide), which would otherwise hide this command.
 """
@@ -29,7 +30,7 @@ from ...cli.program_path import locate_program
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import FactoryWagerError, NotFoundError
-from ...model.settings import HOOK_STATE
+from ...model.settings import BROKER, HOOK_STATE
 from ...project import current
 from ..exports.hooks import HOOKS, Watched, script
 
@@ -171,6 +172,10 @@ def _values(session: Session, shell: str, own_variables: Mapping[str, str], note
 
     manifest = current.project(session).manifest
     names = visible(manifest, "shell")
+    if BROKER in os.environ:  # the placeholders and the settings are there already
+        if any(manifest.declarations[name].secret for name in names):
+            notes.append("factorywager: the hook does not load secrets under `fw run --broker`")
+        return {}
     own = kept(shell, names)
     if own:
         notes.append(left_out(own, "the shell"))

@@ -16,6 +16,9 @@ from ...project.location import here
 from ...project.outcome import ValueOutcome, ValueStatus
 from ..declared import DeclaredValues, declared, match_declared
 from ..environment import is_secret, spelled
+from ..inherited_secrets import replace_copies
+from ..served_files import find_unguarded_files
+from ..shared_servers import avoid_multiplexers
 from .run_notes import is_typed, warn_once
 
 if TYPE_CHECKING:
@@ -152,6 +155,7 @@ class BrokeredRun:
         from ...broker.runtimes import configure_runtimes
         from ...transports.database_tls.client_defaults import select_tls_variables
 
+        prepared = self._replace_copies(prepared, parent)
         environment = dict(prepared.environment)
         given = {*map(spelled, self.given)}
         assert self._project is not None
@@ -185,6 +189,13 @@ class BrokeredRun:
         environment |= configure_runtimes(
             environment, [rule for name in for_https for rule in declarations[name].requests]
         )
+        warnings = list(answer.warnings)
+        if self._containment is None and sys.platform != "win32":
+            environment = avoid_multiplexers(environment, os.path.dirname(answer.file))
+            warnings += [
+                f"{program} can read real secrets from {path}; stop the `fw env-file` that serves it"
+                for path in find_unguarded_files([here(), self._project.root])
+            ]
         for variable, mark in self._placeholders.items():
             if url := at_broker(self._values.get(variable), mark, answer.proxy, tls_variables):
                 # its reference has the placeholder too, and may be the only variable that does
@@ -192,11 +203,21 @@ class BrokeredRun:
         if not self._is_told:
             self._is_told = True
             inherited = [name for name in suspects if environment[name] == parent[name]]
-            self._tell(program, _texts(left), _texts(inherited), answer.warnings)
+            self._tell(program, _texts(left), _texts(inherited), warnings)
         held = {*environment.values()}
         secret = {name: value for name, value in prepared.secret.items() if name in environment or value in held}
         self._add_recovery(environment, prepared, parent)
         return prepared._replace(environment=environment, secret=secret)
+
+    def _replace_copies(self, prepared: Prepared, parent: Mapping[bytes, bytes]) -> Prepared:
+        """Put placeholders into the caller's other variables that contain a real value."""
+        assert self._project is not None
+        kept = {*map(spelled, [*self.given, *self._project.manifest.declarations]), *prepared.secret}
+        passed_on = {
+            name: parent[name] for name in parent.keys() - kept if prepared.environment.get(name) == parent[name]
+        }
+        marks = {real: mark.encode() for name, mark in self._placeholders.items() if (real := self._values.get(name))}
+        return prepared._replace(environment=prepared.environment | replace_copies(passed_on, marks))
 
     def _add_recovery(self, environment: dict[bytes, bytes], prepared: Prepared, parent: Mapping[bytes, bytes]) -> None:
         """Let `fw` find this broker and profile again below an agent that filters the environment."""

@@ -1,0 +1,82 @@
+"""Keep the values that `fw env-file` serves from commands behind the broker.  This prevents accidents, and no more."""
+
+from __future__ import annotations
+
+import os
+import re
+import stat
+import sys
+import time
+from collections.abc import Iterable
+from contextlib import suppress
+from typing import Final
+
+from ..model.settings import BROKER
+from ..transports.files.reading import read_found
+
+_PATIENCE: Final = 0.5  # seconds for a reader's open(2) to return; another user's process is never found
+_PAUSE: Final = 0.005
+_LONGEST: Final = 1 << 23  # bytes of an environment (execve(2))
+
+
+def is_read_under_broker(pipe: int) -> bool:
+    """Whether a process behind a broker has this named pipe open for reading.  Only Linux can tell."""
+    if sys.platform != "linux":
+        return False
+    if not any(map(_has_broker, _list_processes())):
+        return False
+    wanted, give_up = os.fstat(pipe), time.monotonic() + _PATIENCE
+    while not (readers := [each for each in _list_processes() if _reads(each, wanted)]) and time.monotonic() < give_up:
+        time.sleep(_PAUSE)
+    return any(map(_is_under_broker, readers))
+
+
+def find_unguarded_files(directories: Iterable[str]) -> list[str]:
+    """Return the files in these directories that `fw env-file` seems to serve without knowing who reads them."""
+    found = []
+    for directory in dict.fromkeys(directories):
+        with suppress(OSError), os.scandir(directory) as entries:
+            for entry in entries:
+                if entry.is_symlink():
+                    is_served = bool(re.fullmatch(r"/proc/\d+/fd/\d+", os.readlink(entry))) and os.path.exists(entry)
+                else:
+                    is_served = sys.platform == "darwin" and "env" in entry.name and stat.S_ISFIFO(entry.stat().st_mode)
+                if is_served:
+                    found.append(os.path.relpath(entry))
+    return found
+
+
+def _list_processes() -> list[str]:
+    return [name for name in os.listdir("/proc") if name.isdigit()]
+
+
+def _read_file(process: str, name: str) -> bytes:
+    try:
+        return read_found(f"/proc/{process}/{name}", _LONGEST)
+    except OSError:  # it has ended, or is another user's
+        return b""
+
+
+def _has_broker(process: str) -> bool:
+    return f"\0{BROKER}=".encode() in b"\0" + _read_file(process, "environ")
+
+
+def _is_under_broker(process: str) -> bool:
+    """Ancestors count too, because agents filter the variables of what they start."""
+    while not _has_broker(process):
+        fields = _read_file(process, "stat").rpartition(b")")[2].split()
+        if not fields:
+            return False
+        process = fields[1].decode()
+    return True
+
+
+def _reads(process: str, pipe: os.stat_result) -> bool:
+    with suppress(OSError), os.scandir(f"/proc/{process}/fd") as descriptors:
+        for each in descriptors:
+            with suppress(OSError):
+                # The pipe is replaced as soon as it is opened.  The mode of the link says how it was opened (proc(5)).
+                is_candidate = os.readlink(each).endswith(" (deleted)") and os.lstat(each).st_mode & stat.S_IRUSR
+                if is_candidate and os.path.samestat(os.stat(each), pipe):
+                    return True
+    return False
