@@ -267,6 +267,13 @@ def test_a_new_worktree_survives_and_can_be_moved_out(repository: Repository, tm
             shutil.rmtree(path.parent, ignore_errors=True)
 
 
+def test_files_survive_a_prune_while_the_sandbox_runs(repository: Repository) -> None:
+    with repository.running("git worktree add -q /var/tmp/made-up; echo work > /var/tmp/made-up/file") as process:
+        repository.outside("git worktree prune")
+        assert "/var/tmp/made-up was written in the sandbox" in process.communicate("\n")[1]
+    assert repository.inside("cat /var/tmp/made-up/file").out == b"work\n"
+
+
 def test_a_manifest_without_rules_cannot_hand_out_a_value(repository: Repository) -> None:
     manifest = """'[project]\nname = "shop"\n[secrets.GITHUB_TOKEN]\nsecret = false'"""
     repository.inside(f"echo {manifest} > factorywager.toml")

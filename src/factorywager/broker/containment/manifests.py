@@ -6,7 +6,6 @@ the real value to the next command. So a manifest that was changed in a sandbox 
 
 from __future__ import annotations
 
-import json
 import os
 import re
 from typing import TYPE_CHECKING, Final
@@ -17,7 +16,7 @@ from ...model.home import state_directory
 from ...project.location import PYPROJECT, here
 from ...project.trust import Trust
 from .mounts import contains_path
-from .state import locate_state
+from .state import locate_state, read_record
 from .untrusted import read_file
 
 if TYPE_CHECKING:
@@ -53,7 +52,7 @@ def _was_changed(project: Project) -> bool:
     paths = [*project.present, *project.absent]
     top = here()
     while top != "/":
-        record = json.loads(read_file(f"{locate_state(top, STATE)}/record.json") or b"{}")
+        record = read_record(locate_state(top, STATE))
         known = {**dict.fromkeys(paths), **record[BEFORE]} if BEFORE in record else {}
         known |= record.get(ORIGINAL, {})
         if any(path in known and contains_path(top, path) and hash_file(path) != known[path] for path in paths):

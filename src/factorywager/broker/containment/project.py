@@ -109,7 +109,8 @@ class Workspace:
             self._is_started = False
             steps += [self._end, *(copy.finish for copy in self._copies)]
             steps += [partial(keep, each) for each in sorted(self._find_common_directories())]
-        for step in [*steps, lambda: self._storage.finish(worktrees)]:
+        steps.append(partial(self._storage.finish, worktrees))
+        for step in steps:
             try:
                 self._warnings += step()
             except (OSError, FactoryWagerError) as error:

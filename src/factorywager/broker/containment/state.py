@@ -12,13 +12,16 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, Final
 
-from ...errors import PlatformError, UnavailableError
+from ...errors import CorruptError, PlatformError, UnavailableError
 from ...model.digests import sha256
 from ...model.home import state_directory
+from ...model.stored_format import StoredFormat
 from ...transports.files.private import make_directory
 from .untrusted import read_file, write_file
 
 assert sys.platform == "linux"
+
+FORMAT: Final = StoredFormat("a sandbox's record", 1)
 
 _WAIT: Final = 60.0  # seconds for which another sandbox may be starting or ending
 
@@ -30,6 +33,22 @@ def locate_state(path: str, kind: str) -> str:
         raise UnavailableError("cannot keep the sandbox's files: no home directory found", hint="set HOME")
     name = re.sub(r"[^\w.-]", "_", os.path.basename(path), flags=re.ASCII)[:40]
     return f"{os.path.realpath(state)}/sandboxes/{name}-{sha256(os.fsencode(path)).hexdigest()[:12]}/{kind}"
+
+
+def read_record(directory: str) -> dict[str, Any]:
+    """Return the record in a state directory, which is empty before the first run.
+
+    Raises:
+        CorruptError: it is damaged.
+        UnavailableError: a later version wrote it.
+    """
+    path = f"{directory}/record.json"
+    try:
+        record: dict[str, Any] = json.loads(read_file(path) or b"{}")
+        FORMAT.checked(record.get("format"))
+    except (ValueError, AttributeError):
+        raise CorruptError(f"{path} is damaged", hint="remove it; the sandbox's files are kept") from None
+    return record
 
 
 class SharedState:
@@ -61,7 +80,7 @@ class SharedState:
                         f"another sandbox has locked {self.directory}", hint="wait until it has started or ended"
                     )
                 time.sleep(0.02)
-            self.record = json.loads(read_file(f"{self.directory}/record.json") or b"{}")
+            self.record = read_record(self.directory)
             if self._running is None:
                 self._running = self._open("running")
             try:
@@ -74,7 +93,7 @@ class SharedState:
 
     def save(self) -> None:
         """Write the record now, before a step that the next run must know about if this one is killed."""
-        write_file(f"{self.directory}/record.json", json.dumps(self.record).encode())
+        write_file(f"{self.directory}/record.json", json.dumps({**self.record, "format": FORMAT.number}).encode())
 
     def _open(self, name: str) -> int:
         return os.open(f"{self.directory}/{name}", os.O_RDWR | os.O_CREAT, 0o600)

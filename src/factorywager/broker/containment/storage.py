@@ -20,6 +20,7 @@ from ...transports.files.writing import write_over
 from . import untrusted
 from .mounts import contains_path
 from .state import SharedState
+from .tree import scan_tree
 
 assert sys.platform == "linux"
 
@@ -98,13 +99,14 @@ class Storage:
         with self._state.update(running=False) as is_last:
             record = self._state.record
             self._return_copies(is_last=is_last)
-            found = [path for path in self._list_written(worktrees) if path not in worktrees]
+            temporary = self._list_temporary_worktrees()
+            found = sorted({*self._list_written(worktrees), *temporary} - {*worktrees})
             new = [path for path in found if path not in record.get("reported", ())]
             record["reported"] = found
             if is_last:
                 self._remove_mount_points()
                 for path in _TEMPORARY:
-                    self._empty_directory(path, {*self._lasting, *worktrees})
+                    self._empty_directory(path, {*self._lasting, *worktrees, *temporary})
         if not new:
             return []
         notes = [
@@ -233,6 +235,18 @@ class Storage:
                 else:
                     found.add(path)
         return sorted(found)
+
+    def _list_temporary_worktrees(self) -> list[str]:
+        """Return the worktrees of real repositories, even if git outside has pruned its record of them."""
+        found = []
+        for entry in scan_tree(map(self.locate, _TEMPORARY)).pointers:
+            path = os.path.dirname(entry).removeprefix(self.locate(""))
+            common, is_linked, _ = (
+                (untrusted.read_file(entry) or b"").removeprefix(b"gitdir: ").partition(b"/worktrees/")
+            )
+            if is_linked and os.path.isdir(os.path.join(path, os.fsdecode(common))):
+                found.append(path)
+        return found
 
     def _empty_directory(self, directory: str, kept: Collection[str]) -> None:
         for name in untrusted.list_names(self.locate(directory)):
