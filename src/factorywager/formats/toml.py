@@ -10,9 +10,10 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from ..errors import CorruptError
-from .document import Document, is_long, joined, quoted, verified
+from .document import Document, is_long, joined, verified
 from .found import Found
 from .nested import UNKNOWN, assigning, assignment, described, flattened, is_element, switched
+from .toml_editing import write_string
 from .toml_text import TomlWalk, cause
 
 name = "toml"
@@ -34,7 +35,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
         CorruptError: the file is not TOML, or nested deeper or larger than any file of credentials.
     """
     document = Document(raw, file)
-    root = _parsed(document)
+    root = parse_document(document)
     values = flattened(root, document)
     founds = []
     leaves = [leaf for leaf in TomlWalk(document.text).leaves() if not is_long(leaf.path)]
@@ -56,7 +57,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
     """See `Format.read_values`."""
     document = Document(raw, file)
-    return flattened(_parsed(document), document)
+    return flattened(parse_document(document), document)
 
 
 def _text(written: str) -> str:
@@ -66,10 +67,11 @@ def _text(written: str) -> str:
 
 
 def _write(text: str) -> bytes:
-    return quoted(text).replace("\x7f", "\\u007f").encode()
+    return write_string(text).encode()
 
 
-def _parsed(document: Document) -> dict[str, Any]:
+def parse_document(document: Document) -> dict[str, Any]:
+    """The document's tables.  See `read` for the errors."""
     import tomllib
 
     if _LONG_KEY.search(document.text):

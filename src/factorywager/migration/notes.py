@@ -89,6 +89,11 @@ class FileNote(NamedTuple):
         return Permissions(self.mode or 0o600, *(self.owner or ()))
 
     @property
+    def is_mcp_config(self) -> bool:
+        """Whether this is an MCP configuration file: `import` edits no other JSON or TOML file."""
+        return self.batch is not None and self.after is not None and self.format in ("json", "toml")
+
+    @property
     def title(self) -> str:
         """The file in a message."""
         return self.given or "the environment"

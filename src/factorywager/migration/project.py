@@ -58,7 +58,7 @@ class ProjectServices(NamedTuple):
         if (folder := folder_of(paths)) is None:
             return cls()
         own = (one for one in reversed(journals) if folder in map(os.path.dirname, notes.paths(one)))
-        earlier = next(map(_base, own), None)
+        earlier = next((_base(one) for one in own if not one.items[0].is_mcp_config), None)
         return cls(earlier or service_of(folder, above=False), _own(folder))
 
     @property

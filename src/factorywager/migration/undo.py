@@ -270,6 +270,10 @@ def _merged(
     edited = yield from notes.read_kept(records, journal, notes.edited_name(one.number))
     if edited is not None:
         original = yield from notes.read_kept(records, journal, notes.original_name(one.number))
+        if one.file.is_mcp_config:
+            from .mcp.undoing import revert_import
+
+            return revert_import(one.file, original or before, edited, one.now or b"")
         return revert_edit(original or before, edited, one.now or b"")
     made = merged(prints, one.file, before, one.now or b"", (yield from notes.declared(records, journal)))
     if made is None:

@@ -10,6 +10,9 @@ the command explains why and exits with status 20.
 A file that is encrypted with sops is decrypted with `sops`, and stays unchanged. 1Password references (`op://…`) are
 read with `op`, after you confirm them.
 
+For an MCP configuration file, such as `.mcp.json` or `~/.codex/config.toml`, it moves each server's tokens and wraps
+that server's command in `fw run`.
+
 `--undo` undoes the latest import, and `--undo --all` puts every secret back. For other file formats, such as JSON,
 `import` is the same as `fw migrate --replace --declare`.
 """
@@ -30,6 +33,7 @@ from ...errors import ArgumentValueError, NotFoundError
 from ...flow import Deadline
 from ...formats import sops
 from ...formats.recognition import recognized
+from ...model.shell import join_arguments
 from ...model.suggestions import suggest_name
 from ...project import value_files
 from ...project.manifest.compiled import DEFAULT
@@ -40,6 +44,8 @@ from ..importing.gathering import Gathered, gather
 from ..importing.onepassword import OpValue, find_op_values, read_op_values
 from ..importing.planning import Context
 from ..importing.targets import Services
+from ..mcp.configs import is_mcp_file
+from ..mcp.tokens import list_files_with_tokens
 from ..migrations import Migrations
 from . import migrate
 from .import_prompts import ask_to_move, ask_to_replace, ask_to_resolve
@@ -53,7 +59,7 @@ if TYPE_CHECKING:
 
 
 class Options(RehearsedOptions):
-    EXCLUSIVE = (("undo", "only"), ("undo", "without"), ("undo", "resolve_op"), ("all", "only"))
+    EXCLUSIVE = (("undo", "only"), ("undo", "without"), ("undo", "resolve_op"), ("undo", "yes"), ("all", "only"))
 
     files: tuple[str, ...] = remaining("FILES", "files to import (default: .env and .env.local)")
     all: bool = flag("--all", help="move settings too; with --undo, undo every import")
@@ -61,6 +67,7 @@ class Options(RehearsedOptions):
     without: tuple[str, ...] = repeated("--except", "VARIABLE", "keep this variable in the file (repeatable)")
     force: bool = flag("--force", help="overwrite stored secrets that have a different value")
     resolve_op: bool = flag("--resolve-op", help="read 1Password references (op://…) with op, without asking")
+    yes: bool = flag("--yes", "-y", help="move the detected secrets without asking")
     undo: bool = flag("--undo", help="undo the latest import of this project")
 
 
@@ -70,18 +77,35 @@ def run(session: Session, options: Options) -> Result[Migrated | Reverted | Forg
 
         return cast("Result[Any]", undo_import(session, options))
     deadline = Deadline(options.timeout)
+    if any(map(is_mcp_file, options.files)):
+        from .import_mcp import import_mcp
+
+        return import_mcp(session, options, may_ask=_may_ask(session, options))
     if not all(_is_importable(session, file, deadline) for file in options.files):
         if options.resolve_op:
             raise ArgumentValueError("--resolve-op can be used only with dotenv files", hint="remove --resolve-op")
-        given = {name: getattr(options, name) for name in options._given}
+        given = {name: getattr(options, name) for name in options._given if name != "yes"}
+        if options.yes and not (options.only or options.all):
+            given["secrets"] = True
         session.options = migrate.Options(**given, replace=True, declare=True)
         return cast("Result[Any]", migrate.run(session, session.options))
     named = [session.run(value_files.read(file, "dotenv", deadline)) for file in options.files]
     migrations = Migrations(session.operations, session.another, int(time.time()))
     try:
+        if not named:
+            _mention_mcp_configs(session)
         return _import(session, options, named, migrations)
     finally:
         migrations.close()
+
+
+def _may_ask(session: Session, options: Options) -> bool:
+    return session.at_terminal and not (options.dry_run or options.json or options.yes)
+
+
+def _mention_mcp_configs(session: Session) -> None:
+    if files := list_files_with_tokens([os.curdir]):
+        session.output.warning(f"found tokens for MCP servers; to move them, run `fw import {join_arguments(files)}`")
 
 
 def _is_importable(session: Session, file: str, deadline: Deadline) -> bool:
@@ -101,7 +125,7 @@ def _import(session: Session, options: Options, named: Sequence[ValueFile], migr
         return _import_encrypted(session, options, [file.source for file in gathered.files], migrations, services)
     migrate.heed_interrupted(session, {file.source.path or "" for file in gathered.files}, journals)
     _check_names(session, options, [file.source for file in gathered.files])
-    may_ask = session.at_terminal and not (options.dry_run or options.json)
+    may_ask = _may_ask(session, options)
     context = _make_context(session, options, gathered)
     context = context._replace(op_values=_resolve_op(session, options, gathered, may_ask=may_ask))
 
@@ -146,7 +170,16 @@ def _import_encrypted(
     sources = decrypt_all(session, sources)
     _check_names(session, options, sources)
     wishes, profile = _read_wishes(options), _get_profile(session)
-    return import_encrypted(session, migrations, sources, services, wishes, profile=profile, force=options.force)
+    return import_encrypted(
+        session,
+        migrations,
+        sources,
+        services,
+        wishes,
+        profile=profile,
+        force=options.force,
+        may_ask=_may_ask(session, options),
+    )
 
 
 def _resolve_op(session: Session, options: Options, gathered: Gathered, *, may_ask: bool) -> list[OpValue]:

@@ -20,7 +20,7 @@ from ..importing.encrypted import EncryptedPlan, check_encrypted, plan_encrypted
 from ..importing.finding import find_owner, is_app, locate_file
 from ..importing.targets import find_target, load_project
 from ..transaction import Tally
-from .import_prompts import confirm_overwriting
+from .import_prompts import confirm_overwriting, confirm_step
 from .import_report import count_things, describe_step, name_store
 
 if TYPE_CHECKING:
@@ -50,13 +50,18 @@ def import_encrypted(
     *,
     profile: str | None,
     force: bool,
+    may_ask: bool,
 ) -> Result[Any]:
     """Store the variables of decrypted files, and declare them."""
     target = find_target(_find_folder(sources), (), services, ())
     plan = session.run(plan_encrypted(session.operations, target, sources, wishes, profile, session.settings.service))
     _announce(session, plan, sources)
-    may_ask = session.at_terminal and not (session.dry_run or session.options.json)
-    if may_ask and plan.jobs and not (wishes.every or wishes.only) and not _ask_to_copy(session):
+    if (
+        may_ask
+        and plan.jobs
+        and not (wishes.every or wishes.only)
+        and not confirm_step(session, f"Copy them to {name_store(session)}?")
+    ):
         return Result(text="Nothing was imported.")
     force = force or confirm_overwriting(session, migrations, list(plan.jobs.values()), may_ask=may_ask)
     jobs = [job._replace(force=force) for job in plan.jobs.values()]
@@ -119,13 +124,6 @@ def _announce(session: Session, plan: EncryptedPlan, sources: Sequence[ValueFile
             f"{join_names(risky)} can change which commands run or where they connect; review the manifest and run "
             f"`fw allow` before `fw run`"
         )
-
-
-def _ask_to_copy(session: Session) -> bool:
-    while True:
-        answer = session.prompts.line(f"Copy them to {name_store(session)}? [Y/n]", "").strip().lower()
-        if answer in ("", "y", "yes", "n", "no"):
-            return not answer.startswith("n")
 
 
 def _summarize(

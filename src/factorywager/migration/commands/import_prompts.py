@@ -53,6 +53,14 @@ def _choose(session: Session, proposed: dict[str, str | None], others: dict[str,
         session.output.note("Unknown variable. Enter names or numbers from the list above.")
 
 
+def confirm_step(session: Session, question: str) -> bool:
+    """Ask a question whose default answer is yes."""
+    while True:
+        answer = session.prompts.line(f"{question} [Y/n]", "").strip().lower()
+        if answer in ("", "y", "yes", "n", "no"):
+            return not answer.startswith("n")
+
+
 def ask_to_replace(session: Session, migrations: Migrations, batch: Batch, *, may_ask: bool) -> bool:
     """Whether the user agrees to replace stored values by those of the files."""
     is_declared = any(plan.target.file is not None for plan in batch.plans)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import closing, suppress
 from functools import cache
 from typing import TYPE_CHECKING, Protocol
@@ -18,6 +18,8 @@ from ...project.dotenv.file_names import is_dotenv_name
 from ...transports.repositories import top_of
 from .. import notes
 from ..checkout import Checkout, find_checkout
+from ..mcp.configs import is_mcp_file
+from ..mcp.undoing import plan_mcp_write_back, read_mcp_files
 from ..migrations import Migrations
 from ..moves import find_moves, select_own
 from ..runs import Which, here, is_of, places
@@ -70,7 +72,7 @@ def _undo(session: Session, options: UndoOptions, migrations: Migrations, prospe
     own = select_own(journals, checkout, start)
     chosen = _choose_journals(options, journals, own, start)
     if not chosen:
-        marked = [file for file in read_dotenvs(checkout, options.files, {}) if file.marks]
+        marked = [file for file in _read_files(checkout, options.files, {}) if file.marks]
         if not (marked and options.all):
             chosen = [_ask_or_fail(session, options, journals, marked)]
     report = UndoReport(session, chosen, dry_run=options.dry_run)
@@ -78,10 +80,10 @@ def _undo(session: Session, options: UndoOptions, migrations: Migrations, prospe
         one = which._replace(run=journal.identity)
         report.add_undone(*session.run(migrations.rehearse_undo(one, force=options.force, prospect=prospect)))
     known = [path for journal in (*own, *chosen) for path in notes.paths(journal)]
-    files = read_dotenvs(checkout, (), prospect.files, [each for each in known if _is_dotenv(each)])
+    files = _read_files(checkout, (), prospect.files, known)
     writes = []
     if options.all:
-        named = read_dotenvs(checkout, options.files, prospect.files) if options.files else files
+        named = _read_files(checkout, options.files, prospect.files) if options.files else files
         writes = _plan_writes(session, options, named, prospect)
     removed = {ref for ref, value in prospect.entries.items() if value is None}
     earlier = [one for one in own if one.identity not in prospect.undone]
@@ -116,8 +118,14 @@ def _write_files(writes: Sequence[WriteBack], report: UndoReport) -> None:
         report.writes.append(write)
 
 
-def _is_dotenv(path: str) -> bool:
-    return is_dotenv_name(os.path.basename(path))
+def _read_files(
+    checkout: Checkout, named: Sequence[str], contents: Mapping[str, bytes | None], known: Sequence[str] = ()
+) -> list[DotenvFile]:
+    """The dotenv and MCP configuration files with their references; see `read_dotenvs`."""
+    others = [path for path in named if not is_mcp_file(path)]
+    known = [path for path in known if is_dotenv_name(os.path.basename(path))]
+    dotenvs = read_dotenvs(checkout, others, contents, known) if others or not named else []
+    return [*dotenvs, *read_mcp_files(checkout, named, contents)]
 
 
 def _choose_journals(
@@ -191,7 +199,13 @@ def _plan_writes(
         return [reader.loader for reader in survey(top_of(folder) or folder).find_readers(path)]
 
     try:
-        return [plan_write_back(file, values | restored, find_loaders) for file in files if file.marks]
+        return [
+            plan_write_back(file, values | restored, find_loaders)
+            if file.statements
+            else plan_mcp_write_back(file, values | restored)
+            for file in files
+            if file.marks
+        ]
     finally:
         for value in values.values():
             value.wipe()

@@ -8,6 +8,9 @@ not found, or 126 if it cannot be executed.
 Imported secrets keep the precedence they had in `.env`: your shell's variables and files such as `.env.test` still
 override them. With `--only NAME`, the variable is always set directly.
 
+With `--no-project`, the command gets only the references in the `--only` variables, and with `--resolve-args` those in
+its arguments. `fw import` uses this for MCP servers.
+
 With `--broker`, the command gets placeholders instead of secrets, and a local proxy inserts the real values into the
 requests you allow with `fw rule add`. Add `--contain` to run the command in a sandbox (Linux only).
 
@@ -26,7 +29,7 @@ from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ArgumentValueError, PlatformError
 from ...model.settings import BROKER, BROKER_ENV
-from ..environment import is_filtered
+from ..environment import inherited, is_filtered
 from ..execution import carry_out
 from ..plan import RunPlan, build_plan
 from ..resources import RunRequest, RunResources
@@ -39,6 +42,10 @@ class Options(ScopedOptions):
         "--no-inherit", help="start with an empty environment, except for basics such as PATH and HOME"
     )
     env_file: tuple[str, ...] = repeated("--env-file", "FILE", "also load variables from this .env file")
+    no_project: bool = flag(
+        "--no-project", help="ignore factorywager.toml and .env; resolve only the references in --only variables"
+    )
+    resolve_args: bool = flag("--resolve-args", help="with --no-project: also resolve references in the arguments")
     mask: bool = flag("--mask", help="mask secrets in the command's output")
     mask_with: str | None = option(
         "--mask-with", "TEXT", "replace masked secrets with this text (default: [masked:NAME])"
@@ -70,6 +77,7 @@ class Options(ScopedOptions):
 
 def run(session: Session, options: Options) -> Result[None]:
     request = _read_options(options)
+    passed = dict(inherited()) if options.no_project else {}
     _restore_filtered(session)
     session.purpose = os.path.basename(options.command[0])
     if sys.platform == "win32":
@@ -92,7 +100,12 @@ def run(session: Session, options: Options) -> Result[None]:
     try:
         if options.watch:
             resources.start_watch("restart", "SIGTERM")
-        plan = build_plan(resources)
+        if options.no_project or options.resolve_args:
+            from .run_standalone import plan_standalone
+
+            plan = plan_standalone(resources, options, passed)
+        else:
+            plan = build_plan(resources)
         _advise(session, plan)
         return Result(status=carry_out(plan, resources))
     finally:

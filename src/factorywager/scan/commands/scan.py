@@ -37,6 +37,8 @@ from . import hooks as scan_hooks
 from .report import count, notes_of, result_of, summarize_scan, table_of
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from .documents import Scanned
 
 
@@ -150,6 +152,7 @@ def run(session: Session, options: Options) -> Result[Scanned]:
         if options.hook is None or options.verbose:
             answer = summarize_scan(session, report, is_partial=is_partial, verbose=options.verbose)
             notes += notes_of(session, report, verbose=options.verbose, is_accepted=options.write_baseline is not None)
+            notes += _advise_mcp_import(wanted.paths, report)
         else:
             answer = scan_hooks.summary(session, report)
     if options.write_baseline is not None:
@@ -179,6 +182,15 @@ def run(session: Session, options: Options) -> Result[Scanned]:
         note=notes,
         status=status,
     )
+
+
+def _advise_mcp_import(paths: Sequence[str], report: Report) -> list[str]:
+    """Point to `import` for MCP configuration files, whose tokens are usually not in the store yet."""
+    from ...migration.mcp.tokens import list_files_with_tokens
+    from ...model.shell import join_arguments
+
+    files = list_files_with_tokens([*paths, *(each.target.path for each in report.findings if not each.target.blob)])
+    return [f"found tokens for MCP servers; to move them, run `fw import {join_arguments(files)}`"] if files else []
 
 
 def _is_partial(report: Report, options: Options) -> bool:

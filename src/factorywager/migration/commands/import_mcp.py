@@ -1,0 +1,210 @@
+"""`import` of MCP configuration files."""
+
+from __future__ import annotations
+
+import os
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import closing
+from typing import TYPE_CHECKING, Any, Final, Protocol, cast
+
+from ...cli.output import name_program, shown
+from ...cli.program_path import locate_program
+from ...cli.results import Result
+from ...cli.spans import iso_of
+from ...cli.statuses import FOUND
+from ...cli.terminal import progress as line
+from ...errors import ArgumentValueError, NotFoundError
+from ...flow import Deadline
+from ...model.shell import join_arguments
+from ...project import value_files
+from ...stores.provider import AUTO
+from ...transports.git import committed_at
+from ..importing.cautions import join_names
+from ..mcp.configs import McpConfig, is_mcp_file, parse_config
+from ..mcp.launching import choose_launcher, require_program
+from ..mcp.planning import McpPlan, name_service, plan_import
+from ..mcp.tokens import McpToken, find_tokens
+from ..migrations import Migrations
+from ..transaction import Tally
+from . import migrate
+from .import_prompts import confirm_overwriting, confirm_step
+from .import_report import count_things, describe_step, name_store
+
+if TYPE_CHECKING:
+    from ...cli.session import Session
+    from .documents import Migrated
+
+_EXCLUDED: Final = "excluded by --only or --except"
+
+
+class McpOptions(Protocol):
+    """The options of `import` that apply to these files."""
+
+    files: tuple[str, ...]
+    all: bool
+    only: tuple[str, ...]
+    without: tuple[str, ...]
+    force: bool
+    resolve_op: bool
+
+
+def import_mcp(session: Session, options: McpOptions, *, may_ask: bool) -> Result[Any]:
+    """Move the tokens of each file, with one migration for each.  All are rehearsed before any file changes."""
+    if options.resolve_op:
+        raise ArgumentValueError("--resolve-op can be used only with dotenv files", hint="remove --resolve-op")
+    files = _read_files(session, options.files)
+    found = [find_tokens(config, None if options.all else options.only) for config, _ in files]
+    _check_names(session, options, [token for tokens in found for token in tokens])
+    plans, batch, taken = [], os.urandom(8).hex(), set[str]()
+    for (config, raw), tokens in zip(files, found, strict=True):
+        service = session.settings.service if session.has_named_service else name_service(config.project)
+        store = session.options.store if config.project is None else session.other_store
+        launcher = choose_launcher(config, locate_program(), None if store == AUTO else store)
+        wanted = [token if _is_wanted(options, token) else token._replace(problem=_EXCLUDED) for token in tokens]
+        plans.append(plan_import(config, raw, wanted, service, launcher, batch, taken))
+    active = [plan for plan in plans if plan.job is not None]
+    if any(plan.config.project is not None for plan in active):
+        require_program()
+    tallies, failure = [Tally() for _ in active], None
+    with closing(Migrations(session.operations, session.another, int(time.time()))) as migrations:
+        paths = {os.path.realpath(plan.config.given) for plan in plans}
+        migrate.heed_interrupted(session, paths, session.run(migrations.journals()))
+        for plan in plans:
+            _announce(session, plan)
+        question = f"Move to {name_store(session)}, and start these servers through `fw run`?"
+        if active and may_ask and not (options.all or options.only or confirm_step(session, name_program(question))):
+            return Result(text="Nothing was moved.")
+        jobs = [plan.job for plan in active if plan.job is not None]
+        force = options.force or confirm_overwriting(session, migrations, jobs, may_ask=may_ask)
+        try:
+            for job, tally in zip(jobs, tallies, strict=True):
+                session.run(migrations.rehearse(job._replace(force=force), tally))
+            with line.of_steps(session.output) as progress:
+                for job, tally in () if session.dry_run else zip(jobs, tallies, strict=True):
+                    session.run(migrations.migrate(job._replace(force=force), tally, progress=progress))
+        except BaseException as error:  # Ctrl-C too: the report must say what was written
+            if all(tally.plan is None for tally in tallies):
+                raise
+            failure = error
+    done = [plan for plan, tally in zip(active, tallies, strict=True) if tally.journal is not None]
+    lines = _summarize(session, plans, active if session.dry_run else done) if failure is None or done else ()
+    return Result(
+        lambda: _make_document(session, plans, tallies),
+        text=name_program("\n".join(map(shown, lines))) or None,
+        failure=failure,
+        status=FOUND if any(_list_stuck(plan) for plan in plans) else 0,
+    )
+
+
+def _read_files(session: Session, names: Sequence[str]) -> list[tuple[McpConfig, bytes]]:
+    files = []
+    for name in {os.path.realpath(name): name for name in names}.values():
+        raw = session.run(value_files.raw(name, Deadline(session.options.timeout)))
+        if not is_mcp_file(name):
+            raise ArgumentValueError(
+                f"{name} does not configure MCP servers, so it cannot be imported together with files that do",
+                hint="import the MCP configuration files and the other files separately",
+            )
+        files.append((parse_config(raw, name), raw))
+    return files
+
+
+def _list_names(token: McpToken) -> set[str]:
+    """What `--only` and `--except` may call a token."""
+    return {token.name, token.name.lstrip("-"), token.server}
+
+
+def _is_wanted(options: McpOptions, token: McpToken) -> bool:
+    names = _list_names(token)
+    return names.isdisjoint(options.without) and not (options.only and names.isdisjoint(options.only))
+
+
+def _check_names(session: Session, options: McpOptions, tokens: Sequence[McpToken]) -> None:
+    known, files = {name for token in tokens for name in _list_names(token)}, ", ".join(options.files)
+    if absent := [name for name in options.only if name not in known]:
+        raise NotFoundError(
+            f"no plaintext value for {', '.join(absent)} in {files}; nothing was imported",
+            hint=f"run `fw import --dry-run {join_arguments(options.files)}` to see the secrets",
+        )
+    if absent := [name for name in options.without if name not in known]:
+        session.output.warning(f"no secret to exclude for {', '.join(absent)} in {files}")
+
+
+def _list_stuck(plan: McpPlan) -> list[McpToken]:
+    return [token for token in plan.left if token.problem != _EXCLUDED]
+
+
+def _announce(session: Session, plan: McpPlan) -> None:
+    output, file = session.output, plan.config.given
+    if plan.moved:
+        output.note(f"Found {count_things(len(plan.moved), 'secret')} in {file}:")
+    for server in dict.fromkeys(token.server for token in plan.moved):
+        output.note(f"  {server}: {join_names(token.name for token in plan.moved if token.server == server)}")
+    for problem in dict.fromkeys(token.problem for token in _list_stuck(plan)):
+        labels = [*dict.fromkeys(token.label for token in plan.left if token.problem == problem)]
+        output.warning(f"{', '.join(labels)} {'stays' if len(labels) == 1 else 'stay'} in {file}: {problem}")
+    committed = session.run(committed_at(file, Deadline(session.options.timeout))) if plan.moved else None
+    if committed is not None:
+        is_leaked = any(token.reason and token.value.encode() in committed for token in plan.moved)
+        more = "; the secrets are still in the git history, so rotate them" if is_leaked else ""
+        output.warning(f"{file} is tracked by git: once you commit this change, your teammates will need fw too{more}")
+
+
+def _summarize(session: Session, plans: Sequence[McpPlan], done: Sequence[McpPlan]) -> Iterator[str]:
+    left = sum(len(plan.left) for plan in plans)
+    if not done:
+        named = join_names(plan.config.given for plan in plans)
+        yield "Nothing was moved." if left else f"No secrets to move in {named}. Nothing was changed."
+        return
+    files = [plan.config.given for plan in done]
+    secrets = count_things(sum(len(plan.moved) for plan in done), "secret")
+    servers = count_things(sum(len({token.server for token in plan.moved}) for plan in done), "server")
+    moved, wrapped = ("Would move", "wrap") if session.dry_run else ("Moved", "wrapped")
+    yield f"{moved} {secrets} from {join_names(files)} to {name_store(session)}, and {wrapped} {servers} in `fw run`."
+    if left:
+        yield f"{count_things(left, 'secret')} {'stays' if left == 1 else 'stay'} in plaintext."
+    if not session.dry_run:
+        yield ""
+        yield "Restart your agent to use the new configuration."
+        yield f"Undo (for 30 days):  fw import --undo{session.store_option} {join_arguments(files)}"
+
+
+def _make_document(session: Session, plans: Sequence[McpPlan], tallies: Sequence[Tally]) -> Migrated:
+    journals = [tally.journal for tally in tallies if tally.journal is not None]
+    changed = {path for tally in tallies for path in tally.changed}
+    document = {
+        "source": plans[0].config.given if len(plans) == 1 else None,
+        "service": plans[0].service,
+        "store": session.store,
+        "dry_run": session.dry_run,
+        "treatment": "replace",
+        "undo_until": iso_of(journals[0].undo_until) if journals else None,
+        "files": [
+            {
+                "file": plan.config.given,
+                "format": "toml" if plan.config.is_toml else "json",
+                "outcome": "replaced" if os.path.realpath(plan.config.given) in changed else "kept",
+            }
+            for plan in plans
+        ],
+        "entries": [
+            describe_step(tally, step, token.reason, dry_run=session.dry_run)
+            for plan, tally in zip((plan for plan in plans if plan.job is not None), tallies, strict=True)
+            if tally.plan is not None
+            for token, step in zip(plan.moved, tally.plan.steps, strict=True)
+        ],
+        "left": [
+            {
+                "file": plan.config.given,
+                "variable": token.label,
+                "line": None,
+                "looks_like": token.reason,
+                "why": token.problem,
+            }
+            for plan in plans
+            for token in plan.left
+        ],
+        "starts": [],
+    }
+    return cast("Migrated", document)

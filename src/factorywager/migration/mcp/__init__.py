@@ -1,0 +1,1 @@
+"""Move tokens out of the files that configure MCP servers, and start those servers through `fw run`."""

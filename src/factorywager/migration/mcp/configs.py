@@ -1,0 +1,188 @@
+"""`McpConfig`: a file that configures MCP servers, the agent that reads it, and its servers."""
+
+from __future__ import annotations
+
+import os
+import re
+from codecs import BOM_UTF8
+from collections.abc import Iterator, Mapping
+from typing import Any, Final, NamedTuple
+
+from ...errors import CorruptError
+from ...formats import json_text, toml
+from ...formats.document import Document, Path
+from ...formats.found import ends_with
+from ...formats.json_editing import load_json
+from ...formats.names import shown_alone
+from ...model.home import user_home
+from ...project.value_files import LONGEST
+from ...transports.files.reading import read_found
+from ...transports.repositories import top_of
+
+OTHER_AGENT: Final = "agent"
+
+# The agent that reads each file.  The last three exist only at user level.
+_AGENTS: Final = {
+    ".mcp.json": "claude",
+    ".cursor/mcp.json": "cursor",
+    ".vscode/mcp.json": "vscode",
+    ".codex/config.toml": "codex",
+    ".gemini/settings.json": "gemini",
+    "opencode.json": "opencode",
+    "opencode.jsonc": "opencode",
+    ".opencode/opencode.json": "opencode",
+    ".opencode/opencode.jsonc": "opencode",
+    "User/mcp.json": "vscode",
+    ".claude.json": "claude",
+    "claude_desktop_config.json": "claude-desktop",
+}
+_TABLES: Final = (("mcpServers",), ("mcp_servers",), ("servers",), ("mcp", "servers"), ("mcp",))
+_MARK: Final = re.compile(rb'"mcpServers"\s*:\s*\{|^\s*\[mcp_servers[].]', re.MULTILINE)
+
+
+class McpServer(NamedTuple):
+    """One server's entry.
+
+    Attributes:
+        name: its name, safe to print; in `~/.claude.json`, preceded by its project's.
+        path: where the entry is in the document.
+    """
+
+    name: str
+    path: Path
+    entry: Mapping[str, Any]
+
+    def __repr__(self) -> str:
+        return f"McpServer({self.name!r})"
+
+    @property
+    def has_command_array(self) -> bool:
+        """Whether the program and its arguments are one array, as in OpenCode's files."""
+        return isinstance(self.entry.get("command"), list)
+
+    @property
+    def env_key(self) -> str:
+        return "environment" if self.has_command_array else "env"
+
+    @property
+    def env(self) -> Mapping[str, Any]:
+        env = self.entry.get(self.env_key)
+        return env if isinstance(env, dict) else {}
+
+    @property
+    def words(self) -> list[Any]:
+        """The program and its arguments; empty for a remote server, or an entry that no agent could start."""
+        command, args = self.entry.get("command"), self.entry.get("args", [])
+        words = command if isinstance(command, list) else [command, *args] if isinstance(args, list) else []
+        return words if words and words[0] and isinstance(words[0], str) else []
+
+    def locate_word(self, index: int) -> Path:
+        """The path of one of `words`."""
+        if self.has_command_array:
+            return (*self.path, "command", index)
+        return (*self.path, "args", index - 1) if index else (*self.path, "command")
+
+
+class McpConfig(NamedTuple):
+    """A parsed file.
+
+    Attributes:
+        given: its path as the user named it.
+        text: its content, without a byte order mark.
+    """
+
+    given: str
+    text: str
+    is_toml: bool
+    root: Mapping[str, Any]
+
+    def __repr__(self) -> str:
+        return f"McpConfig({self.given!r})"
+
+    @property
+    def agent(self) -> str:
+        if self.is_toml:
+            return "codex"
+        return _match_name(self.given)[1] or _match_name(os.path.realpath(self.given))[1] or OTHER_AGENT
+
+    @property
+    def project(self) -> str | None:
+        """The folder of the file's project; `None` for a user-level file."""
+        path, (name, _) = os.path.abspath(self.given), _match_name(self.given)
+        folder = os.path.realpath(path[: -len(name)] if name else os.path.dirname(path))
+        home = os.path.realpath(user_home() or os.sep)
+        if folder == home or name in (".claude.json", "claude_desktop_config.json", "User/mcp.json"):
+            return None
+        if top_of(folder) not in (None, home, os.path.join(home, ".config")):
+            return folder
+        inner = folder.removeprefix(home + os.sep)
+        homes = [os.path.realpath(each) for each in map(os.environ.get, ("CODEX_HOME", "XDG_CONFIG_HOME")) if each]
+        is_settings = inner.startswith((".", f"Library{os.sep}Application Support", f"AppData{os.sep}Roaming"))
+        return None if is_settings or folder in homes or os.path.dirname(folder) in homes else folder
+
+    @property
+    def servers(self) -> list[McpServer]:
+        servers = list(_list_servers(self.root, (), ""))
+        projects = self.root.get("projects")
+        for folder, table in projects.items() if isinstance(projects, dict) else ():
+            name = re.split(r"[/\\]", folder.rstrip("/\\"))[-1]
+            servers += _list_servers(table, ("projects", folder), f"{name}/")
+        return servers
+
+    def encode(self, like: bytes) -> bytes:
+        """The file's bytes, with a byte order mark if `like` has one."""
+        return BOM_UTF8 * like.startswith(BOM_UTF8) + self.text.encode()
+
+    def reparse(self, text: str) -> McpConfig:
+        """The same file with other content."""
+        return parse_config(text.encode(), self.given, is_toml=self.is_toml)
+
+
+def is_mcp_file(path: str) -> bool:
+    """Whether a file exists and configures MCP servers, judging by its name or else by its content."""
+    if not (path.lower().endswith((".json", ".jsonc", ".toml")) and os.path.isfile(path)):
+        return False
+    if _match_name(path)[1]:
+        return True
+    try:
+        raw = read_found(path, LONGEST)
+    except OSError:
+        return False
+    is_vscode = ends_with(path, "mcp.json", ".vscode/settings.json", "User/settings.json") and b'"servers"' in raw
+    return is_vscode or _MARK.search(raw) is not None
+
+
+def parse_config(raw: bytes, given: str, *, is_toml: bool | None = None) -> McpConfig:
+    """Parse a file.
+
+    Raises:
+        CorruptError: it is not valid JSON or TOML, or not an object.
+    """
+    document = Document(raw, given)
+    is_toml = toml.recognizes(given) if is_toml is None else is_toml
+    if is_toml or not document.text.strip():
+        return McpConfig(given, document.text, is_toml, toml.parse_document(document))
+    if not isinstance(json_text.parsed(document)[0], dict):  # also explains a syntax error
+        raise CorruptError(f"{given}: expected a JSON object", hint="fix the file, then try again")
+    return McpConfig(given, document.text, False, load_json(document.text))
+
+
+def list_project_configs(folder: str) -> list[str]:
+    """The paths of the agents' files that exist in a folder."""
+    return [path for name in _AGENTS if os.path.isfile(path := os.path.normpath(os.path.join(folder, name)))]
+
+
+def _match_name(path: str) -> tuple[str, str | None]:
+    """The longest known ending of a path, and its agent."""
+    name = max((name for name in _AGENTS if ends_with(os.path.abspath(path), name)), key=len, default="")
+    return name, _AGENTS.get(name)
+
+
+def _list_servers(root: object, above: Path, prefix: str) -> Iterator[McpServer]:
+    for keys in _TABLES:
+        table = root
+        for key in keys:
+            table = table.get(key) if isinstance(table, dict) else None
+        for name, entry in table.items() if isinstance(table, dict) else ():
+            if isinstance(entry, dict) and (*keys, name) not in _TABLES:
+                yield McpServer(shown_alone(prefix + name), (*above, *keys, name), entry)

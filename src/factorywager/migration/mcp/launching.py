@@ -1,0 +1,44 @@
+"""How each agent must start `fw run` so that it finds the program, the store and a surrounding broker."""
+
+from __future__ import annotations
+
+import os
+from typing import Final
+
+from ...model.settings import BROKER_ENV, VAULT_KEY_FILE, VAULT_PASSPHRASE_FILE
+from ...tools.agent_variables import FORWARDED
+from ...tools.integrations.files import startable
+from .configs import McpConfig
+from .wrapping import STORE_LOCATORS, Launcher
+
+PROGRAM: Final = "fw"
+
+_KEY_FILES: Final = (VAULT_KEY_FILE.variable, VAULT_PASSPHRASE_FILE.variable)
+
+
+def choose_launcher(config: McpConfig, own_path: str, store: str | None) -> Launcher:
+    """The launcher for a file's servers.
+
+    A project's file is often committed, so it gets no personal path.  A user-level file gets this program's path,
+    because desktop applications do not have the shell's `PATH`.
+    """
+    launcher = Launcher(own_path if config.project is None else PROGRAM, ("--store", store) if store else ())
+    if config.agent == "codex":
+        # The server inherits these, so proxies and cloud profiles are not among them; on Linux `run` recovers those.
+        needed = {*STORE_LOCATORS, *_KEY_FILES, BROKER_ENV, "SYSTEMROOT", "APPDATA", "LOCALAPPDATA"}
+        return launcher._replace(forwarded=[name for name in FORWARDED if name in needed])
+    if config.agent == "gemini" and (name := VAULT_KEY_FILE.variable) in os.environ:  # it drops names with KEY
+        return launcher._replace(env={name: f"${{{name}:-}}"})
+    if config.agent == "claude-desktop":  # it passes on little more than HOME and PATH, and expands nothing
+        names = ("XDG_RUNTIME_DIR", "XDG_DATA_HOME", "FACTORYWAGER_HOME", *_KEY_FILES)
+        return launcher._replace(env={name: os.environ[name] for name in names if os.environ.get(name)})
+    return launcher
+
+
+def require_program() -> None:
+    """Check that agents find the program by its name.
+
+    Raises:
+        PlatformError: it is not in `PATH`.
+    """
+    startable(f"{PROGRAM}.exe" if os.name == "nt" else PROGRAM, os.environ)

@@ -1,0 +1,128 @@
+"""`McpPlan`: the entries that a file's tokens go to, and the file without them."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Sequence
+from typing import Final, NamedTuple
+
+from ...errors import ConflictError, FactoryWagerError
+from ...formats import registry
+from ...formats.found import Found
+from ...model import Ref
+from ...model.reference import written
+from ...project.value_files import ValueFile
+from ..importing.targets import load_project
+from ..migrations import Job
+from ..plan import Edit, Treatment
+from ..project import ProjectServices
+from ..selection import ChosenValue
+from .configs import McpConfig
+from .tokens import McpToken
+from .wrapping import Launcher, list_references, replace_ending, restore_values, wrap_server
+
+USER_SERVICE: Final = "user.mcp"
+
+_SHORTEST: Final = 8  # characters of a value whose copies are looked for; a shorter one matches by chance
+
+
+class McpPlan(NamedTuple):
+    """The import of one file.
+
+    Attributes:
+        moved: in the order of the job's values.
+        left: the secrets that stay in the file.
+        job: `None` if nothing moves.
+    """
+
+    config: McpConfig
+    service: str
+    moved: Sequence[McpToken]
+    left: Sequence[McpToken]
+    job: Job | None
+
+
+def name_service(project: str | None) -> str:
+    """The service for a project's MCP tokens.  It is not the project's own, whose secrets the manifest lists."""
+    if project is None:
+        return USER_SERVICE
+    own = ProjectServices.of([os.path.join(project, ".env")], ()).proposed
+    try:
+        loaded = load_project(project)
+    except FactoryWagerError:  # the servers do not depend on the manifest
+        loaded = None
+    return f"{(loaded and loaded.manifest.service) or own or 'local.' + _spell_name(os.path.basename(project))}.mcp"
+
+
+def plan_import(
+    config: McpConfig,
+    raw: bytes,
+    tokens: Sequence[McpToken],
+    service: str,
+    launcher: Launcher,
+    batch: str,
+    taken: set[str],
+) -> McpPlan:
+    """Plan to move those of these tokens that can be moved.
+
+    Args:
+        taken: the references that other files of this import use; this file's are added.
+
+    Raises:
+        ConflictError: the new file would not give the servers the same values.
+    """
+    moved = [token for token in tokens if token.problem is None]
+    left = [token for token in tokens if token.problem is not None]
+    if not moved:
+        return McpPlan(config, service, (), left, None)
+    form = registry.by_name("toml" if config.is_toml else "json")
+    source = ValueFile(config.given, os.path.realpath(config.given), form, raw, ())
+    taken |= {each.text for each in list_references(config)}
+    chosen, values, new = [], {}, config
+    for token in moved:
+        parts = (config.agent, token.server, token.name)
+        name = first = ".".join(_spell_name(part) for part in parts)
+        number = 1
+        while (reference := written(Ref(service, name))) in taken:
+            name = f"{first}-{(number := number + 1)}"
+        taken.add(reference)
+        values[reference] = token.value
+        chosen.append(ChosenValue(source, Found(token.label + name[len(first) :], token.value), name))
+        new = replace_ending(new, token.path, token.value, reference)
+    for server in config.servers:
+        if changed := [token.path for token in moved if token.path[: len(server.path)] == server.path]:
+            new = wrap_server(new, server.path, changed, launcher)
+    _check_servers(config, new, values)
+    advice = "overwrite the stored value (force=True), or use a separate service for this file (service=NAME)"
+    edit = Edit(batch, {source.path or "": new.encode(raw)})
+    job = Job(service, chosen, Treatment.REPLACE, advice=advice, edit=edit)
+    return McpPlan(config, service, moved, [*left, *_find_copies(new, moved, left)], job)
+
+
+def _spell_name(text: str) -> str:
+    """A part of an entry's name that needs no percent-encoding, and has nothing that an agent would expand."""
+    return re.sub(r"[^a-z0-9]+", "-", text.lower()).strip("-")[:60] or "server"
+
+
+def _check_servers(old: McpConfig, new: McpConfig, values: dict[str, str]) -> None:
+    """Check that every server has its old command and variables once the references are resolved."""
+    others = {each.text: each.text.removeprefix("fw") for each in list_references(old)}
+    pairs = zip(restore_values(old, others).servers, restore_values(new, others | values).servers, strict=True)
+    for before, after in pairs:
+        if before.words != after.words or any(after.env.get(name) != value for name, value in before.env.items()):
+            raise ConflictError(
+                f"cannot rewrite the server {before.name} in {old.given} without changing its values; nothing was "
+                f"imported",
+                hint=f"import the other servers with `--except {before.name}`",
+            )
+
+
+def _find_copies(new: McpConfig, moved: Sequence[McpToken], left: Sequence[McpToken]) -> list[McpToken]:
+    """The moved values that are also somewhere else in the file, such as in a prompt history."""
+    return [
+        token._replace(problem="another copy of its value is still in the file; delete it")
+        for token in moved
+        if token.reason and len(token.value) >= _SHORTEST and token.value in new.text
+        if not any(token.value in other.value for other in left)
+    ]

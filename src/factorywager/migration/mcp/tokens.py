@@ -1,0 +1,259 @@
+"""`find_tokens`: the plaintext secrets in an MCP configuration file, and whether `import` can move each one."""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+from collections.abc import Collection, Iterable, Iterator
+from typing import Final, NamedTuple
+
+from ...detection.names import named
+from ...detection.tokens import known
+from ...errors import FactoryWagerError
+from ...formats.classification import is_value, suspect
+from ...formats.document import Path
+from ...formats.json_text import without_comments
+from ...formats.names import may_be_secret, shown_alone
+from ...model.reference import SCHEME
+from ...model.settings import PREFIX
+from .. import drafts
+from .configs import McpConfig, McpServer, is_mcp_file, list_project_configs, parse_config
+from .launching import PROGRAM
+from .wrapping import STORE_LOCATORS, read_wrapper
+
+# What agents expand.  Gemini CLI also expands `$NAME`, anywhere in a string.
+_VARIABLE: Final = r"\$\{[^{}]*\}|\{(?:env|file):[^{}]*\}"
+_DEFAULT: Final = re.compile(r"\$\{(\w+):-([^{}]+)\}")
+_OPTION: Final = r"--?[A-Za-z][A-Za-z_-]{0,40}"
+_SCHEME: Final = r"(?:(?i:bearer|basic|token) +)?"
+# The start of an argument that names the rest: `--api-key=`, `-e NAME=`, `--header "Authorization: Bearer "`.
+_LABEL: Final = re.compile(
+    rf"(?:(?:--env=|-e)?(?P<variable>[A-Z][A-Z0-9_]*)=|(?:--header=)?(?P<header>[A-Za-z][A-Za-z_-]*):(?!//|\S*@) *"
+    rf"|(?P<option>{_OPTION})=){_SCHEME}(?=[^=\s])"
+)
+_SAMPLE: Final = re.compile(
+    r"(?i)(?<![^\s=:/\"_-])(?:your[_-][a-z_-]*(?:key|token|secret|password|pat)|<[a-z][\w -]*>)(?![^\s@/&\"])"
+)
+_BEARER: Final = re.compile(r"(?i)(?:bearer|basic) +\S{8,}")
+_URL_KEY: Final = re.compile(r"https://mcp\.zapier\.com/\S*/s/[\w=-]{20,}")
+_WORD: Final = re.compile(r"""[^\s"',\[\]]+""")
+_NAMES_OF_VARIABLES: Final = frozenset({"bearer_token_env_var", "env_http_headers", "env_vars", "env_key", "inputs"})
+_REMOTE_KEYS: Final = frozenset({"url", "httpUrl", "serverUrl", "headers", "http_headers", "bearer_token"})
+
+_IN_PLACE: Final = "run `fw add NAME` and `fw set NAME`, write {} in its place, and start the agent with `fw run -- {}`"
+_ADVICE: Final = {
+    "claude": _IN_PLACE.format("${NAME}", "claude"),
+    "cursor": _IN_PLACE.format("${env:NAME}", "cursor"),
+    "gemini": _IN_PLACE.format("${NAME}", "gemini"),
+    "opencode": _IN_PLACE.format("{env:NAME}", "opencode"),
+    "codex": _IN_PLACE.format('`bearer_token_env_var = "NAME"` or `env_http_headers`', "codex"),
+    "vscode": "write ${input:NAME} in its place and declare a password input, which VS Code stores itself",
+}
+_BRIDGE: Final = "use OAuth, or connect through a local command such as mcp-remote and import again"
+
+
+class McpToken(NamedTuple):
+    """One secret.
+
+    Attributes:
+        server: the name of its server; empty if it belongs to none.
+        name: its variable, option or header; safe to print.
+        path: the string that ends with the value; empty for a comment.
+        reason: why it looks like a secret; `None` for a setting that the user asked for.
+        problem: why it cannot be moved, and what to do; `None` if it can.
+    """
+
+    server: str
+    name: str
+    path: Path
+    value: str
+    reason: str | None
+    problem: str | None = None
+
+    def __repr__(self) -> str:
+        return f"McpToken({self.label!r})"
+
+    @property
+    def label(self) -> str:
+        return f"{self.name} ({self.server})" if self.server else self.name
+
+
+def find_movable_tokens(path: str) -> list[McpToken]:
+    """The tokens that `fw import PATH` would move.  Empty for any other file, and for one that cannot be read."""
+    try:
+        raw = drafts.read(os.path.realpath(path)) if is_mcp_file(path) else None
+        return [token for token in find_tokens(parse_config(raw or b"", path)) if token.problem is None]
+    except FactoryWagerError:
+        return []
+
+
+def list_files_with_tokens(paths: Iterable[str]) -> list[str]:
+    """Those of these files, and of the agents' files in these folders, that have movable tokens."""
+    files = [
+        each
+        for path in dict.fromkeys(paths)
+        for each in (list_project_configs(path) if os.path.isdir(path) else [path])
+    ]
+    return [file for file in {os.path.realpath(file): file for file in files}.values() if find_movable_tokens(file)]
+
+
+def find_tokens(config: McpConfig, settings: Collection[str] | None = ()) -> list[McpToken]:
+    """Every secret in the file.
+
+    Args:
+        settings: variables to include even if they do not look like secrets; `None` for all.
+    """
+    tokens: list[McpToken] = []
+    servers, seen = config.servers, set[Path]()
+    for server in servers:
+        if server.words:
+            seen |= {server.locate_word(index) for index in range(len(server.words))}
+            seen |= {(*server.path, server.env_key, name) for name, value in server.env.items() if type(value) is str}
+            tokens += _find_in_command(config, server, settings)
+    names = {server.path: server.name for server in servers}
+    for path, value in _list_scalars(config.root, ()):
+        if path not in seen and _NAMES_OF_VARIABLES.isdisjoint(path):
+            owner = next((path[:size] for size in (2, 3, 4) if path[:size] in names), ())
+            tokens += _judge_other(config, names.get(owner, ""), path, path[len(owner) :], value)
+    return [*tokens, *_find_in_comments(config)]
+
+
+def _find_in_command(config: McpConfig, server: McpServer, settings: Collection[str] | None) -> Iterator[McpToken]:
+    obstacle = _find_obstacle(config, server)
+    for name, key, path, value in _list_passed(server):
+        is_variable, problem = path[-2] == server.env_key and path[-1] == name, obstacle
+        is_ours = is_variable and (name.startswith(PREFIX) or name in STORE_LOCATORS or name == "PATH")
+        reason = _judge(config, key, value)
+        if reason is None:
+            is_wanted = is_variable and not is_ours and (settings is None or name in settings)
+            if not (is_wanted and is_value(name, value) and not _has_variable(config, value)):
+                continue
+        elif is_ours:
+            if name.endswith("_FILE"):
+                continue
+            problem = "fw itself reads this variable; remove it from the file"
+        elif _has_variable(config, value):
+            problem = "the agent expands a variable in this value; write the value out in full, then import again"
+        elif "\0" in value or re.search("[\ud800-\udfff]", value):
+            problem = "the value is not valid text; fix it, then import again"
+        elif path == server.locate_word(0):
+            problem = obstacle or "it is part of the command's name; pass it in a variable, then import again"
+        yield McpToken(server.name, shown_alone(name), path, value, reason, problem)
+
+
+def _list_passed(server: McpServer) -> list[tuple[str, str, Path, str]]:
+    """The server's variables and arguments: a name to show, a name to judge by, the path and the value."""
+    words = server.words
+    candidates = [
+        (name, name, (*server.path, server.env_key, name), value)
+        for name, value in server.env.items()
+        if type(value) is str
+    ]
+    option = ""
+    for index, word in enumerate(words):
+        if isinstance(word, str):
+            name, value = option or (f"argument {index}" if index else "command"), word
+            label = None if option in ("-c", "-lc") else _LABEL.match(word)  # a shell's script moves as a whole
+            if label and not may_be_secret(label[0].rstrip("=: ")) and not named(option.lstrip("-"), word):
+                name, value = label["variable"] or label["header"] or label["option"], word[label.end() :]
+            if not re.fullmatch(_OPTION, word):
+                candidates.append((name, "" if " " in name else name, server.locate_word(index), value))
+        option = word if re.fullmatch(_OPTION, str(word)) and not word.startswith(("--no-", "--disable-")) else ""
+        if option == "-p" and any(each in ("-u", "--user", "--username") for each in words) and "run" not in words:
+            option = "--password"
+    return candidates
+
+
+def _find_obstacle(config: McpConfig, server: McpServer) -> str | None:
+    """Why the server would not start through `fw run`."""
+    program = server.words[0]
+    first, _, rest = program.partition(" ")
+    if rest and (re.search(r" [-@]|=|://", program) or not re.search(r"[/\\]", first)):
+        return "`command` includes arguments; move them to `args`, then import again"
+    if program.startswith("~"):
+        return "`command` starts with ~, which `fw run` does not expand; write the full path, then import again"
+    if read_wrapper(server) is None and any(SCHEME in str(word) for word in server.words):
+        return "the arguments have a reference that `fw run` would resolve; remove it, then import again"
+    path = str(server.env.get("PATH", "$PATH"))
+    if config.project is not None and "PATH" not in path and shutil.which(PROGRAM, path=path) is None:
+        return f"the server sets a PATH without {PROGRAM}; add its folder, then import again"
+    for name in (*STORE_LOCATORS, "PYTHONHOME"):
+        value = server.env.get(name, os.environ.get(name))
+        if value != os.environ.get(name) and not re.fullmatch(rf"\$?\{{?(?:env:)?{name}(?::-)?\}}?", str(value)):
+            return f"the server sets {name}, so `fw run` may not reach your store; remove it, then import again"
+    return None
+
+
+def _judge_other(config: McpConfig, server: str, path: Path, inner: Path, value: str) -> Iterator[McpToken]:
+    """A value that is not passed to a command, so `fw run` cannot supply it."""
+    name = next((key for key in reversed(inner) if isinstance(key, str)), "")
+    reason = _judge(config, name, value)
+    # Agents keep IDs, counters and option names in these files too.
+    is_vague = reason == "random" or (reason == "name" and (len(value) < 12 or not re.search(r"\d", value)))
+    is_passed = not {*_REMOTE_KEYS, "env", "environment"}.isdisjoint(inner) and bool(server)
+    if reason is None or (is_vague and not is_passed):
+        return
+    problem = f"it is not passed to a server's command; {_ADVICE.get(config.agent, 'remove it by hand')}"
+    if not server and config.agent != "opencode":
+        problem = "it does not belong to an MCP server; remove it by hand if the agent does not need it"
+    elif server and inner[0] in _REMOTE_KEYS:
+        is_fixed = config.agent == "codex" and inner[0] == "url"  # Codex expands nothing
+        problem = (
+            f"a remote server has no command to wrap; {_BRIDGE if is_fixed else _ADVICE.get(config.agent, _BRIDGE)}"
+        )
+    elif server and inner[0] in ("env", "environment"):
+        problem = "it must be a string, and the server needs a `command`; fix the entry, then import again"
+    yield McpToken(server, shown_alone(name), path, value, reason, problem)
+
+
+def _find_in_comments(config: McpConfig) -> Iterator[McpToken]:
+    plain = config.text if config.is_toml else without_comments(config.text)
+    for number, (line, code) in enumerate(zip(config.text.split("\n"), plain.split("\n"), strict=True), 1):
+        if config.is_toml:
+            comment = re.sub(r"""\A(?:"(?:[^"\\]|\\.)*+"|'[^']*+'|[^#])*+""", "", line)
+        else:
+            comment = "" if line == code else "".join(a if a != b else " " for a, b in zip(line, code, strict=True))
+        pairs = re.findall(r"""([\w-]+)["']?\s*[:=,]\s*["']([^"']+)["']""", comment)
+        pairs += [("", word) for word in _WORD.findall(comment) if known(word) or "://" in word]
+        for name, value in pairs:
+            if reason := _judge(config, name, value):
+                yield McpToken("", f"line {number}", (), value, reason, "a comment contains a secret; delete it")
+                break
+
+
+def _has_variable(config: McpConfig, value: str) -> bool:
+    return _remove_variables(config, value) != value
+
+
+def _remove_variables(config: McpConfig, value: str) -> str:
+    return re.sub(rf"{_VARIABLE}|\$\w+" if config.agent == "gemini" else _VARIABLE, "\1", value)
+
+
+def _judge(config: McpConfig, name: str, value: str) -> str | None:
+    """Why a value looks like a secret.  Of one with variables, only the literal parts count."""
+    for variable, default in _DEFAULT.findall(value):
+        if found := suspect(variable, default):
+            return found.reason
+    text = _SAMPLE.sub("\1", _remove_variables(config, value).strip().strip("\"'"))
+    if SCHEME in text:
+        return None
+    if "\1" in text:
+        if config.agent == "gemini" and re.search(r"\w\$[a-z0-9]", value):  # a password with a dollar sign
+            found = suspect(name, value)
+        else:
+            found = suspect("", re.sub(r"(?<=://)\x01|(?<=@)\x01|(?<=/)\x01", "host", text).replace("\1", "xxx"))
+        return None if found is None or found.reason == "random" else found.reason
+    if found := suspect("api-key" if name == "--key" else name.lstrip("-"), text):
+        return found.reason
+    if not is_value(name, text):
+        return None
+    return "header" if _BEARER.fullmatch(text) else "URL with a key" if _URL_KEY.match(text) else None
+
+
+def _list_scalars(value: object, path: Path) -> Iterator[tuple[Path, str]]:
+    if isinstance(value, dict | list):
+        for key, each in value.items() if isinstance(value, dict) else enumerate(value):
+            yield from _list_scalars(each, (*path, key))
+    elif type(value) in (str, int):
+        yield path, str(value)

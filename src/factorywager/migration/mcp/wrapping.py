@@ -1,0 +1,152 @@
+"""Rewrite a server's entry so that it starts through `fw run`, and back.  The rest of the file keeps its bytes."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final, NamedTuple
+
+from ...formats import json_editing, toml_editing
+from ...formats.document import Path
+from ...model.reference import SCHEME
+from .configs import McpConfig, McpServer
+
+STORE_LOCATORS: Final = (
+    "HOME",
+    "DBUS_SESSION_BUS_ADDRESS",
+    "XDG_RUNTIME_DIR",
+    "XDG_DATA_HOME",
+    "FACTORYWAGER_HOME",
+    "FACTORYWAGER_STORE",
+)
+"""The variables that decide which store `fw` opens."""
+
+_START: Final = ["run", "--no-project"]
+_PROGRAM: Final = re.compile(r"(?i)(?:.*[/\\])?(?:fw|factorywager)(?:\.exe)?")
+_REFERENCE: Final = re.compile(rf"{SCHEME}[^\s/]+/[\w.~%-]+\Z")
+
+
+class Launcher(NamedTuple):
+    """How an agent starts `fw run`.
+
+    Attributes:
+        options: for `run`, such as `--store`.
+        forwarded: the variables that Codex must pass on.
+        env: variables to set for other agents that filter their environment.
+    """
+
+    program: str
+    options: Sequence[str] = ()
+    forwarded: Sequence[str] = ()
+    env: Mapping[str, str] | None = None
+
+
+class WrappedReference(NamedTuple):
+    """A reference that a server's `fw run` resolves; it is the end of the string at `path`."""
+
+    server: McpServer
+    name: str
+    path: Path
+    text: str
+
+
+def read_wrapper(server: McpServer) -> list[str] | None:
+    """The words up to and including `--`, if the server starts through `fw run --no-project`."""
+    words = server.words
+    if words[1:3] == _START and _PROGRAM.fullmatch(words[0]) and "--" in words[:-1]:
+        return words[: words.index("--") + 1]
+    return None
+
+
+def list_references(config: McpConfig) -> Iterator[WrappedReference]:
+    """The references of every wrapped server."""
+    for server in config.servers:
+        if (wrapper := read_wrapper(server)) is not None:
+            places = [(name, (*server.path, server.env_key, name)) for name in server.env if name in wrapper]
+            places += [("", server.locate_word(index)) for index in range(len(wrapper), len(server.words))]
+            for name, path in places:
+                if found := _REFERENCE.search(str(get_value(config, path))):
+                    yield WrappedReference(server, name or found[0].rpartition(".")[2], path, found[0])
+
+
+def get_value(config: McpConfig, path: Path) -> object:
+    """The value at a path of the document."""
+    value = config.root
+    for key in path:
+        value = value[key]  # type: ignore[index]
+    return value
+
+
+def replace_ending(config: McpConfig, path: Path, old: str, new: str) -> McpConfig:
+    """Replace the end of the string at a path."""
+    return _set_string(config, path, str(get_value(config, path)).removesuffix(old) + new)
+
+
+def wrap_server(config: McpConfig, path: Path, changed: Sequence[Path], launcher: Launcher) -> McpConfig:
+    """Start a server through `fw run`, which resolves the references at the `changed` paths.  A wrapper is extended."""
+    server = _get_server(config, path)
+    wrapper = read_wrapper(server) or []
+    names = [name for name in server.env if (*path, server.env_key, name) in changed and name not in wrapper]
+    options = [word for name in names for word in ("--only", name)]
+    if "--resolve-args" not in wrapper and any(isinstance(each[-1], int) for each in changed):
+        options.append("--resolve-args")
+    if wrapper:
+        config = _insert_words(config, server, len(wrapper) - 1, options) if options else config
+    else:
+        config = _insert_words(config, server, 1, [*_START, *launcher.options, *options, "--", server.words[0]])
+        config = _set_string(config, server.locate_word(0), launcher.program)
+    present = server.entry.get("env_vars", [])
+    if missing := [name for name in launcher.forwarded if name not in present and name not in server.env]:
+        config = _insert_strings(config, (*path, "env_vars"), 0, missing)
+    for name, value in (launcher.env or {}).items():
+        if name not in server.env:
+            config = _set_string(config, (*path, server.env_key, name), value)
+    return config
+
+
+def restore_values(config: McpConfig, values: Mapping[str, str]) -> McpConfig:
+    """Put values in place of these references, and unwrap each server that then has no reference left."""
+    restored = [each for each in list_references(config) if each.text in values]
+    for each in restored:
+        config = replace_ending(config, each.path, each.text, values[each.text])
+    for path in {each.server.path for each in restored} - {each.server.path for each in list_references(config)}:
+        server = _get_server(config, path)
+        count = len(read_wrapper(server) or ())
+        if not server.has_command_array:
+            config = _set_string(config, server.locate_word(0), server.words[count])
+        array, text = server.locate_word(1)[:-1], config.text
+        if config.is_toml:
+            text = toml_editing.delete_strings(text, array, count)
+        for _ in range(0 if config.is_toml else count):
+            text = json_editing.delete_value(text, (*array, 0))
+        config = config.reparse(text)
+    return config
+
+
+def _get_server(config: McpConfig, path: Path) -> McpServer:
+    return next(server for server in config.servers if server.path == path)
+
+
+def _set_string(config: McpConfig, path: Path, value: str) -> McpConfig:
+    edit = toml_editing.replace_string if config.is_toml else json_editing.set_value
+    return config.reparse(edit(config.text, path, value))
+
+
+def _insert_words(config: McpConfig, server: McpServer, index: int, words: Sequence[str]) -> McpConfig:
+    *array, position = server.locate_word(index)
+    return _insert_strings(config, tuple(array), int(position), words)
+
+
+def _insert_strings(config: McpConfig, array: Path, index: int, words: Sequence[str]) -> McpConfig:
+    if config.is_toml:
+        return config.reparse(toml_editing.insert_strings(config.text, array, index, words, "command"))
+    # The editor sets single values, so a marker takes the place of all the words; comments in the array stay.
+    marker, elements = os.urandom(16).hex(), _get_server(config, array[:-1]).entry.get(str(array[-1]))
+    if elements:
+        words = [*words, elements[index]] if index < len(elements) else [elements[-1], *words]
+        text = json_editing.set_value(config.text, (*array, min(index, len(elements) - 1)), marker)
+    else:
+        text = json_editing.set_value(config.text, array, [marker])
+    return config.reparse(text.replace(f'"{marker}"', json.dumps(list(words), ensure_ascii=False)[1:-1]))

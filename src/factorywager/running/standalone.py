@@ -1,0 +1,63 @@
+"""`run --no-project`: the command gets only the secrets that its command line names."""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING
+
+from ..errors import AccessDeniedError, ArgumentValueError, NotFoundError
+from ..model.references import references as list_references
+from ..model.references import replaced
+from ..model.settings import BROKER, BROKER_ENV, PREFIX
+from .environment import environment, spelled
+from .plan import CommandInput, RunPlan
+from .preparation import Prepared
+from .references import references, resolved
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from .resources import RunResources
+
+
+def build_standalone_plan(resources: RunResources, parent: Mapping[bytes, bytes], *, resolves_args: bool) -> RunPlan:
+    """Resolve the references in the `--only` variables and, if asked, in the arguments.  No file is read.
+
+    Args:
+        parent: the variables that the caller passed; those that `run` recovered from an agent are only for the store.
+
+    Raises:
+        ArgumentValueError: one of the variables is not set.
+        AccessDeniedError: the caller runs behind the broker, so it must not get real values.
+        NotFoundError: a secret is not stored.
+    """
+    session, request = resources.session, resources.request
+    if unset := [name for name in request.only if spelled(name) not in parent]:
+        raise ArgumentValueError(
+            f"variable not set: {', '.join(unset)}", hint="set it to a reference (fw://SERVICE/NAME), or remove --only"
+        )
+    variables = references({name: parent[name] for name in map(spelled, request.only)}, "the environment")
+    program, *arguments = request.command
+    mentioned = {each for word in arguments for each in list_references(word)} if resolves_args else set()
+    labels = {each: os.fsencode(f"argument secret {at}") for at, each in enumerate(sorted(mentioned, key=str), 1)}
+    wanted = variables | {label: each for each, label in labels.items()}
+    if wanted and (os.environ.get(BROKER) or os.environ.get(BROKER_ENV)):
+        raise AccessDeniedError(
+            f"{os.path.basename(program)} was not started: it needs real secrets, which are not available under "
+            f"`fw run --broker`",
+            hint="start the agent without --broker, or give the command a placeholder: declare the secret in "
+            "factorywager.toml, run `fw rule add`, and start the command with plain `fw run --` and no reference",
+        )
+    try:
+        found = session.run(resolved(session.operations, wanted))
+    except NotFoundError as error:
+        if len(set(wanted.values())) == 1:
+            error.hint = f"store it with `fw set {next(iter(wanted.values()))}`"
+        raise
+    if mentioned:
+        values = {each: os.fsdecode(found[label]) for each, label in labels.items()}
+        arguments = [replaced(word, values) for word in arguments]
+    # Gemini CLI passes an unset variable on as an empty one.
+    blank = [name for name, value in parent.items() if not value and name.startswith(PREFIX.encode())]
+    prepared = Prepared(environment(parent, {name: found[name] for name in variables}, blank), found, {})
+    return RunPlan(CommandInput([program, *arguments], prepared, ()), request.masks, None, False, {}, (), ())

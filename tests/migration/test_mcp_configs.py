@@ -1,0 +1,341 @@
+"""`fw import` of MCP configuration files.  The tests start each server as an agent would; see also tests/agents."""
+
+from __future__ import annotations
+
+import json
+import os
+import signal
+import subprocess
+import sys
+import tomllib
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from factorywager.formats.json_editing import load_json
+from factorywager.migration.mcp.configs import parse_config
+from factorywager.migration.mcp.launching import choose_launcher
+from factorywager.migration.mcp.planning import plan_import
+from factorywager.migration.mcp.tokens import find_movable_tokens, find_tokens
+from factorywager.migration.mcp.undoing import revert_import
+from factorywager.migration.notes import FileNote
+from factorywager.migration.plan import Treatment
+from harness.command_line import CommandLine
+
+TOKEN = "ghp_" + "MadeUp7Qb2" * 3 + "aZ93kQ"
+OTHER = "ghp_" + "Second4Xc8" * 3 + "bY71mR"
+UUID = "3f2b8c1e-9a4d-4e6f-8b7a-1c2d3e4f5a6b"
+URL = "postgresql://app:s3cr3t%40pw@db.test/shop"
+SHOW = ["-IS", "-c", "import json, os, sys; print(json.dumps([sys.argv[1:], dict(os.environ)]))"]
+
+long = pytest.mark.long
+
+
+def make_server(*args: str, **env: str) -> dict[str, Any]:
+    return {"command": sys.executable, "args": [*SHOW, *args], "env": env}
+
+
+def write_config(file: Path, **servers: Any) -> Path:
+    file.parent.mkdir(parents=True, exist_ok=True)
+    file.write_text(json.dumps({"mcpServers": servers}, indent=2))
+    return file
+
+
+@pytest.fixture
+def fw(directory: Path, tmp_path: Path) -> CommandLine:
+    command = CommandLine(directory)
+    (tmp_path / "user").mkdir()
+    command.env |= {"PATH": f"{Path(sys.executable).parent}:/usr/bin:/bin", "HOME": str(tmp_path / "user")}
+    return command
+
+
+def start_server(fw: CommandLine, entry: dict[str, Any], **env: str) -> subprocess.CompletedProcess[str]:
+    environment = {**fw.env, "FACTORYWAGER_READY": "0", "LC_ALL": "C.UTF-8", **env, **entry.get("env", {})}
+    words = [entry["command"], *entry["args"]]
+    return subprocess.run(
+        words, env=environment, cwd=fw.directory, capture_output=True, text=True, timeout=60, check=False
+    )
+
+
+def observe_servers(fw: CommandLine, file: Path, **env: str) -> dict[str, Any]:
+    """The arguments and variables that each server gets, except for fw's own settings."""
+    seen = {}
+    for name, entry in load_json(file.read_text())["mcpServers"].items():
+        done = start_server(fw, entry, **env)
+        assert (done.returncode, done.stderr) == (0, "")
+        args, variables = json.loads(done.stdout)
+        seen[name] = args, {key: value for key, value in variables.items() if not key.startswith("FACTORYWAGER_")}
+    return seen
+
+
+def judge_entry(entry: dict[str, Any], file: str = ".mcp.json") -> list[tuple[str, str, bool]]:
+    config = parse_config(json.dumps({"mcpServers": {"s": entry}}).encode(), file)
+    return [(token.name, token.value, token.problem is None) for token in find_tokens(config)]
+
+
+@pytest.mark.parametrize(
+    ("args", "name", "value"),
+    [
+        (["-y", "@upstash/context7-mcp@1.0.14", "--api-key", f"ctx7sk-{UUID}"], "--api-key", f"ctx7sk-{UUID}"),
+        (["-y", "@stripe/mcp", "--tools=all", f"--api-key={TOKEN}"], "--api-key", TOKEN),
+        (["@smithery/cli@latest", "run", "exa", "--key", UUID], "--key", UUID),
+        (["-y", "@modelcontextprotocol/server-postgres", URL], "argument 3", URL),
+        (
+            ["run", "-i", "--rm", "-e", f"GITHUB_TOKEN={TOKEN}", "-e", "TOOLSETS=repos", "mcp/github"],
+            "GITHUB_TOKEN",
+            TOKEN,
+        ),
+        (["run", "--env=DB_PASSWORD=a=b c", "mcp/db"], "DB_PASSWORD", "a=b c"),
+        (["mcp-remote", "https://a.test/mcp", "--header", f"Authorization: Bearer {UUID}"], "Authorization", UUID),
+        (["mcp-remote", f"https://a.test/mcp?exaApiKey={UUID}"], "argument 2", f"https://a.test/mcp?exaApiKey={UUID}"),
+        (["--password", "PART=of-it"], "--password", "PART=of-it"),
+        (["--config", f'{{"apiKey":"{UUID}"}}'], "--config", f'{{"apiKey":"{UUID}"}}'),
+        (["--no-auth", "server.js", "--user", "root", "-p", "hunter2x"], "--password", "hunter2x"),
+        (["--password", "Zq<ab>7k!x"], "--password", "Zq<ab>7k!x"),
+        (["-c", f"MODE=dev server --token {UUID}"], "-c", f"MODE=dev server --token {UUID}"),
+        (["DSN=db;UID=app;PWD=Zq7k91"], "DSN", "db;UID=app;PWD=Zq7k91"),
+        (["/c", "npx", "-y", "server", TOKEN], "argument 5", TOKEN),
+    ],
+    ids=range(15),
+)
+def test_a_token_in_the_arguments_is_found(args: list[str], name: str, value: str) -> None:
+    assert judge_entry({"command": "npx", "args": args}) == [(name, value, True)]
+
+
+@pytest.mark.parametrize(
+    "value",
+    [
+        *("${TOKEN}", "${TOKEN:-}", "${env:TOKEN}", "{env:TOKEN}", "{file:~/.token}", "${input:token}", "$TOKEN", ""),
+        *("Bearer ${TOKEN}", "Bearer {env:TOKEN}", "postgres://app:${PASSWORD}@db/shop", "fw://a/b", "op://a/b/c"),
+        *("<YOUR_TOKEN>", "YOUR_API_KEY", "fc-YOUR_API_KEY", "ghp_your_token_here", '"your-api-key"', "Bearer <token>"),
+    ],
+)
+def test_variables_and_samples_are_not_tokens(value: str) -> None:
+    local = {"command": "npx", "args": ["--api-key", value, "-e", f"API_KEY={value}"], "env": {"API_KEY": value}}
+    assert judge_entry(local) == judge_entry({"url": "https://a.test", "headers": {"Authorization": value}}) == []
+
+
+@pytest.mark.parametrize(
+    ("entry", "file"),
+    [
+        ({"url": "https://a.test/mcp", "headers": {"Authorization": f"Bearer {TOKEN}"}}, ".mcp.json"),
+        ({"httpUrl": f"https://a.test/mcp?apiKey={UUID}"}, ".gemini/settings.json"),
+        ({"url": "https://a.test/mcp", "oauth": {"clientSecret": UUID}}, ".mcp.json"),
+        ({"command": "x", "env": {"DB": "postgres://app:s3cr3tpw@${HOST}/shop"}}, ".mcp.json"),
+        ({"command": "x", "env": {"TOKEN": f"${{TOKEN:-{TOKEN}}}"}}, ".mcp.json"),
+        ({"command": "x", "env": {"DB_PASSWORD": "pa$word91"}}, ".gemini/settings.json"),
+        ({"command": "x", "env": {"DB_PASSWORD": 80417723}}, ".mcp.json"),
+        ({"command": f"npx server --api-key {TOKEN}"}, ".cursor/mcp.json"),
+        ({"command": "npx -y server", "env": {"TOKEN": TOKEN}}, ".cursor/mcp.json"),
+        ({"command": "x", "env": {"TOKEN": TOKEN, "HOME": "/elsewhere"}}, ".mcp.json"),
+        ({"command": "x", "env": {"TOKEN": TOKEN, "PATH": "/elsewhere"}}, "/shop/.mcp.json"),
+    ],
+    ids=range(11),
+)
+def test_a_token_that_cannot_move_is_reported(entry: dict[str, Any], file: str) -> None:
+    assert [is_movable for _, _, is_movable in judge_entry(entry, file)] == [False]
+
+
+@pytest.mark.parametrize(
+    ("file", "text"),
+    [
+        (".mcp.json", '{"mcpServers":{"a":{"command":"x","env":{"TOKEN":"@"}}}}'),
+        (".mcp.json", '{"mcpServers":{"a":{"command":"x","args":[],"env":{"TOKEN":"@"},"disabled":true}}}'),
+        (".vscode/mcp.json", '\ufeff{\r\n"servers":{"a":{"command":"x","args":[1, // note\r\n"@",],},},}'),
+        ("opencode.jsonc", '{"mcp":{"a":{"type":"local","command":["x"],/* note */"environment":{"TOKEN":"@"}}}}'),
+        ("opencode.json", '{"mcp":{"a":{"type":"local","command":["x","--token=@"]}}}'),
+        (".claude.json", '{"projects":{"/a/b":{"mcpServers":{"a":{"command":"x","args":["@"]}}},"/c":{}}}'),
+        (".codex/config.toml", "[mcp_servers.a]\r\ncommand = \"x\" # note\r\n[mcp_servers.a.env]\r\nTOKEN = '@'\r\n"),
+        (".codex/config.toml", '[mcp_servers."a.b"]\ncommand = "x"\nargs = [ # note\n "@",\n]\nenv_vars = ["A"]'),
+        (".codex/config.toml", '[mcp_servers]\na = { env = { TOKEN = "@" }, args = [], command = "x" }\n'),
+        (".codex/config.toml", 'mcp_servers.a.env.TOKEN = "@"\nmcp_servers.a.command = "x"'),
+    ],
+    ids=range(10),
+)
+def test_every_layout_is_wrapped_and_unwrapped(file: str, text: str) -> None:
+    raw = text.replace("@", TOKEN).encode()
+    config = parse_config(raw, file)
+    plan = plan_import(config, raw, find_tokens(config), "s", choose_launcher(config, "/bin/fw", None), "b", set())
+    assert plan.job is not None
+    assert plan.job.edit is not None
+    (after,) = plan.job.edit.contents.values()
+    (server,) = parse_config(after, file).servers
+    assert (server.words[1:3], server.words[server.words.index("--") + 1]) == (["run", "--no-project"], "x")
+    assert (TOKEN.encode() in after, find_tokens(parse_config(after, file))) == (False, [])
+    for kept in (b"note", "\ufeff".encode()):
+        assert (kept in after) == (kept in raw)
+    assert b"\r\n" not in raw or after.count(b"\n") == after.count(b"\r\n")
+    note = FileNote(file, file, "toml" if config.is_toml else "json", "s", Treatment.REPLACE, "", "", 0, ())
+    (restored,) = parse_config(revert_import(note, raw, after, after + b" "), file).servers
+    assert (restored.words, restored.env) == (config.servers[0].words, config.servers[0].env)
+
+
+def test_the_reader_ignores_other_and_broken_files(tmp_path: Path) -> None:
+    file = write_config(tmp_path / "mcp_config.json", github=make_server(TOKEN=TOKEN, LEVEL="debug"))
+    assert repr(find_movable_tokens(str(file))) == "[McpToken('TOKEN (github)')]"
+    file.write_text(file.read_text()[:-2])
+    (tmp_path / "other.json").write_text(json.dumps({"TOKEN": TOKEN}))
+    assert [find_movable_tokens(str(tmp_path / name)) for name in (file.name, "other.json", ".mcp.json")] == [[]] * 3
+
+
+@long
+def test_servers_get_the_same_values_and_no_other_secret(fw: CommandLine) -> None:
+    (fw.directory / ".env").write_text(f"STRIPE_SECRET_KEY={UUID}\nGITHUB_TOKEN=of-the-app-7Qb2aZ93\n")
+    file = write_config(
+        fw.directory / "real.json",
+        work=make_server(GITHUB_TOKEN=TOKEN, LEVEL="debug", DB_PASSWORD=' a "b"\\\né '),
+        home=make_server(GITHUB_TOKEN=OTHER),
+        db=make_server(URL, "--header", f"Authorization: Bearer {TOKEN}", "-e", f"API_KEY={OTHER}"),
+        plain=make_server("--verbose"),
+    )
+    file.chmod(0o640)
+    (fw.directory / ".mcp.json").symlink_to(file.name)
+    original, before = file.read_bytes(), observe_servers(fw, file, INHERITED="fw://local.project/stripe-secret-key")
+    assert "Would move 6 secrets" in fw("import", ".mcp.json", "--dry-run").out.decode()
+    assert file.read_bytes() == original
+    done = fw("import", ".mcp.json", "--yes", "--json")
+    assert [each["outcome"] for each in json.loads(done.out)["entries"]] == ["migrated"] * 6
+    for text in (TOKEN, OTHER, URL, str(fw.directory)):
+        assert text not in file.read_text() + done.out.decode() + done.err
+    assert fw("import").status == 0
+    assert 'service = "local.project"\n' in (fw.directory / "factorywager.toml").read_text()
+    assert observe_servers(fw, file, INHERITED="fw://local.project/stripe-secret-key") == before
+    assert file.stat().st_mode & 0o777 == 0o640
+    assert b"Nothing was changed" in fw("import", ".mcp.json").out
+    assert fw("import", "--undo", ".mcp.json").status == 0
+    assert (file.read_bytes(), (fw.directory / ".mcp.json").is_symlink()) == (original, True)
+    assert b"github" not in fw("list", "--service", "local.project.mcp").out
+
+
+@long
+def test_a_wrapped_server_is_extended_and_a_new_value_needs_force(fw: CommandLine) -> None:
+    file = write_config(fw.directory / ".mcp.json", a=make_server(URL, TOKEN=TOKEN, API_KEY=UUID))
+    before = observe_servers(fw, file)
+    assert b"2 secrets stay in plaintext" in fw("import", ".mcp.json", "--only", "TOKEN").out
+    assert fw("import", ".mcp.json").status == 0
+    assert (observe_servers(fw, file), file.read_text().count('"run"')) == (before, 1)
+    file.write_text(file.read_text().replace("fw://local.project.mcp/claude.a.token", OTHER))
+    assert "a different value is already stored" in fw("import", ".mcp.json").err
+    assert fw("import", ".mcp.json", "--force").status == 0
+    assert observe_servers(fw, file)["a"][1]["TOKEN"] == OTHER
+
+
+@long
+def test_what_stays_is_named_with_status_20(fw: CommandLine) -> None:
+    remote = {"url": "https://a.test/mcp", "headers": {"Authorization": f"Bearer {OTHER}"}}
+    file = write_config(fw.directory / ".mcp.json", a=make_server(TOKEN=TOKEN), remote=remote)
+    file.write_text(f'// "API_KEY": "{UUID}"\n{file.read_text()}')
+    done = fw("import", ".mcp.json")
+    said = " ".join(done.err.split())
+    assert (done.status, b"2 secrets stay in plaintext" in done.out) == (20, True)
+    assert (
+        "Authorization (remote) stays in .mcp.json: a remote server has no command to wrap; run `fw add NAME`" in said
+    )
+    assert "line 1 stays in .mcp.json: a comment" in said
+    assert not any(value in said for value in (TOKEN, OTHER, UUID))
+
+
+@long
+@pytest.mark.parametrize("has_record", [True, False])
+def test_undo_keeps_what_the_agent_wrote_since(fw: CommandLine, has_record: bool) -> None:
+    file = write_config(Path(fw.env["HOME"], ".claude.json"), a=make_server(URL, TOKEN=TOKEN))
+    original = json.loads(file.read_text())
+    assert fw("import", str(file)).status == 0
+    changed = {"numStartups": 7, **json.loads(file.read_text())}
+    assert os.path.isabs(changed["mcpServers"]["a"]["command"])
+    assert json.loads(start_server(fw, changed["mcpServers"]["a"], PATH="/bin").stdout)[1]["TOKEN"] == TOKEN
+    file.write_text(json.dumps(changed))
+    if not has_record:
+        assert fw("migrate", "--forget", str(file)).status == 0
+    done = fw("import", "--undo", *([] if has_record else ["--all"]), str(file))
+    assert (done.status, json.loads(file.read_text())) == (0, {"numStartups": 7, **original}), done.err
+
+
+@long
+def test_undo_does_not_drop_the_token_of_a_deleted_server(fw: CommandLine) -> None:
+    file = write_config(fw.directory / ".mcp.json", a=make_server(TOKEN=TOKEN))
+    fw("import", ".mcp.json")
+    write_config(file)
+    assert "no longer refers to every imported secret" in fw("import", "--undo").err
+    assert fw("get", "fw://local.project.mcp/claude.a.token").out.strip() == TOKEN.encode()
+
+
+@long
+def test_undo_all_does_not_write_another_projects_secret(fw: CommandLine) -> None:
+    fw("set", "fw://other/token", stdin=TOKEN.encode())
+    entry = {
+        "command": "fw",
+        "args": ["run", "--no-project", "--only", "A", "--", "x"],
+        "env": {"A": "fw://other/token"},
+    }
+    file = write_config(fw.directory / ".mcp.json", a=entry)
+    assert (fw("import", "--undo", "--all").status, TOKEN in file.read_text()) == (20, False)
+
+
+@long
+def test_codex_undo_restores_the_file(fw: CommandLine) -> None:
+    file = fw.directory / ".codex/config.toml"
+    file.parent.mkdir()
+    file.write_text(text := f'[mcp_servers.a]\ncommand = "x"\n\n[mcp_servers.a.env]\nTOKEN = "{TOKEN}"\n')
+    assert fw("import", ".codex/config.toml").status == 0
+    assert "DBUS_SESSION_BUS_ADDRESS" in tomllib.loads(file.read_text())["mcp_servers"]["a"]["env_vars"]
+    assert (fw("import", "--undo").status, file.read_text()) == (0, text)
+
+
+@long
+def test_a_server_says_why_it_cannot_start(fw: CommandLine) -> None:
+    file = write_config(fw.directory / ".mcp.json", a=make_server(TOKEN=TOKEN))
+    fw("import", ".mcp.json")
+    entry = json.loads(file.read_text())["mcpServers"]["a"]
+    done = start_server(fw, entry, FACTORYWAGER_BROKER="http://127.0.0.1:1")
+    assert (done.stdout, "--broker" in done.stderr) == ("", True)
+    fw("delete", "fw://local.project.mcp/claude.a.token", "--yes")
+    assert "fw set fw://local.project.mcp/claude.a.token" in start_server(fw, entry).stderr
+
+
+@long
+def test_plain_import_and_scan_point_to_the_file(fw: CommandLine) -> None:
+    write_config(fw.directory / ".cursor/mcp.json", a=make_server(TOKEN=TOKEN))
+    assert "`fw import .cursor/mcp.json`" in fw("import").err
+    assert "`fw import .cursor/mcp.json`" in fw("scan", ".").err
+
+
+@long
+def test_nothing_changes_if_agents_would_not_find_fw(fw: CommandLine) -> None:
+    file = write_config(fw.directory / ".mcp.json", a=make_server(TOKEN=TOKEN))
+    assert "fw is not in PATH" in fw("import", ".mcp.json", env={"PATH": str(fw.directory)}).err
+    assert TOKEN in file.read_text()
+
+
+@long
+@pytest.mark.parametrize("line", ["--resolve-args", "--no-project --broker", "--no-project --only UNSET_NAME"])
+def test_run_rejects_options_without_effect(fw: CommandLine, line: str) -> None:
+    assert fw("run", *line.split(), "--", "true").status == 2
+
+
+_KILL = """
+import contextlib, os, sys
+from factorywager.cli import main
+from factorywager.cli.terminal import progress
+
+def kill(step):
+    if step.what == sys.argv[1]:
+        os.kill(os.getpid(), 9)
+
+progress.of_steps = lambda output: contextlib.nullcontext(kill)
+main.main(["import", ".mcp.json"])
+"""
+
+
+@long
+@pytest.mark.parametrize("phase", ["preparing files", "storing values", "verifying values", "updating files"])
+def test_a_killed_import_loses_nothing_and_resumes(fw: CommandLine, phase: str) -> None:
+    file = write_config(fw.directory / ".mcp.json", a=make_server(URL, TOKEN=TOKEN))
+    original, before = file.read_bytes(), observe_servers(fw, file)
+    killed = subprocess.run([sys.executable, "-c", _KILL, phase], env=fw.env, cwd=fw.directory, timeout=60, check=False)
+    assert (killed.returncode, observe_servers(fw, file)) == (-signal.SIGKILL, before)
+    assert fw("migrate", "--resume").status == 0
+    assert (TOKEN in file.read_text(), observe_servers(fw, file)) == (False, before)
+    assert (fw("import", "--undo").status, file.read_bytes()) == (0, original)
+    assert os.listdir(fw.directory) == [".mcp.json"]
