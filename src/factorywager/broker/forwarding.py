@@ -126,7 +126,7 @@ class Forwarding:
         client, values = self._client, self._values
         request, ahead = await self._read_ahead(request)
         try:
-            head = await self._admit(request)
+            head = self._admit_unchanged(request) if values is None else await values.admitted(request)
             server, is_new = await self._connected(request.host, request.port)
         except Refusal as refusal:
             return await self.refuse(refusal, request)
@@ -166,8 +166,8 @@ class Forwarding:
             if sending is not None:
                 sending.cancel()
 
-    async def _admit(self, request: Request) -> Admitted:
-        return admitted(request, ()) if self._values is None else await self._values.admitted(request)
+    def _admit_unchanged(self, request: Request) -> Admitted:
+        return admitted(request, ())
 
     async def _connect(self, host: str, port: int) -> Peer:
         return Peer(await self._routes.connect(host, port, protocol="http/1.1"), h11.CLIENT)

@@ -13,7 +13,7 @@ from .refusal import Refusal
 class PlainForwarding(Forwarding):
     """See the module."""
 
-    async def _admit(self, request: Request) -> Admitted:
+    def _admit_unchanged(self, request: Request) -> Admitted:
         if not request.target.startswith("/"):  # in a URL for a proxy, it could change the host
             raise Refusal(400, "invalid HTTP/1.1 request")
         name = f"[{request.host}]" if ":" in request.host else request.host

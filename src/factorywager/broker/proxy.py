@@ -121,8 +121,10 @@ class Broker:
         if network is not None:
             from .direct import DirectConnections
 
-            direct = DirectConnections(network, lambda *client: start(self._serve_direct(*client, values)))
-            start(direct.serve(self._policy, self._refresh_policy))
+            def accepted(stream: Stream, host: str, port: int) -> None:
+                start(self._serve_direct(stream, host, port, values))
+
+            start(DirectConnections(network, accepted).serve(self._policy, self._refresh_policy))
         try:
             await accept_clients(listener, lambda stream: start(self._serve(stream, values)))
         finally:

@@ -8,15 +8,18 @@ a user namespace, and no program that passes bytes on.
 from __future__ import annotations
 
 import os
-import socket
 import sys
 from collections.abc import Sequence
-from typing import Final, NoReturn
+from typing import TYPE_CHECKING, Final, NoReturn
 
 from ..errors import PlatformError
 from .launch import NOT_EXECUTABLE, NotStartedError, Program, alone
 from .libc import call
-from .network_sockets import MOST_DESCRIPTORS, NetworkSockets
+
+if TYPE_CHECKING:
+    import socket
+
+    from .network_sockets import NetworkSockets
 
 CODE: Final = (
     "import sys; sys.path.insert(0, sys.argv.pop()); from factorywager.transports.private_network import enter; enter()"
@@ -41,15 +44,18 @@ class PrivateNetwork:
     """
 
     _namespaces: list[int]
+    sockets: NetworkSockets
     link: socket.socket
 
     def __init__(self, trial: Sequence[str]) -> None:
         if sys.platform == "win32":
             raise NotImplementedError
         import fcntl  # noqa: F401 - the child must import nothing: a thread that it lost may hold the lock
+        import socket
         import struct  # noqa: F401
 
         from .files.descriptor import silence  # noqa: F401
+        from .network_sockets import MOST_DESCRIPTORS, NetworkSockets
         from .supervision.child import forked
 
         ours, theirs = socket.socketpair()
@@ -72,7 +78,7 @@ class PrivateNetwork:
                 hint="enable user namespaces on this system (or for this container), or run without --contain",
             )
         self._namespaces = descriptors[:2]
-        self.sockets: NetworkSockets = NetworkSockets(descriptors[2:])
+        self.sockets = NetworkSockets(descriptors[2:])
         sender, self.link = socket.socketpair()
         with sender:
             socket.send_fds(sender, [b"\n"], descriptors[2:])
@@ -102,9 +108,11 @@ def _make(channel: socket.socket, trial: Sequence[str]) -> NoReturn:
     if sys.platform == "win32":
         raise NotImplementedError
     import fcntl
+    import socket
     import struct
 
     from .files.descriptor import silence
+    from .network_sockets import NetworkSockets
 
     try:
         user, group = os.geteuid(), os.getegid()

@@ -7,9 +7,11 @@ from __future__ import annotations
 
 import os
 import re
-import ssl
 from contextlib import suppress
-from typing import Final
+from typing import TYPE_CHECKING, Final
+
+if TYPE_CHECKING:
+    import ssl
 
 # Debian and Arch; Fedora; openSUSE; RHEL; Alpine, macOS and the BSDs (Go's crypto/x509/root_linux.go and root_bsd.go).
 _BUNDLES: Final = (
@@ -22,10 +24,17 @@ _BUNDLES: Final = (
 _HASHED: Final = re.compile(r"[0-9a-f]{8}\.[0-9]+")  # the names under which OpenSSL looks for a CA in a directory
 
 
+def list_distribution_bundles() -> tuple[str, ...]:
+    """Where Unix systems keep their CA bundle.  Unlike `list_system_bundles`, this does not load `ssl`."""
+    return _BUNDLES
+
+
 def list_system_bundles() -> tuple[str, ...]:
     """The files that may hold the system's CA certificates, in order of preference."""
     if os.name == "nt":  # it has a certificate store instead, and any user may create C:\etc
         return ()
+    import ssl
+
     return (ssl.get_default_verify_paths().openssl_cafile, *_BUNDLES)
 
 
@@ -34,6 +43,8 @@ def load_system_cas(context: ssl.SSLContext) -> None:
 
     ``SSL_CERT_FILE`` and ``SSL_CERT_DIR`` are the user's choice: with either of them, no bundle is added.
     """
+    import ssl
+
     context.load_default_certs()
     if "SSL_CERT_FILE" in os.environ or "SSL_CERT_DIR" in os.environ or context.cert_store_stats()["x509"]:
         return

@@ -38,7 +38,7 @@ def add_certificates(keystore: bytes, bundle: bytes, /) -> bytes:
     count, entries = 0, b""
     if keystore.startswith(_JKS):
         count, entries = int.from_bytes(keystore[8:12]), keystore[12:-_DIGEST_SIZE]
-    added = []
+    added: list[bytes] = []
     for text in re.findall(b"-----BEGIN CERTIFICATE-----([^-]+)-----END", bundle):
         with suppress(ValueError):
             if (certificate := a2b_base64(text))[-32:] not in entries:  # the end of its signature

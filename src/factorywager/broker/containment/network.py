@@ -13,7 +13,7 @@ from typing import Final
 
 from ...transports.network_sockets import MOST_PORTS, NetworkSockets
 from ...transports.redirection import NAME_SERVER
-from ...transports.system_cas import list_system_bundles
+from ...transports.system_cas import list_distribution_bundles
 from ..hosts import spell_host_command
 from .java_keystore import add_certificates, list_keystores
 from .mounts import Mounts
@@ -35,7 +35,8 @@ def mount_network_files(authorities: str, environment: Mapping[bytes, bytes], mo
         "/etc/nsswitch.conf": b"hosts: files dns\n" + switch,
     }
     bundle = _read_file(authorities)
-    for paths, extend in ((list_system_bundles(), _merge_bundles), (list_keystores(environment), add_certificates)):
+    stores = (list_distribution_bundles(), _merge_bundles), (list_keystores(environment), add_certificates)
+    for paths, extend in stores:
         for path in dict.fromkeys(map(os.path.realpath, paths)):
             is_visible = path.startswith(("/etc/", "/usr/")) or mounts.find_mount(path) is not None
             if is_visible and (before := _read_file(path)):
