@@ -63,7 +63,8 @@ nav:  # docs/site.py adds the pages that are not named here
       - Docker and containers: guides/containers.md
       - GitHub Actions: guides/github-actions.md
       - PowerShell: guides/powershell.md
-      - Coding agents and the sandbox: guides/agents.md
+      - Coding agents: guides/agents.md
+      - Install packages in a sandbox: guides/sandbox.md
       - Python library: guides/library.md
       - Python frameworks: guides/frameworks.md
       - Scan for leaked secrets: guides/scan.md

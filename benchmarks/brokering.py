@@ -22,12 +22,13 @@ from factorywager.bench.measure import Absent
 from factorywager.bench.worker import Worker
 from harness.web_server import Authority
 
-GROUPS = START, REQUEST, SENT, RECEIVED, MEMORY = (
+GROUPS = START, REQUEST, SENT, RECEIVED, MEMORY, INSTALL = (
     "broker: until a program starts",
     "broker: a request on a kept connection",
     "broker: 64 MB sent",
     "broker: 64 MB received",
     "broker: its peak memory, after 64 MB each way",
+    "broker: npm install in the sandbox",
 )
 HOST: Final = "api.example.test"
 PORT: Final = 8443
@@ -89,6 +90,7 @@ def cases(stack: ExitStack) -> Iterator[Worker | Absent]:
         elif key == "varlock":  # "disabled to prevent nested proxy execution"
             yield Absent(f"{START}: varlock, behind its broker", "refused: another of its proxies is being measured")
     yield Worker([*worker, "start", json.dumps(starts)], env)
+    yield Worker([sys.executable, str(_WORKER.with_name("install.py"))], env)
 
 
 def _prepare(directory: Path) -> dict[str, str]:

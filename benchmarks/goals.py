@@ -96,6 +96,7 @@ _BROKER = (
         0.6e6,
         "over",
     ),
+    Goal("fw run --sandbox, npm install", "npm install", "library.sandboxed_install", "none.install", 500e6, "over"),
     Goal("fw run --broker, 64 MB sent", "90 MB a second", "library.brokered_sent", None, 64 / 90 * 1e9, "ns"),
     Goal("fw run --broker, 64 MB received", "90 MB a second", "library.brokered_received", None, 64 / 90 * 1e9, "ns"),
     Goal("fw run --broker, the broker's peak memory", "", "library.brokered_memory", None, 40 * 2**20, "ns"),

@@ -12,6 +12,7 @@ FORK_CALLS = frozenset({"register_at_fork", "fork", "posix_spawn", "posix_spawnp
 MAY_OPEN = {
     "transports/files/descriptor.py",
     "transports/files/exchange.py",
+    "transports/files/hard_links.py",
     "transports/files/lock.py",
     "transports/files/private.py",
     "transports/files/reading.py",

@@ -15,6 +15,7 @@ from ..transports.http_network import named_proxy
 from .lifetime import wait_for_command
 from .opening import Opening, send
 from .project_credentials import ProjectCredentials
+from .proxy import Broker
 from .status import ReportingBroker
 
 _BETWEEN_RECORDS: Final = 60.0  # seconds
@@ -37,20 +38,27 @@ class BrokerSession:
         self._opening = opening
         self._credentials = ProjectCredentials(None if opening.network is None else opening.network.report)
         proxy, spared = named_proxy(os.environ)
-        self._broker = ReportingBroker(
-            self._credentials,
-            password=opening.password,
-            authority=opening.authority,
-            places=None if places is None else {_server(name): port for name, port in places.items()},
-            trusted=opening.trusted or None,
-            proxy=proxy,
-            no_proxy=spared,
-            http_proxy=named_proxy(os.environ, "http")[0],
-            policy=self._credentials,
-        )
+        self._options: dict[str, Any] = {
+            "password": opening.password,
+            "authority": opening.authority,
+            "places": None if places is None else {_server(name): port for name, port in places.items()},
+            "trusted": opening.trusted or None,
+            "proxy": proxy,
+            "no_proxy": spared,
+            "http_proxy": named_proxy(os.environ, "http")[0],
+            "policy": self._credentials,
+        }
+        self._broker = ReportingBroker(self._credentials, **self._options)
+        self._installs: Broker | None = None
 
     def take(self, handed: Mapping[str, Any]) -> None:
         """Take the credentials from `run`; later others, such as those of a new lease, from any thread."""
+        if "downloads" in handed:  # `run --sandbox`, which has no project
+            from .installs.downloads import DownloadBroker
+
+            report = None if self._opening.network is None else self._opening.network.report
+            self._installs = DownloadBroker(handed["downloads"], report, self._options)
+            return
         self._credentials.take(handed)
         self._broker.handed = handed
         variables, now = self._broker.environment, handed["tls_variables"]
@@ -96,7 +104,8 @@ class BrokerSession:
 
     async def _serve(self, until: Callable[[], Awaitable[object]]) -> None:
         ending = asyncio.ensure_future(until())
-        serving = asyncio.create_task(self._broker.serve(self._opening.listener, self._opening.network))
+        broker = self._installs or self._broker
+        serving = asyncio.create_task(broker.serve(self._opening.listener, self._opening.network))
         while not (await asyncio.wait({serving, ending}, timeout=_BETWEEN_RECORDS, return_when="FIRST_COMPLETED"))[0]:
             await asyncio.to_thread(self._credentials.record)
         serving.cancel()

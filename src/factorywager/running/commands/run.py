@@ -14,6 +14,9 @@ its arguments. `fw import` uses this for MCP servers.
 With `--broker`, the command gets placeholders instead of secrets, and a local proxy inserts the real values into the
 requests you allow with `fw rule add`. Add `--contain` to run the command in a sandbox (Linux only).
 
+With `--sandbox`, a package manager and its install scripts see only the project and the public network, and get no
+secrets: `fw run --sandbox -- npm install`. It needs no manifest (Linux only).
+
 `fw run` replaces itself with the command (exec), except with `--mask`, `--watch`, leases or secrets passed as files.
 If no in-memory file system is available, as on Windows, it asks before writing a secret to a temporary file. To skip
 the prompt, add `--allow-disk` or set `FACTORYWAGER_ALLOW_DISK=1`.
@@ -56,10 +59,13 @@ class Options(ScopedOptions):
         "--broker", help="pass placeholders instead of secrets; a proxy inserts the real values into allowed requests"
     )
     give: tuple[str, ...] = repeated(
-        "--give", "NAME", "with --broker: pass the real value of this variable (repeatable)"
+        "--give", "NAME", "with --broker or --sandbox: pass the real value of this variable (repeatable)"
     )
     contain: bool = flag(
         "--contain", help="with --broker: sandbox the command (project files only, network only through the broker)"
+    )
+    sandbox: bool = flag(
+        "--sandbox", help="sandbox a package install (project files and the public network only, no secrets)"
     )
     files: str = option(
         "--files",
@@ -84,8 +90,14 @@ def run(session: Session, options: Options) -> Result[None]:
         from ...transports.supervision.windows_folder import delete_leftovers
 
         delete_leftovers()
-    broker = None
-    if options.broker:
+    broker: BrokeredRun | None = None
+    plan_run = build_plan
+    if options.sandbox:
+        from .run_sandbox import SandboxedRun
+
+        broker = SandboxedRun(session, options)
+        plan_run = broker.build_plan
+    elif options.broker:
         from .run_broker import BrokeredRun
 
         broker = BrokeredRun(session, options)
@@ -105,7 +117,7 @@ def run(session: Session, options: Options) -> Result[None]:
 
             plan = plan_standalone(resources, options, passed)
         else:
-            plan = build_plan(resources)
+            plan = plan_run(resources)
         _advise(session, plan)
         return Result(status=carry_out(plan, resources))
     finally:
@@ -130,11 +142,11 @@ def _read_options(options: Options) -> RunRequest:
             "--json cannot be used with `fw run`, which leaves standard output to the command",
             hint="remove --json, or put it after the command if it is meant for the command",
         )
-    if options.give and not options.broker:
+    if options.give and not (options.broker or options.sandbox):
         raise ArgumentValueError(
             "--give requires --broker; without the broker, the command gets the real values anyway"
         )
-    if options.contain and not options.broker:
+    if options.contain and not (options.broker or options.sandbox):
         raise ArgumentValueError("--contain requires --broker, which provides the sandbox's network access")
     return RunRequest(
         options.command,
@@ -147,7 +159,7 @@ def _read_options(options: Options) -> RunRequest:
         masks,
         options.mask_with,
         options.mask_report,
-        options.contain,
+        options.contain or options.sandbox,
         options.files,
     )
 

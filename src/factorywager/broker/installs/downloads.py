@@ -1,0 +1,192 @@
+"""`DownloadBroker`: the broker of an install.  Its credentials allow downloads and nothing else."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import sys
+from base64 import b64decode
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from typing import Any, Final
+
+import h11
+
+from ...project.manifest.requests import AllowedRequest
+from ..credential import Credential
+from ..exchange import Admitted, Request
+from ..forwarding import Peer
+from ..hosts import HTTP, LOOPBACK_NAMES, HostPolicy, is_listed, name_server
+from ..plain_http import PlainForwarding
+from ..proxy import Broker, _agree, _of_url
+from ..refusal import Refusal
+from ..streams import Stream
+from ..values import Values
+
+_FETCH: Final = "/**/git-upload-pack"
+_MOST_REPORTED: Final = 5
+_AUDIT: Final = re.compile(r"/-/npm/v1/security/(?:advisories/bulk|audits|audits/quick)\Z")
+_PLAIN_REQUEST: Final = re.compile(rb"[A-Z]+ http://")
+# Some servers take the method from these.
+_OVERRIDES: Final = frozenset({b"x-http-method", b"x-http-method-override", b"x-method-override"})
+
+
+class Downloads(HostPolicy):
+    """The credentials of an install, and the servers that it may reach: public ones, and the user's registries.
+
+    Args:
+        handed: see `InstallSandbox.describe`.
+        report: the descriptor from which `run` reads the blocked servers.
+    """
+
+    def __init__(self, handed: Mapping[str, Any], report: int | None) -> None:
+        self._hosts, self._report = handed["hosts"], report
+        self._blocked: list[str] = []
+        self._trusted = {(_spell_host(host), port) for host, port in handed["servers"]}
+        self._credentials = [
+            Credential(
+                f"the credentials for {servers[0][0]}",
+                placeholder,
+                value.encode("utf-8", "surrogateescape"),
+                [
+                    AllowedRequest((method,), host, port, path, "")
+                    for host, port in servers
+                    for method, path in (("GET", ""), ("POST", _FETCH))
+                ],
+                is_login=True,
+            )
+            for placeholder, value, servers in handed["logins"]
+            if servers
+        ]
+        with_login = {(host, port) for _, _, servers in handed["logins"] for host, port in servers}
+        self.plain = {(host, port) for host, port in handed["plain"]} & with_login
+
+    def must_be_public(self, host: str, port: int) -> bool:
+        return (_spell_host(host), port) not in self._trusted and not is_listed(self._hosts, host, port)
+
+    def record_blocked(self, host: str, port: int) -> str:
+        server = name_server(host, port)
+        if self._report is not None and server not in self._blocked and len(self._blocked) < _MOST_REPORTED:
+            self._blocked.append(server)
+            if sys.platform != "win32":
+                report = json.dumps({"blocked": self._blocked, "more": False, "closed": []})
+                os.pwrite(self._report, f"{report}\n".encode(), 0)
+        return server
+
+    def now(self) -> Sequence[Credential]:
+        return self._credentials
+
+    renewed = now
+
+    def note(self, outcome: str, name: str, request: str) -> None:
+        """There is no project to keep records for."""
+
+
+def _spell_host(host: str) -> str:
+    return "localhost" if host in LOOPBACK_NAMES else host
+
+
+class _DownloadValues(Values):
+    """Puts credentials only into the ``Authorization`` header of a download."""
+
+    async def admitted(self, request: Request) -> Admitted:
+        logins = [each for each in request.headers if each[0].lower() == b"authorization"]
+        others = [each for each in request.headers if each[0].lower() != b"authorization"]
+        path, _, query = request.target.partition("?")
+        if request.method == "POST" and _AUDIT.search(path):
+            logins = []
+        is_download = request.method in ("GET", "HEAD") or (request.method == "POST" and path.endswith(_FETCH[3:]))
+        if any(name.lower() in _OVERRIDES for name, _ in others) or re.search("_method=|=git-receive-pack", query):
+            is_download = False
+        if not is_download and any(b"fw_registry_" in _decode_login(value) for _, value in logins):
+            raise Refusal(403, f"--sandbox allows only downloads with your credentials for {request.server}")
+        # Only the Authorization header is given a value, so nothing else is shown to `admitted`.
+        host = [each for each in others if each[0].lower() in (b"host", b"content-length", b"transfer-encoding")]
+        head = await super().admitted(request._replace(target=path, headers=[*host, *logins], body=b""))
+        rest = [each for each in others if each not in host and not each[0].lower().startswith(b"proxy-")]
+        return head._replace(target=request.target, headers=[*head.headers, *rest], body=request.body)
+
+
+def _decode_login(header: bytes) -> bytes:
+    scheme, _, login = header.partition(b" ")
+    with suppress(ValueError):
+        if scheme.lower() == b"basic":
+            return b64decode(login + b"==")
+    return header
+
+
+class _PlainDownloads(PlainForwarding):
+    """Also adds credentials, if the user's own configuration names the registry with ``http://``."""
+
+    servers: set[tuple[str, int]]
+
+    async def _admit(self, request: Request) -> Admitted:
+        head = await super()._admit(request)
+        if self._values is None or (request.host, request.port) not in self.servers:
+            return head
+        for_proxy = [each for each in head.headers if each[0] == b"Proxy-Authorization"]
+        filled = await self._values.admitted(request._replace(headers=head.headers))
+        return filled._replace(target=head.target, headers=[*filled.headers, *for_proxy])
+
+
+class DownloadBroker(Broker):
+    """See the module.
+
+    Args:
+        handed, report: see `Downloads`.
+        options: those of `Broker`.
+    """
+
+    def __init__(self, handed: Mapping[str, Any], report: int | None, options: Mapping[str, Any]) -> None:
+        self._downloads = Downloads(handed, report)
+        own = {
+            "policy": self._downloads,
+            "trusted": f"{options['trusted'] or ''}{handed['authorities']}" or None,
+            "proxy": options["proxy"] or handed["proxy"] or None,
+        }
+        super().__init__(self._downloads, **{**options, **own})
+        self._download_values = _DownloadValues(self._downloads)
+
+    async def _serve(self, stream: Stream, values: Values) -> None:
+        try:
+            if self._downloads.plain:
+                stream.put_back(begun := await stream.read())
+                if _PLAIN_REQUEST.match(begun):
+                    return await self._serve_plain(stream)
+            await super()._serve(stream, self._download_values)
+        except OSError:  # the client has gone
+            pass
+        finally:
+            stream.close()
+
+    async def _serve_direct(self, stream: Stream, host: str, port: int, values: Values) -> None:
+        await super()._serve_direct(stream, host, port, self._download_values)
+
+    async def _connect(self, client: Peer, request: Request, values: Values) -> None:
+        """Node's `fetch` asks for a tunnel even for plain HTTP."""
+        host, _, port = request.target.lower().rpartition(":")
+        if not port.isdecimal() or (host, int(port)) not in self._downloads.plain:
+            return await super()._connect(client, request, values)
+        await _agree(client)
+        forwarding = self._make_plain(client.stream)
+        return await forwarding.serve(forwarding.forward, host, int(port))
+
+    async def _serve_plain(self, stream: Stream) -> None:
+        forwarding = self._make_plain(stream)
+
+        async def answer(request: Request) -> bool:
+            try:
+                self._check_password(request)
+                if not request.target.startswith("http://"):
+                    raise Refusal(400, "invalid proxy request: use a new connection for HTTPS")
+                return await forwarding.forward(_of_url(request, HTTP))
+            except Refusal as refusal:
+                return await forwarding.refuse(refusal, request)
+
+        await forwarding.serve(answer)
+
+    def _make_plain(self, stream: Stream) -> _PlainDownloads:
+        forwarding = _PlainDownloads(Peer(stream, h11.SERVER), self._routes, self._download_values)
+        forwarding.servers = self._downloads.plain
+        return forwarding

@@ -1,0 +1,39 @@
+"""`Installation`: a command that installs packages, and where it may write."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping, Sequence
+
+from ...model.named_tuple import NamedTuple
+from .installers import PYTHON, check_destination, list_ecosystems, name_installer
+from .workspace import find_environments, find_root
+
+
+class Installation(NamedTuple):
+    """
+    Attributes:
+        ecosystems: those whose settings and credentials it gets.
+        root: the project or workspace.
+        environments: virtual environments outside of that.
+    """
+
+    command: Sequence[str]
+    ecosystems: Sequence[str]
+    root: str
+    environments: Sequence[str]
+
+
+def find_installation(
+    command: Sequence[str], environment: Mapping[str, str], directory: str, home: str
+) -> Installation:
+    """Work out where a command that starts in a directory installs.
+
+    Raises:
+        ArgumentValueError: it would see too much, or install outside the sandbox.
+    """
+    ecosystems = list_ecosystems(name_installer(command)[0])
+    root = find_root(directory, home, ecosystems)
+    environments = find_environments(command, environment, root, home) if PYTHON in ecosystems else []
+    check_destination(command, environment, [root, *map(os.path.realpath, environments)])
+    return Installation(command, ecosystems, root, environments)

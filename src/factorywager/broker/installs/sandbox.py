@@ -1,0 +1,204 @@
+"""`InstallSandbox`: what an install sees, and the environment that it gets."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Collection, Mapping, Sequence
+from typing import Any, Final
+
+from ...model.home import data_home
+from ...project.location import here
+from ...transports.launch import Program
+from ..containment import Containment
+from ..containment.installations import expand_path, match_paths
+from ..containment.mounts import Mounts, contains_path
+from ..containment.project import Workspace
+from ..containment.state import locate_state
+from ..containment.system import is_system_path
+from ..containment.view import ToolView
+from ..environment import OWN_SERVERS
+from ..hosts import LOOPBACK_NAMES
+from .covers import find_covers
+from .hard_links import InstalledFiles
+from .host_logins import load_git_logins, load_netrc
+from .installation import Installation
+from .installers import CARGO, NODE, PYTHON
+from .registries import Registries, Server, parse_server
+from .variables import NOWHERE, select_variables
+from .workspace import passes_through, read_text
+
+_CERTIFICATE: Final = re.compile(r"-----BEGIN CERTIFICATE-----[\s\w+/=]+-----END CERTIFICATE-----", re.ASCII)
+# These take precedence over a proxy in the project's own settings.
+_PROXY_VARIABLES: Final = ("HTTP_PROXY", "http_proxy", "PIP_PROXY", "CARGO_HTTP_PROXY", "npm_config_https_proxy")
+
+
+class _InstallMounts(Mounts):
+    def protect(self, path: str) -> None:
+        """Keep a symbolic link in place.  `find_covers` has dealt with its target."""
+        if not os.path.islink(path):
+            super().protect(path)
+        elif self.is_writable(path):
+            self.pin_link(path)
+
+
+class _InstallView(ToolView):
+    """Also replaces files: the project's secrets, and the user's settings.
+
+    Attributes:
+        texts: what the command sees at each path.
+        binds: further mount arguments.
+    """
+
+    texts: Mapping[str, str]
+    binds: Sequence[str]
+
+    def write_settings(self, folder: str) -> list[str]:
+        self._copies = {path: text for path, text in self._copies.items() if path not in self.texts}
+        words, files = [*self.binds, *super().write_settings(folder)], dict[str, str]()
+        for path, text in self.texts.items():
+            if text not in files:
+                with open(files.setdefault(text, f"{folder}/cover-{len(files)}"), "wb") as file:
+                    file.write(os.fsencode(text))
+            words += ["--ro-bind", files[text], path]
+        return words
+
+
+class InstallSandbox(Containment):
+    """See the module.
+
+    Args:
+        started: has the network.  It is created first, so that the broker can start while this module is loaded.
+    """
+
+    _installed: InstalledFiles | None = None
+
+    def __init__(self, started: Containment) -> None:
+        vars(self).update(vars(started))
+
+    def prepare(self, installation: Installation, registries: Registries, hosts: Collection[str]) -> dict[str, str]:
+        """Read the user's settings, find what the command will see, and return its variables.
+
+        Args:
+            hosts: further servers that the user trusts, as ``hosts`` in a manifest lists them.
+        """
+        root, home = installation.root, registries.home
+        self._registries, self._hosts = registries, [*hosts]
+        store = _load_settings(installation, registries, hosts)
+        covers = find_covers(root, installation.environments, registries)
+        mounts = self._mounts = _InstallMounts()
+        self._workspaces.append(workspace := Workspace(mounts, root, covers.read_only, install=True))
+        mounts.share(installation.environments, os.path.realpath(home))
+        view = self._tools = _InstallView(mounts, root, installation.command)
+        inputs = _share_inputs(mounts, registries, root)
+        if not contains_path(home, rustup := expand_path("~/.rustup", "RUSTUP_HOME")) and not is_system_path(rustup):
+            mounts.add(rustup, ("--tmpfs", rustup))  # it creates directories beside its toolchains
+        mounts.hide_private_directories()
+        workspace.protect()
+        for path in covers.replaced:  # in a directory that it had moved, the next run might not find them
+            mounts.cover(path, ("--ro-bind", path, path))
+        visible = [path for path in registries.originals if is_system_path(path) or mounts.find_mount(path)]
+        variables = select_variables(registries.environment, registries)
+        state = locate_state(root, "install-extras")
+        view.binds = []
+        if NODE in installation.ecosystems:
+            store = variables["pnpm_config_store_dir"] = _find_pnpm_store(store, root, home)
+            registries.home_files[".config/pnpm/rc"] = f"store-dir={store}\nglobal-dir={NOWHERE}\n"  # before pnpm 11
+            if not contains_path(home, store) and mounts.find_mount(store) is None:
+                os.makedirs(f"{state}/pnpm", 0o700, exist_ok=True)
+                view.binds = ["--bind", f"{state}/pnpm", store]
+        variables["UV_PYTHON_INSTALL_DIR"] = expand_path("$XDG_DATA_HOME/uv/python", "UV_PYTHON_INSTALL_DIR")
+        if not any(map(mounts.find_mount, match_paths(home, ".local/lib/python*"))):  # else that is read-only
+            variables["PYTHONUSERBASE"] = NOWHERE
+        view.texts = {
+            **dict.fromkeys(visible, ""),
+            **inputs,
+            **covers.replaced,
+            **{f"{home}/{name}": text for name, text in registries.home_files.items()},
+        }
+        registries.warnings += view.warnings
+        installed = InstalledFiles(covers.installed, f"{state}/installed.json")
+        installed.separate()
+        self._installed = installed
+        return variables
+
+    def describe(self) -> dict[str, Any]:
+        """Return what the broker needs; see `downloads.Downloads`."""
+        registries = self._registries
+        texts = [*map(read_text, registries.authorities), *registries.inline_authorities]
+        found = _CERTIFICATE.findall("".join(texts).replace("\\n", "\n"))
+        authorities = "".join(f"{each}\n" for each in dict.fromkeys(found))
+        return {**registries.describe(), "authorities": authorities, "hosts": self._hosts}
+
+    def around(self, program: Program, files: Sequence[str]) -> Program:
+        """Also send plain HTTP to the broker, and requests for a registry on localhost."""
+        outer = super().around(program, files)
+        is_local = any(server.host in LOOPBACK_NAMES for server in self._registries.servers)
+        environment = {
+            **outer.environment,
+            **dict.fromkeys(map(str.encode, _PROXY_VARIABLES), program.environment[b"HTTPS_PROXY"]),
+            **dict.fromkeys((b"NO_PROXY", b"no_proxy"), b"" if is_local else OWN_SERVERS.encode()),
+        }
+        return Program(outer.argv, environment)
+
+    def finish(self) -> list[str]:
+        if self._installed is not None:
+            self._installed.remember()
+            self._installed = None
+        return super().finish()
+
+
+def _load_settings(installation: Installation, registries: Registries, hosts: Collection[str]) -> str | None:
+    """Load the user's settings for the command's ecosystems, and return pnpm's store if they name one."""
+    registries.servers.update(filter(None, (parse_server(f"https://{host}") for host in hosts)))
+    of_git: set[Server] = {*registries.servers}
+    for word in installation.command[1:]:
+        if re.match(r"(?:--?[\w@:-]+=)?(?:[\w.-]+ ?[=@] ?)?(?:\w+\+)?https?://", word):
+            registries.trust(word)
+            of_git.update(filter(None, [parse_server(word)] if "git" in word else ()))
+    store = None
+    if NODE in installation.ecosystems:
+        from .npm_settings import load_npm_settings
+
+        store = load_npm_settings(registries)
+    if PYTHON in installation.ecosystems:
+        from .python_settings import load_python_settings
+
+        load_python_settings(registries, installation.root)
+    if CARGO in installation.ecosystems:
+        from .cargo_settings import load_cargo_settings
+
+        of_git |= load_cargo_settings(registries, installation.root)
+    if PYTHON in installation.ecosystems or of_git:
+        load_netrc(registries)
+    load_git_logins(registries, of_git)
+    return store
+
+
+def _share_inputs(mounts: Mounts, registries: Registries, root: str) -> dict[str, str]:
+    """Share the directories that the user's settings name, read-only, and return copies of the files."""
+    copies = {}
+    for path in map(os.path.normpath, registries.inputs):
+        if passes_through(root, path) or is_system_path(path):
+            continue
+        if os.path.isdir(path):
+            mounts.share([f"{path}:ro"], os.path.realpath(registries.home))
+        elif os.path.isfile(path):
+            copies[path] = registries.conceal_urls(read_text(os.path.realpath(path)))
+    return copies
+
+
+def _find_pnpm_store(named: str | None, root: str, home: str) -> str:
+    """Return the path of the store that pnpm uses outside.  With another one, it would discard ``node_modules``."""
+    if named:
+        return os.path.normpath(f"{home}/{named[2:]}" if named.startswith("~/") else os.path.join(here(), named))
+    default = f"{os.environ.get('PNPM_HOME') or f'{data_home()}/pnpm'}/store"
+    existing, device = default, os.stat(root).st_dev
+    while not os.path.exists(existing):
+        existing = os.path.dirname(existing) or "/"
+    if os.stat(existing).st_dev == device:
+        return os.path.normpath(default)
+    top = root  # pnpm takes the topmost directory from which it can link into the project
+    while top != "/" and os.stat(parent := os.path.dirname(top)).st_dev == device and os.access(parent, os.W_OK):
+        top = parent
+    return os.path.join(top, ".pnpm-store")

@@ -1,0 +1,203 @@
+"""`fw run --sandbox`: run a package manager so that its install scripts see only the project."""
+
+from __future__ import annotations
+
+import os
+import sys
+from typing import TYPE_CHECKING, TypeVar
+
+from ...broker.process import BrokerProcess
+from ...errors import ArgumentValueError, FactoryWagerError, PlatformError
+from ...model.home import user_home
+from ...model.settings import BROKER
+from ...project.location import may_have_project, started_from
+from ..plan import CommandInput, RunPlan
+from ..preparation import Prepared
+from .run_broker import BrokeredRun
+from .run_notes import is_typed
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from ...cli.session import Session
+    from ...flow import Flow
+    from ..resources import RunResources
+    from .run import Options
+
+T = TypeVar("T")
+
+
+class SandboxedRun(BrokeredRun):
+    """See the module.  The broker starts first, so that it is ready when the project has been searched.
+
+    Raises:
+        ArgumentValueError: the options, the command or the directory do not fit.
+        PlatformError: this system has no sandbox.
+    """
+
+    def __init__(self, session: Session, options: Options) -> None:
+        _check_options(options)
+        if sys.platform != "linux":
+            raise PlatformError(
+                "--sandbox is only available on Linux, so the command was not run",
+                hint=f"run it in {'WSL 2' if sys.platform == 'win32' else 'a Linux virtual machine'}",
+            )
+        from ...broker.containment import Containment
+
+        self._session, self._options = session, options
+        try:
+            self._containment = Containment()
+        except PlatformError as error:
+            raise _reword(error) from None
+        self._broker = BrokerProcess(os.environ, debug=session.settings.debug, listener=self._containment.network.link)
+
+    def build_plan(self, resources: RunResources) -> RunPlan:
+        """Prepare the sandbox and the broker."""
+        from ...broker.environment import through
+        from ...broker.installs.installation import find_installation
+        from ...broker.installs.registries import Registries, StoredLogins
+        from ...broker.installs.sandbox import InstallSandbox
+
+        options, home = self._options, os.path.normpath(user_home() or "/")
+        installation = find_installation(options.command, os.environ, started_from(None), os.path.realpath(home))
+        store = _Store(self._session)
+        registries = Registries(
+            os.environ, home, StoredLogins(store.read_reference, store.read_login, store.read_password)
+        )
+        assert self._containment is not None
+        sandbox = self._containment = InstallSandbox(self._containment)
+        variables = sandbox.prepare(installation, registries, self._list_hosts())
+        variables |= {name: os.environ[name] for name in options.give}
+        argv = [options.command[0], *map(registries.conceal_urls, options.command[1:])]
+        downloads = sandbox.describe()
+        try:
+            answer = self._broker.hand_over({"downloads": downloads})
+        except PlatformError as error:
+            raise PlatformError(
+                error.message.replace("the broker requires", "--sandbox requires"), hint=error.hint
+            ) from None
+        self._broker.leave()
+        self._authorities = answer.file
+        if downloads["authorities"]:
+            self._authorities = f"{answer.file}.with-registries"
+            with open(answer.file, encoding="ascii") as known, open(self._authorities, "x", encoding="ascii") as file:
+                file.write(known.read() + downloads["authorities"])
+        encoded = {os.fsencode(name): os.fsencode(value) for name, value in variables.items()}
+        environment = through(encoded, answer.proxy, self._authorities, answer.replaced)
+        for text in dict.fromkeys([*answer.warnings, *registries.warnings]):
+            self._session.output.warning(text)
+        if is_typed():
+            seen = " and ".join([installation.root, *installation.environments]).replace(f"{home}/", "~/")
+            gets = f"no secrets except {', '.join(options.give)}" if options.give else "no secrets"
+            self._session.output.note(f"{os.path.basename(argv[0])} sees only {seen}, and gets {gets}")
+        return RunPlan(CommandInput(argv, Prepared(environment, {}, {}), ()), False, None, False, {}, (), ())
+
+    def _list_hosts(self) -> Sequence[str]:
+        """Return the manifest's `hosts`, if the user has allowed it.  Nothing else in it counts."""
+        if not may_have_project(started_from(None)):
+            return ()
+        from ...project.current import project_of
+
+        try:
+            project = project_of(self._session, self._session.settings.profiles)
+        except FactoryWagerError:  # an install does not depend on it
+            return ()
+        if not (hosts := project.manifest.agents.get("hosts", ())):
+            return ()
+        from ...project.trust import Trust
+
+        return [*hosts] if Trust().is_allowed(project) else ()
+
+
+def _check_options(options: Options) -> None:
+    others = {
+        "--broker": options.broker,
+        "--contain": options.contain,
+        "--only": options.only,
+        "--except": options.besides,
+        "--no-inherit": options.no_inherit,
+        "--env-file": options.env_file,
+        "--scope": options.scope,
+        "--profile": options.profile,
+        "--service": options.service,
+        "--no-project": options.no_project,
+        "--resolve-args": options.resolve_args,
+        "--mask": options.mask,
+        "--mask-with": options.mask_with is not None,
+        "--mask-report": options.mask_report,
+        "--watch": options.watch,
+        "--files": options.files != "memory",
+        "--allow-disk": options.allow_disk,
+        options.command[0]: options.command[0].startswith("@"),
+    }
+    if given := [name for name, value in others.items() if value]:
+        raise ArgumentValueError(
+            f"--sandbox cannot be used with {given[0]}: it takes no secrets or commands from the project",
+            hint=f"remove {given[0]}; to pass a variable from your shell, use `--give NAME`",
+        )
+    if any(name not in os.environ for name in options.give):
+        raise ArgumentValueError(
+            "with --sandbox, --give takes the name of a variable that is set in your shell",
+            hint="for example: NAME=value fw run --sandbox --give NAME -- COMMAND",
+        )
+    if BROKER in os.environ:
+        raise ArgumentValueError(
+            "--sandbox cannot be used under `fw run --broker` or in another sandbox", hint="run it in another terminal"
+        )
+
+
+def _reword(error: PlatformError) -> PlatformError:
+    hint = (error.hint or "").partition(", or run without")[0]
+    return PlatformError(
+        error.message.replace("--contain", "--sandbox").replace("the sandbox:", "the sandbox for --sandbox:"), hint=hint
+    )
+
+
+class _Store:
+    """Reads registry credentials.  The store is opened for the first of them, and an install goes on without it."""
+
+    def __init__(self, session: Session) -> None:
+        self._session = session
+        self._has_failed = False
+
+    def read_reference(self, text: str) -> str | None:
+        from ..references import references, resolved
+
+        name = b"a registry's credentials"
+        found = self._read(
+            lambda: resolved(self._session.operations, references({name: os.fsencode(text)}, "your configuration"))
+        )
+        return os.fsdecode(found[name]) if found else None
+
+    def read_login(self, tool: str, places: tuple[str, ...]) -> tuple[str, str] | None:
+        from ...model.ref import HELPERS
+        from ...tools.helpers.lookup import look_up
+        from ...tools.helpers.question import Question
+
+        question = Question(tool, "get", places, None if tool == "git" else "")
+        found = self._read(lambda: look_up(self._session.operations, HELPERS, question))
+        if found is None or found.value is None:
+            return None
+        with found.value.bytes as view:
+            password = os.fsdecode(bytes(view).partition(b"\n")[0])  # git's attributes follow it
+        found.value.wipe()
+        return found.user, password
+
+    def read_password(self, service: str, user: str) -> str | None:
+        from ...tools.passwords import Passwords
+
+        return self._read(lambda: Passwords(self._session.operations).get(service, user))
+
+    def _read(self, begin: Callable[[], Flow[T]]) -> T | None:
+        from ...errors import CanceledError, NotFoundError
+
+        if self._has_failed:
+            return None
+        try:
+            return self._session.run(begin())
+        except CanceledError:
+            raise
+        except FactoryWagerError as error:
+            self._has_failed = not isinstance(error, NotFoundError)
+            self._session.output.warning(f"continuing without registry credentials from the store: {error}")
+            return None

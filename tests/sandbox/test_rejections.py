@@ -1,0 +1,106 @@
+"""What `fw run --sandbox` rejects, and which directories it shares; no program is started."""
+
+from __future__ import annotations
+
+import sys
+from pathlib import Path
+
+import pytest
+
+from factorywager.broker import containment
+from factorywager.broker.installs.installation import find_installation
+from factorywager.cli.output import Output
+from factorywager.cli.reader import read
+from factorywager.cli.session import Session
+from factorywager.errors import ArgumentValueError, PlatformError
+from factorywager.running.commands.run import Options, run
+
+from .projects import write_files
+
+
+def _run(*words: str) -> None:
+    options = read(Options, ["--sandbox", *words], "fw run")
+    run(Session("run", options, Output()), options)
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        "--broker",
+        "--contain",
+        "--watch",
+        "--mask",
+        "--only A",
+        "--except A",
+        "--env-file x",
+        "--profile x",
+        "--give NO",
+    ],
+)
+def test_conflicting_options_are_rejected(words: str) -> None:
+    with pytest.raises(ArgumentValueError, match=f"--sandbox.* {words.split(maxsplit=1)[0]}"):
+        _run(*words.split(), "--", "true")
+
+
+def test_other_systems_get_a_clear_error(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(sys, "platform", "darwin")
+    with pytest.raises(PlatformError, match="--sandbox is only available on Linux"):
+        _run("--", "true")
+
+
+def test_a_missing_bubblewrap_is_named(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    monkeypatch.setattr(containment, "_PLACES", str(tmp_path))
+    with pytest.raises(PlatformError, match="--sandbox requires bubblewrap") as caught:
+        _run("--", "true")
+    assert "--contain" not in str(caught.value.hint)
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "npm i -g x",
+        "npm install --location global x",
+        "npm install --prefix ../other",
+        "pnpm add --global x",
+        "pip3.12 install --user x",
+        "python3 -m pip install --target=/opt/x x",
+        "uv pip install --system x",
+        "uv tool install x",
+        "uv venv ../other",
+        "cargo +nightly install x",
+    ],
+)
+def test_installs_outside_the_project_are_rejected(
+    command: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    with pytest.raises(ArgumentValueError, match="outside the project"):
+        find_installation(command.split(), {}, str(tmp_path), "/home/ada")
+
+
+@pytest.mark.parametrize(
+    "command", ["npm run build -- -g", "pip install --target vendor x", "cargo install --root tools x", "uv add tool"]
+)
+def test_installs_into_the_project_pass(command: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    assert find_installation(command.split(), {}, str(tmp_path), "/home/ada").root == str(tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("above", "is_member"),
+    [
+        ({"package.json": '{"workspaces": ["apps/*"]}'}, True),
+        ({"package.json": '{"workspaces": {"packages": ["./apps/**"]}}'}, True),
+        ({"pnpm-workspace.yaml": "packages: ['x', \"apps/*\"]  # all\n"}, True),
+        ({"pnpm-workspace.yaml": "packages:\n- apps/*\n- '!apps/web'\n"}, False),
+        ({"package.json": '{"workspaces": ["*"]}'}, False),
+        ({"package.json": "{}"}, False),
+        ({"package.json": '{"workspaces": ["apps/*"]}', "apps/web/.git/HEAD": ""}, False),
+    ],
+)
+def test_only_a_workspaces_member_sees_it(above: dict[str, str], is_member: bool, tmp_path: Path) -> None:
+    package = tmp_path / "apps/web"
+    write_files(tmp_path, {**above, "apps/web/package.json": "{}", "apps/web/src/index.js": ""})
+    root = find_installation(["npm", "ci"], {}, str(package / "src"), "/home/ada").root
+    assert root == str(tmp_path if is_member else package)
+    assert find_installation(["npm", "ci"], {}, str(package), str(tmp_path)).root == str(package)
