@@ -57,3 +57,7 @@ def test_a_path_that_does_not_fit_is_rejected(path: tuple[str | int, ...]) -> No
         set_value(_TEXT, path, 1)
     with pytest.raises(LookupError):
         delete_value(_TEXT, path)
+
+
+def test_a_comment_after_the_brace_stays_there() -> None:
+    assert set_value('{ // mine\n  "a": 1\n}', ("b",), 2) == '{ // mine\n  "b": 2,\n  "a": 1\n}'

@@ -14,6 +14,7 @@ from .json_text import without_comments
 
 _TOKEN: Final = re.compile(r'"(?:[^"\\]|\\.)*+"|[][{}]|[^][{},:"\s]+')
 _INDENT: Final = re.compile(r"[ \t]*")
+_LINE_COMMENT: Final = re.compile(r"[ \t]*//[^\r\n]*")
 _COMMENT_OR_COMMA: Final = re.compile(r"//[^\r\n]*|/\*.*?\*/|,", re.DOTALL)
 
 
@@ -128,6 +129,8 @@ def _insert_member(
     name = json.dumps(key, ensure_ascii=False)
     if members and "\n" not in text[at : members[0].key_begin]:
         return f"{text[:at]}{name}: {json.dumps(value, ensure_ascii=False)}, {text[at:]}"
+    if comment := _LINE_COMMENT.match(text, at):  # it stays on the line of the brace
+        at = comment.end()
     margin = _find_margin(text, members[0].key_begin) if members else outer + _find_indent(plain)
     written = json.dumps(value, indent=_find_indent(plain), ensure_ascii=False).replace("\n", newline + margin)
     ending = "," if members else "" if "\n" in text[at:end] else newline + outer
