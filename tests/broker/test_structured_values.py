@@ -114,6 +114,12 @@ def test_parts_that_a_client_rearranges_are_replaced_both_ways() -> None:
     assert json.loads(Restorer(repeated(known)).whole(answer)) == [number, token]
 
 
+def test_ordinary_word_after_the_token_stays_in_an_answer() -> None:
+    known = declare(f"https://{API}/{KEY}/messages", API)
+    answer = Restorer(repeated(known)).whole(f'{{"messages": "{KEY}"}}'.encode())
+    assert json.loads(answer) == {"messages": known.placeholder.split("/")[-2]}
+
+
 def test_login_in_a_url_arrives_without_its_escapes() -> None:
     known = declare(f"https://elastic:MadeUp%2F7Qb2@{API}/logs", API)
     head = send(f"https://{API}/logs", known, Authorization=basic("elastic", urlsplit(known.placeholder).password))

@@ -24,8 +24,8 @@ def repeated(credential: Credential) -> dict[bytes, bytes]:
         if each.place != USER or len(value) >= _SHORTEST_ID:
             found |= _list_encodings(value, each.text)
         if each.place == PATH:  # Discord's answers have a webhook's token as a field of its own
-            *ids, last = zip(value.split(b"/"), each.text.split(b"/"), strict=False)
-            for segment, other in (*(pair for pair in ids if len(pair[0]) >= _SHORTEST_ID), last):
+            pairs = [*zip(value.split(b"/"), each.text.split(b"/"), strict=False)]
+            for segment, other in [pair for pair in pairs if len(pair[0]) >= _SHORTEST_ID] or pairs[-1:]:
                 found |= _list_encodings(segment, other)
     return found
 
