@@ -19,6 +19,7 @@ MAY_OPEN = {
     "transports/files/shared.py",
     "transports/files/windows.py",
     "transports/files/writing.py",
+    "transports/supervision/sandboxed.py",  # namespaces and the terminal
     "transports/supervision/named_pipe.py",  # a pipe, which holds nothing
     "bench/launcher_child.py",  # runs alone, without this package: what it imports counts towards what it measures
 }
@@ -31,7 +32,13 @@ MAY_START = {
     "testing/secret_service/fake.py",  # the kit for tests, which stands outside the layers
 }
 IMPORTS_OS = r"\b(import|from) os\b"
-MAY_FORK = {"flow/forks.py", "bench/launcher_child.py", "transports/supervision/child.py", "ready/server.py"}
+MAY_FORK = {
+    "flow/forks.py",
+    "bench/launcher_child.py",
+    "transports/supervision/child.py",
+    "transports/supervision/sandboxed.py",  # the launcher, which holds no secret and must start quickly
+    "ready/server.py",
+}
 
 
 def calls(tree: ast.Module, names: frozenset[str]) -> bool:

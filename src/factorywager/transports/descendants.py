@@ -11,6 +11,7 @@ from typing import Final
 # survives `env -i`, closefrom(3), a changed process title and PR_SET_DUMPABLE.
 _RLIMIT_LOCKS: Final = 10
 _PS_TIMEOUT: Final = 10.0  # seconds
+_PS_OUTPUT: Final = 1 << 27  # bytes
 
 
 def create_mark() -> int:
@@ -57,13 +58,14 @@ def _has_mark(pid: int, mark: int) -> bool:
 
 
 def _search_environments(text: str) -> int | None:
-    import subprocess
+    from ..errors import FactoryWagerError
+    from ..flow import Deadline
+    from .processes import Command, Run
 
+    command = Command(["/bin/ps", "-xEww", "-o", "pid=,command="], {})
     try:
-        done = subprocess.run(
-            ["/bin/ps", "-xEww", "-o", "pid=,command="], capture_output=True, check=False, timeout=_PS_TIMEOUT
-        )
-    except (OSError, subprocess.TimeoutExpired):
+        listed = Run(command, Deadline(_PS_TIMEOUT), longest=_PS_OUTPUT).perform().output
+    except FactoryWagerError:
         return None
-    found = (line.split()[0] for line in done.stdout.splitlines() if text.encode() in line)
+    found = (line.split()[0] for line in listed.splitlines() if text.encode() in line)
     return next((int(word) for word in found if word.isdigit()), None)

@@ -48,9 +48,9 @@ def block_terminal_injection() -> bool:
     numbers = _IOCTL.get(os.uname().machine)
     if numbers is None or sys.maxsize < 1 << 32:
         return False
-    code = [(_LOAD, 0, 0, _ARCHITECTURE)]
+    code: list[tuple[int, int, int, int]] = [(_LOAD, 0, 0, _ARCHITECTURE)]
     for architecture, ioctls in numbers.items():
-        block = [
+        block: list[tuple[int, int, int, int]] = [
             (_LOAD, 0, 0, _NUMBER),
             *((_JUMP_IF_EQUAL, len(ioctls) - at, 0, number) for at, number in enumerate(ioctls)),
             (_RETURN, 0, 0, _ALLOW),
