@@ -188,6 +188,7 @@ class Session:
     def operations_on(self, store: Store | Choice, name: str | None = None) -> Operations:
         """Operations on a store, under the same terms; the caller closes them.  ``name``: of a different store."""
         from ..model.operation import Caller
+        from ..model.settings import is_sandboxed
         from ..operations import Operations
 
         links = (*self.links, self.changes)
@@ -195,6 +196,10 @@ class Session:
             from .memory_refusal import MemoryRefusal
 
             links = (*links, MemoryRefusal())
+        elif is_sandboxed():
+            from .sandbox_refusal import SandboxRefusal
+
+            links = (SandboxRefusal(), *links)
         internal = isinstance(self.options, InternalOptions) and self.options.internal
         kind = Operations
         if self.dry_run:

@@ -97,6 +97,7 @@ POWERSHELL_PID: Final = "FACTORYWAGER_POWERSHELL"  # the PowerShell whose alias 
 BROKER: Final = "FACTORYWAGER_BROKER"
 BROKER_ENV: Final = "FACTORYWAGER_BROKER_ENV"  # the proxy settings and placeholders again; see `broker.recovery`
 WITHHELD: Final = "FACTORYWAGER_WITHHELD"  # comma-separated variables that are for the store, not for `run`'s command
+SANDBOX_MARK: Final = "/run/factorywager-sandbox"  # exists in the sandbox; agents would filter out a variable
 
 SETTINGS: Final = (
     STORE,
@@ -318,3 +319,8 @@ def _unusable(setting: Setting, origin: Origin, expected: str) -> ArgumentValueE
     """The error for a text that is not of the setting's type; the text itself is not repeated."""
     name = setting.variable if origin == "environment" else describe(setting, origin)
     return ArgumentValueError(f"invalid value for {name}", hint=f"use {expected}, or leave it empty")
+
+
+def is_sandboxed() -> bool:
+    """Whether this process runs in the sandbox of `fw run`."""
+    return BROKER in os.environ and os.path.isdir(SANDBOX_MARK)

@@ -15,6 +15,7 @@ from ..errors import AccessDeniedError, CorruptError, UnavailableError
 from ..model.digests import sha256
 from ..model.home import state_directory
 from ..model.json_reading import read
+from ..model.settings import is_sandboxed
 from ..model.stored_format import StoredFormat
 from ..transports.files.private import make_directory, remove
 from ..transports.files.reading import read_owned
@@ -60,7 +61,8 @@ class Trust:
         Raises:
             UnavailableError: a later version wrote the record.
         """
-        return project.digest in self._digests(project)
+        # The sandbox hides the records. A manifest can do no more there than the command that it runs.
+        return project.digest in self._digests(project) or is_sandboxed()
 
     def allow(self, project: Project) -> bool:
         """Allow the project as it is now; returns ``False`` if it was allowed already.

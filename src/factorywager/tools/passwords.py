@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Final
 
 from ..flow import Deadline, Flow
 from ..model import Ref, Secret
-from ..model.settings import BROKER
+from ..model.settings import BROKER, is_sandboxed
 from ..operations import Operations
 
 if TYPE_CHECKING:
@@ -57,6 +57,10 @@ class Passwords:
         Raises:
             StoreError: the store could not be read.
         """
+        if is_sandboxed():
+            from .sandboxed import find_placeholder
+
+            return find_placeholder([service])
         password = yield from self._get(service, user)
         if password is None or BROKER not in os.environ:
             return password
@@ -82,6 +86,8 @@ class Passwords:
         Raises:
             StoreError: the store could not be read.
         """
+        if is_sandboxed():  # which knows no user names
+            return "__token__", str((yield from self.get(service, "")))
         ours = yield from self._operations.list(_name(service))
         users = [_text(info.name) for info in sorted(ours, key=_written, reverse=True)]
         if not users:

@@ -99,7 +99,7 @@ def placeholder(
     """
     from ..transports.http import Client, Http  # the broker needs none of it
 
-    server = _server(place)
+    server = parse_server(place)
     host, _, port = server.partition(":")
     address = environment[BROKER]
     if environment.get("HTTPS_PROXY") != address:
@@ -123,7 +123,7 @@ def placeholder(
     return str(reply.body, "ascii")
 
 
-def _server(place: str) -> str:
+def parse_server(place: str) -> str:
     """``HOST[:PORT]`` of a place.
 
     Raises:

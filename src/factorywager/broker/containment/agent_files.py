@@ -53,7 +53,7 @@ def identify_agent(command: Sequence[str]) -> str | None:
     for package, agent in _PACKAGES.items():
         if name == package or f"/node_modules/{package}/" in command[0]:
             return agent
-    if (name := os.path.basename(name)) in _FILES:
+    if not name.startswith("@") and (name := os.path.basename(name)) in _FILES:
         return name
     launcher = _LAUNCHER.match(" ".join([name, *command[1:]]))
     rest = [*command[launcher[0].count(" ") :]] if launcher else []

@@ -47,7 +47,7 @@ _MANAGERS: Final = (
 )
 # A command, and what it loads from elsewhere: the variable that moves that, its default location, and its parts.
 _COMPANIONS: Final = (
-    ("rustup", "RUSTUP_HOME", "~/.rustup", "toolchains/* settings.toml"),
+    ("rustup", "RUSTUP_HOME", "~/.rustup", "toolchains/* settings.toml update-hashes"),
     ("uv", "UV_PYTHON_INSTALL_DIR", "$XDG_DATA_HOME/uv/python", "*-*"),
     ("corepack", "COREPACK_HOME", "$XDG_CACHE_HOME/node/corepack", "v1/*/* lastKnownGood.json"),
     ("mise", "MISE_STATE_DIR", "$XDG_STATE_HOME/mise", "trusted-configs"),

@@ -12,7 +12,7 @@ from __future__ import annotations
 import os
 import re
 import sys
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from typing import Final
 
@@ -96,18 +96,22 @@ class ProgramSearch:
         self._seen: set[str] = set()
         self._projects: dict[str, bool] = {}
 
-    def add_all(self, root: str, command: Sequence[str]) -> None:
+    def add_all(self, root: str, command: str) -> None:
         """Add the command, `fw`, everything on PATH, and the interpreter of the project's virtual environment."""
-        for path in filter(None, [find_command(command[0], os.environ.get("PATH", "")), sys.executable]):
+        for path in filter(None, [find_command(command, os.environ.get("PATH", "")), sys.executable]):
             self.add_program(path, is_chosen=True)
         self._add_self()
         toolchains = [f"{os.environ[name]}/bin" for name in _TOOLCHAINS if os.environ.get(name)]
         for directory in dict.fromkeys([*os.environ.get("PATH", "").split(":"), *toolchains, "/etc/alternatives"]):
             if directory.startswith("/") and not _WINDOWS_DRIVE.match(directory):
                 self.add_directory(directory)
-        for directory in dict.fromkeys([root, here()]):
+        for directory in dict.fromkeys([root, here(), *(each[:-1] for each in self._writable)]):
             for name in (".venv", "venv", "env"):
                 self._add_base_python(f"{directory}/{name}")
+        self.add_companions()
+
+    def add_companions(self) -> None:
+        """Add the toolchains that the programs found so far manage, such as rustup's."""
         for directory, parts in list_companions(self.commands):
             found = resolve_path(directory)
             if self.is_trusted(found):
@@ -153,6 +157,7 @@ class ProgramSearch:
             if parts := self.installations.find_python(real):
                 self._share(found, parts)
             else:
+                self.links |= {link: target for link, target in found.links.items() if self._is_in_project(link)}
                 self.withheld[path] = "is a link in a project, which a sandboxed command may have changed"
             return
         if not (os.access(real, os.X_OK) or real.endswith(_LAUNCHED)):
@@ -173,6 +178,13 @@ class ProgramSearch:
             self._share(found, [real])
         for named in _list_started(text, path):
             self.add_program(named, is_trusted=not self._is_in_project(real))
+
+    def find_checkout(self, command: str) -> str | None:
+        """Return the project that a script is in, as after `npm link`, if only the script itself is shared."""
+        real = os.path.realpath(find_command(command, os.environ.get("PATH", "")) or "/")
+        if real not in self.paths or not self._is_in_project(real) or _read_start(real, 2) != b"#!":
+            return None
+        return next(filter(is_project, _list_upward(os.path.dirname(real))))
 
     def is_trusted(self, found: ResolvedPath) -> bool:
         """Whether no sandboxed command can have chosen where a path leads."""

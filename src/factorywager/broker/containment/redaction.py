@@ -16,6 +16,10 @@ _SECRET_KEY: Final = re.compile(
 _PROXY_KEY: Final = re.compile(r"(?i)(?:^|[-_.]|https?|no)proxy(?:_servers|Host|Port|User)?$")
 _REFERENCE: Final = re.compile(r"\$\{?\w+\??\}?")
 _URL_LOGIN: Final = re.compile(r"(?<=://)[^\s/]*@")
+_URL: Final = re.compile(r"""([\w+]+://[^\s/"',]+)([^\s"',]*)""")
+# As in the URLs of conda channels and of Cloudsmith.
+_TOKEN_IN_PATH: Final = re.compile(r"/t/|/(?=[^/]*[a-z])(?=[^/]*[A-Z])(?=[^/]*\d)[\w-]{16,}(?:/|$)")
+_OPAQUE: Final = re.compile(r"(?<!\S)(?![/~])(?=\S*\d)\S{12,}")  # only these words are worth the slow classification
 _SETTING: Final = re.compile(r"""\s*(?:- )?["']?(\S+?)["']?(?:\s*=\s*|:\s+|:$|\s+)(.*)""")
 _ASSIGNMENT: Final = re.compile(r"""(\w+) ?= ?["']?([^\s"'$`(]{8,})(?![^\s"';])""")
 
@@ -57,7 +61,16 @@ def _redact_text(key: str, value: str) -> str | None:
     if _SECRET_KEY.search(key):
         return None
     value = _URL_LOGIN.sub(lambda login: login[0] if _REFERENCE.fullmatch(login[0][:-1].split(":")[-1]) else "", value)
-    return None if any(_is_suspect(key, word) for word in [value, *value.split()] if len(word) > 7) else value
+    value = _URL.sub(_redact_url, value)
+    return None if any(_is_suspect(key, word) for word in _OPAQUE.findall(_URL.sub("", value))) else value
+
+
+def _redact_url(url: re.Match[str]) -> str:
+    """Replace a path that holds a token.  Without the setting, the tool would use the public registry instead."""
+    has_token = _TOKEN_IN_PATH.search(url[2]) or (
+        _OPAQUE.search(url[2].replace("/", " ")) and _is_suspect("url", f"https://registry.invalid{url[2]}")
+    )
+    return f"{url[1]}/redacted/" if has_token else url[0]
 
 
 def _redact_lines(text: str) -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from typing import Final
 
+from ...model.settings import SANDBOX_MARK
 from .installations import match_paths
 
 SYSTEM_DIRECTORIES: Final = ("/usr", "/bin", "/sbin", "/lib", "/lib32", "/lib64", "/libx32")
@@ -49,6 +50,11 @@ def is_system_path(path: str) -> bool:
     return f"{path}/".startswith(SYSTEM_PREFIXES)
 
 
+def list_tool_files() -> list[str]:
+    """Return what the distribution's tools need outside /usr."""
+    return [*match_paths("/etc", _OF_TOOLS), *match_paths("/var/lib", "gems")]
+
+
 def list_system_mounts() -> list[str]:
     """Return bubblewrap's arguments for the system's files."""
     words = []
@@ -59,6 +65,4 @@ def list_system_mounts() -> list[str]:
             words += ["--ro-bind", path, path]
     for name in _CONFIGURATION:
         words += ["--ro-bind-try", f"/etc/{name}", f"/etc/{name}"]
-    for path in dict.fromkeys([*match_paths("/etc", _OF_TOOLS), *match_paths("/var/lib", "gems")]):
-        words += ["--ro-bind-try", path, path]
-    return [*words, *_OWN_FILES]
+    return [*words, *_OWN_FILES, "--dir", SANDBOX_MARK]

@@ -10,7 +10,7 @@ from ...model.home import user_home
 from ...transports.launch import NOT_EXECUTABLE, NOT_FOUND, NotStartedError, Program
 from .mounts import Mounts, contains_path
 from .programs import ProgramSearch, find_command, list_needed_files
-from .system import is_system_path
+from .system import is_system_path, list_tool_files
 from .tool_settings import copy_settings
 
 
@@ -28,9 +28,11 @@ class ToolView:
     def __init__(self, mounts: Mounts, root: str, command: Sequence[str], files: Sequence[str] = ()) -> None:
         self._mounts, self._files = mounts, files
         search = ProgramSearch(mounts.list_writable())
-        search.add_all(root, command)
+        search.add_all(root, command[0])
         for path in sorted(search.paths):
             mounts.add(path, ("--ro-bind", path, path))
+        for path in list_tool_files():
+            mounts.add(path, ("--ro-bind-try", path, path))
         self._copies = copy_settings(mounts, search, root)
         home = os.path.normpath(user_home() or "/")
         links = {path: target for path, target in search.links.items() if not contains_path(path, home)}
@@ -38,13 +40,18 @@ class ToolView:
             below = [path for path in (*search.paths, *links, *self._copies) if contains_path(real_home, path)]
             links |= {home + path.removeprefix(real_home): path for path in below}
         for path, target in sorted(links.items()):
-            if not is_system_path(path):
+            if not is_system_path(path) and not path.startswith(("/proc/", "/dev/")):
                 mounts.add(path, ("--symlink", target, path))
         self.warnings = [
             f"{path} is not available in the sandbox, because it {reason}; {self._suggest_sharing(path)}"
             for path, reason in search.withheld.items()
             if self._is_replaced(path)
         ]
+        if (checkout := search.find_checkout(command[0])) and not self._is_visible(checkout):
+            self.warnings.append(
+                f"{command[0]} may need other files in {checkout}, which is outside the sandbox; "
+                + self._suggest_sharing(checkout)
+            )
 
     def write_settings(self, folder: str) -> list[str]:
         """Write the settings into a temporary folder, and return bubblewrap's arguments that put them in place."""

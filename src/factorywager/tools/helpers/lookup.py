@@ -15,7 +15,7 @@ from ...flow import Deadline, Flow
 from ...model import Ref, Secret
 from ...model.named_tuple import NamedTuple
 from ...model.ref import HELPERS
-from ...model.settings import BROKER
+from ...model.settings import BROKER, is_sandboxed
 from ...operations import Operations
 from ..registry import ANSWERED
 from .question import FoundCredential, Question, entry_name, place_and_user
@@ -40,6 +40,11 @@ def respond(operations: Operations, service: str, tool: Tool, question: Question
     Raises:
         StoreError: the store could not be asked, or holds a value that the tool cannot take: answer with `Tool.failed`.
     """
+    if question.act == "get" and is_sandboxed():
+        from ..sandboxed import find_placeholder
+
+        placeholder = find_placeholder(question.places, entry_name(question.tool, question.places[-1]))
+        return tool.answer(question, FoundCredential(question.user or "", Secret(placeholder)))
     found = yield from look_up(operations, service, question)
     if found is not None and BROKER in os.environ:
         from ..placeholders import hidden
