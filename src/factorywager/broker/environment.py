@@ -68,6 +68,7 @@ def authorities(environment: Mapping[str, str]) -> Authorities:
     On Windows, programs trust the system's in either case.
     """
     from ..transports.system_cas import list_system_bundles
+    from .tool_authorities import list_configured_authorities
 
     found: dict[bytes, None] = {}
     warnings = []
@@ -95,6 +96,8 @@ def authorities(environment: Mapping[str, str]) -> Authorities:
                 break
         else:
             warnings.append("cannot find the system's CA certificates; set SSL_CERT_FILE to your CA bundle")
+    for path in list_configured_authorities(environment):
+        found.update(dict.fromkeys(_read(path)))
     for directory in environment.get("SSL_CERT_DIR", "").split(os.pathsep):
         if directory and directory not in map(os.path.dirname, paths):  # a system's has each of its bundle again
             found.update(dict.fromkeys(_read(directory)))

@@ -36,7 +36,11 @@ def find_placeholder(places: Sequence[str], source: str = "") -> str:
     status = fetch_status(os.environ[BROKER])
     declarations = Manifest(status["manifest"]).declarations
     found = [
-        (len(os.path.commonprefix([rule.path, path])), ".git" in rule.path or not rule.path, str(placeholder))
+        (
+            path.startswith(rule.path.partition("*")[0].rstrip("/")),
+            ".git" in rule.path or not rule.path,
+            str(placeholder),
+        )
         for name, placeholder in status["placeholders"].items()
         if name in declarations
         for rule in declarations[name].requests

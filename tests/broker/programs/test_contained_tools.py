@@ -40,6 +40,17 @@ def test_node_and_its_settings_are_the_same_inside(machine: Workstation) -> None
     assert machine.check(*CONTAINED, "sh", "-c", f"{script}; {search}") == f"{outside}read-only\n"
 
 
+def test_npm_reaches_a_registry_with_the_ca_in_its_settings(machine: Workstation) -> None:
+    package = {"name": "a", "dist-tags": {"latest": "1.2.3"}, "versions": {"1.2.3": {"name": "a", "version": "1.2.3"}}}
+    machine.serve("npm.test", lambda connection: send_response(connection, json.dumps(package).encode()))
+    machine.install_node()
+    machine.write_file(".npmrc", f"registry=https://npm.test/\ncafile={machine.authority.file}\nfetch-retries=0\n")
+    machine.write_file("shop/factorywager.toml", MANIFEST.replace("hosts = [", 'hosts = ["npm.test", '))
+    machine.check("fw", "allow")
+    machine.env = {name: value for name, value in machine.env.items() if value != str(machine.authority.file)}
+    assert machine.check(*CONTAINED, "npm", "view", "a", "version") == "1.2.3\n"
+
+
 def test_a_home_directory_behind_a_link_works(machine: Workstation) -> None:
     machine.install_node()
     machine.write_file(".npmrc", "registry=https://npm.test/\n")
@@ -58,7 +69,7 @@ def test_the_project_s_virtual_environment_works(machine: Workstation) -> None:
 
 @pytest.mark.parametrize("command", ["mvn -v", "php -m"])
 def test_the_system_s_tools_find_their_files_in_etc(machine: Workstation, command: str) -> None:
-    require(command.split()[0])
+    require(command.partition(" ")[0])
     assert machine.check(*CONTAINED, *command.split()) == machine.check(*command.split())
 
 
