@@ -245,3 +245,11 @@ def test_a_command_in_another_checkout_gets_a_hint(home: Path) -> None:
     create_files(home, ["agent/.env", "agent/src/cli.js*#!/usr/bin/env node", "bin/agent>~/agent/src/cli.js"])
     (warning,) = ToolView(Mounts(), f"{home}/shop", [f"{home}/bin/agent"]).warnings
     assert f'files = ["{home}/agent:ro"]' in warning
+
+
+def test_a_link_into_the_agent_s_own_directory_is_kept(home: Path) -> None:
+    entries = ["bin/codex>~/.codex/packages/current/codex", ".codex/packages/current>1", ".codex/packages/1/codex*"]
+    link, *_ = create_files(home, entries)
+    search = ProgramSearch([f"{home}/.codex"])
+    search.add_directory(f"{home}/bin")
+    assert link in search.links

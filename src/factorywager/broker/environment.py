@@ -96,8 +96,7 @@ def authorities(environment: Mapping[str, str]) -> Authorities:
                 break
         else:
             warnings.append("cannot find the system's CA certificates; set SSL_CERT_FILE to your CA bundle")
-    for path in list_configured_authorities(environment):
-        found.update(dict.fromkeys(_read(path)))
+    found |= {each: None for path in list_configured_authorities(environment) for each in _read(path)}
     for directory in environment.get("SSL_CERT_DIR", "").split(os.pathsep):
         if directory and directory not in map(os.path.dirname, paths):  # a system's has each of its bundle again
             found.update(dict.fromkeys(_read(directory)))

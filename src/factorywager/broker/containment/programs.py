@@ -157,7 +157,10 @@ class ProgramSearch:
             if parts := self.installations.find_python(real):
                 self._share(found, parts)
             else:
-                self.links |= {link: target for link, target in found.links.items() if self._is_in_project(link)}
+                for link, target in found.links.items() if is_trusted else ():  # its target may be shared anyway
+                    self.links[link] = target
+                    if self._is_in_project(link):
+                        break
                 self.withheld[path] = "is a link in a project, which a sandboxed command may have changed"
             return
         if not (os.access(real, os.X_OK) or real.endswith(_LAUNCHED)):
