@@ -69,7 +69,7 @@ def share_agent_files(mounts: Mounts, command: Sequence[str], home: str) -> None
     if agent == "gemini" and (moved := expand_path("", "GEMINI_CLI_HOME")):
         paths = [f"{moved}/.gemini"]
     for path in paths:
-        if agent == "opencode" and path.endswith("/opencode"):  # it creates these at every start
+        if path.endswith(("/opencode", "/.aider")):  # these agents create them at every start
             ensure_directory(path)
     mounts.share(paths, home)
     for path in map(os.path.realpath, paths):
