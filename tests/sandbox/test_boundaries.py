@@ -56,10 +56,8 @@ def test_secret_files_are_hidden_and_survive(machine: Isolated) -> None:
     assert "madeUp" not in seen
     assert all(text in seen for text in ("save-exact=true", "nodeLinker", "TOKEN=example", "https://git.test/shop.git"))
     assert run_script(machine, "test -p served || echo covered") == "covered\n"
-    run_script(
-        machine,
-        "for f in .env a/.env .envrc .npmrc a/b/c/.env.production; do echo x > $f; rm -f $f; mv $f x; done; rm -f x; mv a/b y; :",
-    )
+    paths = ".env a/.env .envrc .npmrc a/b/c/.env.production"
+    run_script(machine, f"for f in {paths}; do echo x > $f; rm -f $f; mv $f x; done; mv a/b y; rm -rf x y")
     assert _read_tree(project) == before
 
 
@@ -122,9 +120,10 @@ def test_npm_cannot_publish(machine: Isolated) -> None:
 
 def test_a_token_for_https_is_never_sent_without_tls(machine: Isolated) -> None:
     registry = Registry(machine, machine.directory, tls=False)
-    write_files(machine.home, {".npmrc": f"//{registry.host}/:_authToken={TOKEN}\n"})
+    other = "@other:registry=http://other.test/\n//other.test/:_auth=YWRhOm90aGVyLXBhc3N3b3Jk\n"  # this one has no TLS
+    write_files(machine.home, {".npmrc": f"//{registry.host}/:_authToken={TOKEN}\n{other}"})
     run_script(machine, f'{_STATUS} -H "Authorization: Bearer {_USER_TOKEN}" {registry.url}/reporter')
-    assert TOKEN not in {token for _, _, token in registry.seen}
+    assert [token.startswith("fw_registry_") for _, _, token in registry.seen] == [True]
 
 
 def test_a_project_cannot_reach_a_local_service(machine: Isolated) -> None:

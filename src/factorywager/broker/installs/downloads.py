@@ -7,7 +7,7 @@ import os
 import re
 import sys
 from base64 import b64decode
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
@@ -21,6 +21,7 @@ from ..hosts import HTTP, LOOPBACK_NAMES, HostPolicy, is_listed, name_server
 from ..plain_http import PlainForwarding
 from ..proxy import Broker, _agree, _of_url
 from ..refusal import Refusal
+from ..routes import Routes
 from ..streams import Stream
 from ..values import Values
 
@@ -119,15 +120,18 @@ def _decode_login(header: bytes) -> bytes:
 class _PlainDownloads(PlainForwarding):
     """Also adds credentials, if the user's own configuration names the registry with ``http://``."""
 
-    servers: set[tuple[str, int]]
+    def __init__(self, client: Peer, routes: Routes, values: Values, servers: Collection[tuple[str, int]]) -> None:
+        super().__init__(client, routes)
+        self._with_logins, self._servers = values, servers
 
-    async def _admit(self, request: Request) -> Admitted:
-        head = await super()._admit(request)
-        if self._values is None or (request.host, request.port) not in self.servers:
-            return head
-        for_proxy = [each for each in head.headers if each[0] == b"Proxy-Authorization"]
-        filled = await self._values.admitted(request._replace(headers=head.headers))
-        return filled._replace(target=head.target, headers=[*filled.headers, *for_proxy])
+    async def forward(self, request: Request) -> bool:
+        self._values = self._with_logins if (request.host, request.port) in self._servers else None
+        return await super().forward(request)
+
+    async def _connect(self, host: str, port: int) -> Peer:
+        if (host, port) not in self._servers:
+            return await super()._connect(host, port)
+        return Peer(await self._routes.connect(host, port), h11.CLIENT)  # the request is not written for a proxy
 
 
 class DownloadBroker(Broker):
@@ -187,6 +191,4 @@ class DownloadBroker(Broker):
         await forwarding.serve(answer)
 
     def _make_plain(self, stream: Stream) -> _PlainDownloads:
-        forwarding = _PlainDownloads(Peer(stream, h11.SERVER), self._routes, self._download_values)
-        forwarding.servers = self._downloads.plain
-        return forwarding
+        return _PlainDownloads(Peer(stream, h11.SERVER), self._routes, self._download_values, self._downloads.plain)

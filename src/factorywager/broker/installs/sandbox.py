@@ -5,16 +5,17 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Collection, Mapping, Sequence
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, cast
 
+from ...errors import PlatformError
 from ...model.home import data_home
 from ...project.location import here
 from ...transports.launch import Program
 from ..containment import Containment
 from ..containment.installations import expand_path, match_paths
 from ..containment.mounts import Mounts, contains_path
-from ..containment.project import Workspace
 from ..containment.state import locate_state
+from ..containment.storage import Storage
 from ..containment.system import is_system_path
 from ..containment.view import ToolView
 from ..environment import OWN_SERVERS
@@ -28,14 +29,45 @@ from .registries import Registries, Server, parse_server
 from .variables import NOWHERE, select_variables
 from .workspace import passes_through, read_text
 
+if TYPE_CHECKING:
+    from ..containment.project import Workspace
+
+_CLAIMED: Final = (
+    "/.npmrc",
+    "/etc/npmrc",
+    "/pnpm/rc",
+    "/pip.conf",
+    "/uv/uv.toml",
+    "/settings.xml",
+    "/.condarc",
+    "gemrc",
+)
 _CERTIFICATE: Final = re.compile(r"-----BEGIN CERTIFICATE-----[\s\w+/=]+-----END CERTIFICATE-----", re.ASCII)
 # These take precedence over a proxy in the project's own settings.
 _PROXY_VARIABLES: Final = ("HTTP_PROXY", "http_proxy", "PIP_PROXY", "CARGO_HTTP_PROXY", "npm_config_https_proxy")
 
 
 class _InstallMounts(Mounts):
+    """
+    Attributes:
+        claimed: settings files that `ToolView` has asked about.  It leaves them to us, which saves it from loading
+            the patterns of all known secrets.
+    """
+
+    def __init__(self, own: Collection[str]) -> None:
+        super().__init__()
+        self.claimed: list[str] = []
+        self._own = own
+
+    def find_mount(self, path: str) -> str | None:
+        found = super().find_mount(path)
+        if found is None and (path in self._own or path.endswith(_CLAIMED)) and not is_system_path(path):
+            self.claimed.append(path)
+            return path
+        return found
+
     def protect(self, path: str) -> None:
-        """Keep a symbolic link in place.  `find_covers` has dealt with its target."""
+        """Also keep a symbolic link in place.  `find_covers` has dealt with its target."""
         if not os.path.islink(path):
             super().protect(path)
         elif self.is_writable(path):
@@ -86,18 +118,21 @@ class InstallSandbox(Containment):
         self._registries, self._hosts = registries, [*hosts]
         store = _load_settings(installation, registries, hosts)
         covers = find_covers(root, installation.environments, registries)
-        mounts = self._mounts = _InstallMounts()
-        self._workspaces.append(workspace := Workspace(mounts, root, covers.read_only, install=True))
+        own = {f"{home}/{name}" for name in registries.home_files}
+        mounts = self._mounts = _InstallMounts(own)
+        mounts.bind(root)
+        self._workspaces.append(cast("Workspace", Storage(root, "install")))  # with .git read-only, no more is needed
         mounts.share(installation.environments, os.path.realpath(home))
         view = self._tools = _InstallView(mounts, root, installation.command)
         inputs = _share_inputs(mounts, registries, root)
         if not contains_path(home, rustup := expand_path("~/.rustup", "RUSTUP_HOME")) and not is_system_path(rustup):
             mounts.add(rustup, ("--tmpfs", rustup))  # it creates directories beside its toolchains
         mounts.hide_private_directories()
-        workspace.protect()
+        for path in covers.read_only:
+            mounts.protect(path)
         for path in covers.replaced:  # in a directory that it had moved, the next run might not find them
             mounts.cover(path, ("--ro-bind", path, path))
-        visible = [path for path in registries.originals if is_system_path(path) or mounts.find_mount(path)]
+        visible = [path for path in registries.originals if is_system_path(path) or Mounts.find_mount(mounts, path)]
         variables = select_variables(registries.environment, registries)
         state = locate_state(root, "install-extras")
         view.binds = []
@@ -107,11 +142,12 @@ class InstallSandbox(Containment):
             if not contains_path(home, store) and mounts.find_mount(store) is None:
                 os.makedirs(f"{state}/pnpm", 0o700, exist_ok=True)
                 view.binds = ["--bind", f"{state}/pnpm", store]
+        variables["NODE_COMPILE_CACHE"] = f"{home}/.cache/node-compile-cache"  # its default, in /tmp, is not kept
         variables["UV_PYTHON_INSTALL_DIR"] = expand_path("$XDG_DATA_HOME/uv/python", "UV_PYTHON_INSTALL_DIR")
         if not any(map(mounts.find_mount, match_paths(home, ".local/lib/python*"))):  # else that is read-only
             variables["PYTHONUSERBASE"] = NOWHERE
         view.texts = {
-            **dict.fromkeys(visible, ""),
+            **dict.fromkeys([*visible, *mounts.claimed], ""),
             **inputs,
             **covers.replaced,
             **{f"{home}/{name}": text for name, text in registries.home_files.items()},
@@ -132,20 +168,28 @@ class InstallSandbox(Containment):
 
     def around(self, program: Program, files: Sequence[str]) -> Program:
         """Also send plain HTTP to the broker, and requests for a registry on localhost."""
-        outer = super().around(program, files)
+        try:
+            outer = super().around(program, files)
+        except OSError as error:
+            raise PlatformError(f"cannot prepare the sandbox's files: {error}") from None
         is_local = any(server.host in LOOPBACK_NAMES for server in self._registries.servers)
         environment = {
             **outer.environment,
             **dict.fromkeys(map(str.encode, _PROXY_VARIABLES), program.environment[b"HTTPS_PROXY"]),
             **dict.fromkeys((b"NO_PROXY", b"no_proxy"), b"" if is_local else OWN_SERVERS.encode()),
         }
+        if self.network.sockets.is_redirected:  # it slows down the start of every Node process
+            environment.pop(b"NODE_USE_ENV_PROXY", None)
         return Program(outer.argv, environment)
 
     def finish(self) -> list[str]:
         if self._installed is not None:
             self._installed.remember()
             self._installed = None
-        return super().finish()
+        try:
+            return super().finish()
+        except OSError as error:
+            return [f"cannot finish cleaning up after the sandbox; the next run tries again: {error}"]
 
 
 def _load_settings(installation: Installation, registries: Registries, hosts: Collection[str]) -> str | None:
