@@ -20,6 +20,10 @@ MAY_OPEN = {
     "transports/files/windows.py",
     "transports/files/writing.py",
     "transports/supervision/sandboxed.py",  # namespaces and the terminal
+    "transports/pinned_links.py",  # descriptors of links, for mount(2)
+    "broker/containment/untrusted.py",  # follows no link in any component
+    "broker/containment/state.py",  # shared locks
+    "broker/containment/git/private_copy.py",  # git's own locking protocol
     "transports/supervision/named_pipe.py",  # a pipe, which holds nothing
     "bench/launcher_child.py",  # runs alone, without this package: what it imports counts towards what it measures
 }

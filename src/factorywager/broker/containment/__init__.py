@@ -61,6 +61,7 @@ class Containment:
 
     network: PrivateNetwork
     _bubblewrap: str
+    _mounts: Mounts
 
     def __init__(self) -> None:
         if sys.platform != "linux":
@@ -86,7 +87,7 @@ class Containment:
         Raises:
             ArgumentValueError: it would see too much, or could replace what it must not change.
         """
-        from .project import Workspace  # only Linux can import it
+        from .project import Workspace  # a run without a sandbox imports this package for `manifests`
 
         home = os.path.realpath(user_home() or "/")
         if contains_path(project.root, home):

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import fcntl
 import json
 import os
 import re
@@ -10,7 +9,7 @@ import sys
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Any, Final
+from typing import Any, Final, Literal
 
 from ...errors import CorruptError, PlatformError, UnavailableError
 from ...model.digests import sha256
@@ -18,8 +17,6 @@ from ...model.home import state_directory
 from ...model.stored_format import StoredFormat
 from ...transports.files.private import make_directory
 from .untrusted import read_file, write_file
-
-assert sys.platform == "linux"
 
 FORMAT: Final = StoredFormat("a sandbox's record", 1)
 
@@ -74,7 +71,7 @@ class SharedState:
         lock = self._open("lock")
         try:
             limit = time.monotonic() + _WAIT
-            while not _try_lock(lock):
+            while not _lock(lock, "EX"):
                 if time.monotonic() > limit:
                     raise PlatformError(
                         f"another sandbox has locked {self.directory}", hint="wait until it has started or ended"
@@ -84,9 +81,9 @@ class SharedState:
             if self._running is None:
                 self._running = self._open("running")
             try:
-                yield _try_lock(self._running)
+                yield _lock(self._running, "EX")
             finally:
-                fcntl.flock(self._running, fcntl.LOCK_SH if running else fcntl.LOCK_UN)
+                _lock(self._running, "SH" if running else "UN")
                 self.save()
         finally:
             os.close(lock)
@@ -99,9 +96,14 @@ class SharedState:
         return os.open(f"{self.directory}/{name}", os.O_RDWR | os.O_CREAT, 0o600)
 
 
-def _try_lock(descriptor: int) -> bool:
+def _lock(descriptor: int, kind: Literal["EX", "SH", "UN"]) -> bool:
+    """Call flock(2) without waiting, and return whether it succeeded."""
+    if sys.platform != "linux":
+        raise NotImplementedError
+    import fcntl
+
     try:
-        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        fcntl.flock(descriptor, getattr(fcntl, f"LOCK_{kind}") | fcntl.LOCK_NB)
     except BlockingIOError:
         return False
     return True

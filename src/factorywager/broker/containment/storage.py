@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import os
 import stat
-import sys
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from shlex import quote
@@ -21,8 +20,6 @@ from . import untrusted
 from .mounts import contains_path
 from .state import SharedState
 from .tree import scan_tree
-
-assert sys.platform == "linux"
 
 _TEMPORARY: Final = ("/tmp", "/var/tmp")  # noqa: S108 - the sandbox's own
 # The number of arguments of bubblewrap's options; the last argument is the destination.

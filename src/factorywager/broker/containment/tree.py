@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import sys
 from collections.abc import Iterable
 from contextlib import suppress
 from typing import NamedTuple
@@ -28,6 +29,8 @@ class Tree(NamedTuple):
 
 def scan_tree(roots: Iterable[str]) -> Tree:
     """Search directories without following links."""
+    if sys.platform != "linux":
+        raise NotImplementedError
     tree, pending = Tree(set(), [], [], []), [*roots]
     while pending:
         directory = pending.pop()

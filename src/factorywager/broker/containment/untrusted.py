@@ -12,8 +12,6 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import Final
 
-assert sys.platform == "linux"
-
 ASIDE: Final = ".sandbox"  # the suffix of a file that was renamed to get it out of the way
 LONGEST: Final = 64 << 20  # bytes of a file that is read
 
@@ -21,6 +19,8 @@ LONGEST: Final = 64 << 20  # bytes of a file that is read
 @contextmanager
 def open_parent(path: str, *, create: bool = False) -> Iterator[tuple[int, str]]:
     """Yield a descriptor of the path's directory, and the last component."""
+    if sys.platform != "linux":
+        raise NotImplementedError
     *parents, name = path.split("/")
     directory = os.open("/", os.O_PATH)
     try:
@@ -46,6 +46,8 @@ def read_mode(path: str) -> int:
 
 def read_file(path: str) -> bytes | None:
     """Return the contents, or ``None`` unless this is a readable regular file of at most `LONGEST` bytes."""
+    if sys.platform != "linux":
+        raise NotImplementedError
     with suppress(OSError), open_parent(path) as (directory, name):
         descriptor = os.open(name, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK, dir_fd=directory)
         try:
@@ -59,6 +61,8 @@ def read_file(path: str) -> bytes | None:
 
 def list_names(path: str) -> list[str]:
     """Return the sorted names in a directory, or none if it cannot be read."""
+    if sys.platform != "linux":
+        raise NotImplementedError
     with suppress(OSError), open_parent(path) as (directory, name):
         descriptor = os.open(name, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW, dir_fd=directory)
         try:

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import os
 import stat
-import sys
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -23,8 +22,6 @@ from ..mounts import Mounts
 from ..state import SharedState
 from .config import Config, Git, format_commands, format_path, list_changes
 from .policy import Policy
-
-assert sys.platform == "linux"
 
 FOLDER: Final = "factorywager"
 _TARGET: Final = f"{FOLDER}/config"
