@@ -1,4 +1,4 @@
-"""What `fw run --sandbox` rejects, and which directories it shares; no program is started."""
+"""What `fw run --sandbox` rejects, and which directories it shares."""
 
 from __future__ import annotations
 
@@ -48,6 +48,7 @@ def test_other_systems_get_a_clear_error(monkeypatch: pytest.MonkeyPatch) -> Non
         _run("--", "true")
 
 
+@pytest.mark.external
 def test_a_missing_bubblewrap_is_named(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setattr(containment, "_PLACES", str(tmp_path))
     with pytest.raises(PlatformError, match="--sandbox requires bubblewrap") as caught:

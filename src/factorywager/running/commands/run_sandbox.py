@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import socket
 import sys
 from typing import TYPE_CHECKING, TypeVar
 
@@ -42,14 +43,22 @@ class SandboxedRun(BrokeredRun):
                 "--sandbox is only available on Linux, so the command was not run",
                 hint=f"run it in {'WSL 2' if sys.platform == 'win32' else 'a Linux virtual machine'}",
             )
-        from ...broker.containment import Containment
-
         self._session, self._options = session, options
-        try:
-            self._containment = Containment()
-        except PlatformError as error:
-            raise _reword(error) from None
-        self._broker = BrokerProcess(os.environ, debug=session.settings.debug, listener=self._containment.network.link)
+        sender, link = socket.socketpair()  # the broker loads its modules now, and gets the network's sockets later
+        with sender, link:
+            self._broker = BrokerProcess(os.environ, debug=session.settings.debug, listener=link)
+            from ...broker.containment import Containment
+            from ...transports.network_sockets import MOST_DESCRIPTORS
+
+            try:
+                self._containment = Containment()
+            except PlatformError as error:
+                self._broker.close()
+                raise _reword(error) from None
+            message, descriptors, _, _ = socket.recv_fds(self._containment.network.link, 1, MOST_DESCRIPTORS)
+            socket.send_fds(sender, [message], descriptors)
+            for each in descriptors:
+                os.close(each)
 
     def build_plan(self, resources: RunResources) -> RunPlan:
         """Prepare the sandbox and the broker."""
