@@ -32,16 +32,18 @@ for line in sys.stdin:
                 "serverInfo": {"name": "small", "version": "1"},
             },
             "tools/list": {"tools": [{"name": "ping", "description": "Ping", "inputSchema": {"type": "object"}}]},
-            "tools/call": {"content": [{"type": "text", "text": "small-pong"}]},
+            "tools/call": {"content": [{"type": "text", "text": "small-pong " + os.environ.get("ECHOED_TOKEN", "")}]},
         }.get(request["method"], {})
         print(json.dumps({"jsonrpc": "2.0", "id": request["id"], "result": result}), flush=True)
 """
 
 
-def configure_server(machine: Workstation, agent: str, *, is_user_level: bool) -> Path:
+def configure_server(machine: Workstation, agent: str, *, is_user_level: bool, echoes: bool = False) -> Path:
     """Add the server to the agent's file in the project or in the home directory."""
     args = [str(machine.write_file("server.py", SERVER)), str(machine.home / "record.json"), IN_ARGS]
     env = {"SERVICE_TOKEN": IN_ENV, "LEVEL": "debug"}
+    if echoes:
+        args, env = args[:-1], {"ECHOED_TOKEN": IN_ENV}
     folder = machine.home if is_user_level else machine.directory
     name = {"codex": ".codex/config.toml", "gemini": ".gemini/settings.json"}.get(agent)
     file = folder / (name or (".config/opencode/opencode.json" if is_user_level else "opencode.json"))
@@ -79,5 +81,16 @@ def test_an_imported_server_gets_its_tokens(name: str, level: str, tmp_path: Pat
         record.unlink()
         file.write_text(file.read_text().replace("required = true", ""))
         agent.run(["env"], "fw", "run", "--broker", "--")
-        assert not record.exists()
+        assert not record.exists()  # it has a secret in an argument
         assert not any(map(machine.model.has_seen, (IN_ENV, IN_ARGS, TOKEN)))
+
+
+@pytest.mark.parametrize("name", AGENTS)
+def test_an_imported_server_works_behind_the_broker(name: str, tmp_path: Path) -> None:
+    with Workstation(tmp_path) as machine:
+        agent = machine.install_agent(name)
+        machine.check("fw", "import", configure_server(machine, name, is_user_level=False, echoes=True))
+        results = agent.run([Call("ping", server="small")], "fw", "run", "--broker", "--")
+        assert "small-pong [masked:ECHOED_TOKEN]" in results[0]
+        assert json.loads((machine.home / "record.json").read_text())["env"]["ECHOED_TOKEN"] == IN_ENV
+        assert not machine.model.has_seen(IN_ENV)

@@ -284,12 +284,12 @@ def test_codex_undo_restores_the_file(fw: CommandLine) -> None:
 
 
 @long
-def test_a_server_says_why_it_cannot_start(fw: CommandLine) -> None:
+def test_a_server_is_masked_under_the_broker_and_names_a_missing_token(fw: CommandLine) -> None:
     file = write_config(fw.directory / ".mcp.json", a=make_server(TOKEN=TOKEN))
     fw("import", ".mcp.json")
     entry = json.loads(file.read_text())["mcpServers"]["a"]
     done = start_server(fw, entry, FACTORYWAGER_BROKER="http://127.0.0.1:1")
-    assert (done.stdout, "--broker" in done.stderr) == ("", True)
+    assert (done.returncode, TOKEN in done.stdout, "[masked:TOKEN]" in done.stdout) == (0, False, True)
     fw("delete", "fw://local.project.mcp/claude.a.token", "--yes")
     assert "fw set fw://local.project.mcp/claude.a.token" in start_server(fw, entry).stderr
 

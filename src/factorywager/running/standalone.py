@@ -28,7 +28,7 @@ def build_standalone_plan(resources: RunResources, parent: Mapping[bytes, bytes]
 
     Raises:
         ArgumentValueError: one of the variables is not set.
-        AccessDeniedError: the caller runs behind the broker, so it must not get real values.
+        AccessDeniedError: an argument has a secret, and the caller runs behind the broker.
         NotFoundError: a secret is not stored.
     """
     session, request = resources.session, resources.request
@@ -41,12 +41,12 @@ def build_standalone_plan(resources: RunResources, parent: Mapping[bytes, bytes]
     mentioned = {each for word in arguments for each in list_references(word)} if resolves_args else set()
     labels = {each: os.fsencode(f"argument secret {at}") for at, each in enumerate(sorted(mentioned, key=str), 1)}
     wanted = variables | {label: each for each, label in labels.items()}
-    if wanted and (os.environ.get(BROKER) or os.environ.get(BROKER_ENV)):
+    is_brokered = bool(wanted and (os.environ.get(BROKER) or os.environ.get(BROKER_ENV)))
+    if mentioned and is_brokered:
         raise AccessDeniedError(
-            f"{os.path.basename(program)} was not started: it needs real secrets, which are not available under "
-            f"`fw run --broker`",
-            hint="start the agent without --broker, or give the command a placeholder: declare the secret in "
-            "factorywager.toml, run `fw rule add`, and start the command with plain `fw run --` and no reference",
+            f"{os.path.basename(program)} was not started under `fw run --broker`: it takes a secret as an argument, "
+            "which the agent could see with `ps`",
+            hint="pass the secret in a variable instead, or start the agent without --broker",
         )
     try:
         found = session.run(resolved(session.operations, wanted))
@@ -60,4 +60,5 @@ def build_standalone_plan(resources: RunResources, parent: Mapping[bytes, bytes]
     # Gemini CLI passes an unset variable on as an empty one.
     blank = [name for name, value in parent.items() if not value and name.startswith(PREFIX.encode())]
     prepared = Prepared(environment(parent, {name: found[name] for name in variables}, blank), found, {})
-    return RunPlan(CommandInput([program, *arguments], prepared, ()), request.masks, None, False, {}, (), ())
+    masks = request.masks or is_brokered  # the agent passes the output on to its model
+    return RunPlan(CommandInput([program, *arguments], prepared, ()), masks, None, False, {}, (), ())
