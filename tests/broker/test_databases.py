@@ -111,7 +111,8 @@ def test_a_password_that_was_replaced_is_read_again(begun: Callable[..., Running
     value = postgres.url(ADMIN)
     running = begun(value.replace(ADMIN.password, "of-yesterday"))
     running.known.after = [credential(f"127.0.0.1:{postgres.port}", name="DATABASE_URL", value=value)]
-    assert 'password authentication failed for user "admin"' in psql(url(running, value), "select 1").stderr
+    once = url(running, value) + "?sslmode=require"  # with `prefer`, psql would try again by itself
+    assert 'password authentication failed for user "admin"' in psql(once, "select 1").stderr
     assert psql(url(running, value), "select 1").stdout == "1\n"
 
 

@@ -19,6 +19,8 @@ from factorywager.project.manifest.requests import parse
 from harness.command_line import CommandLine
 from harness.terminal import Terminal, at_terminal
 
+from .test_structured_values import DISCORD, HEX, SENTRY, SLACK, TELEGRAM
+
 Start = Callable[..., Terminal]
 
 _FILE = """\
@@ -84,6 +86,32 @@ def test_a_project_that_was_not_allowed_does_not_become_so(project: CommandLine,
     assert terminal.end() == 0
     assert "these rules are not in effect yet" in project("rule", "list").err
     assert not _is_allowed(project)
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "rule"),
+    [
+        ("SLACK_WEBHOOK_URL", SLACK, "hooks.slack.com/services/{secret}/**"),
+        ("DISCORD_URL", DISCORD, "discord.com/api/**/webhooks/{secret}/**"),
+        ("SENTRY_DSN", SENTRY, "o450.ingest.us.sentry.io"),
+        ("BOT_TOKEN", TELEGRAM, "api.telegram.org/bot{secret}/*"),
+        ("TWILIO_ACCOUNT_SID", f"AC{HEX}", "api.twilio.com/2010-04-01/Accounts/{secret}/**"),
+        ("TWILIO_AUTH_TOKEN", HEX, "*.twilio.com"),
+    ],
+    ids=["slack", "discord", "sentry", "telegram", "twilio sid", "twilio token"],
+)
+def test_the_suggested_rule_fits_the_value(project: CommandLine, name: str, value: str, rule: str) -> None:
+    (project.directory / "factorywager.toml").write_text(f"{_FILE}[secrets.{name}]\n")
+    assert project("set", name, stdin=value.encode()).status == 0
+    assert json.loads(project("rule", "add", name, "--dry-run", "--json").out)["request"] == rule
+
+
+def test_a_rule_for_stripe_mentions_what_its_sdk_needs(start: Start) -> None:
+    terminal = start("rule", "add", "STRIPE_KEY")
+    terminal.expect("Add this rule?")
+    terminal.type("y\n")
+    terminal.expect("stripe.ca_bundle_path")
+    assert terminal.end() == 0
 
 
 @pytest.mark.parametrize("answer", ["n\n", "\n", "\x04"])

@@ -15,6 +15,7 @@ from factorywager.broker.exchange import Admitted, Request, admitted
 from factorywager.broker.placeholder import placeholder
 from factorywager.broker.refusal import Refusal
 from factorywager.broker.restorer import Restorer, repeated
+from factorywager.broker.suggestions import suggest_rule
 from factorywager.model.fields import InvalidError
 from factorywager.project.manifest.requests import parse
 
@@ -97,8 +98,9 @@ def test_jwt_placeholder_decodes_and_has_no_private_claim(length: int) -> None:
 @pytest.mark.parametrize(
     "value", [SLACK, DISCORD, _TEAMS, _WORKFLOW, _CHAT, "https://ntfy.example.test/a%20topic?to=a&to=madeup1"]
 )
-def test_request_to_a_placeholder_url_reaches_the_real_url(value: str) -> None:
-    known = declare(value, f"POST {urlsplit(value).hostname}")
+@pytest.mark.parametrize("is_suggested", [False, True])
+def test_request_to_a_placeholder_url_reaches_the_real_url(value: str, is_suggested: bool) -> None:
+    known = declare(value, str(suggest_rule(value.encode())) if is_suggested else f"POST {urlsplit(value).hostname}")
     head = send(known.placeholder, known)
     assert head.target == "/" + value.split("/", 3)[3]
     assert list(head.used) == [known]

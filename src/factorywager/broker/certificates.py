@@ -85,9 +85,11 @@ class Authority:
         return key.public_key(), sealed, password
 
     def _signed(self, host: str, key: ec.EllipticCurvePublicKey) -> bytes:
+        # node-postgres checks a certificate for an IP address against "localhost".
+        names = [_name(host), _name("localhost")] if host == "127.0.0.1" else [_name(host)]
         made = (
             self._begun(x509.Name([]), key)
-            .add_extension(x509.SubjectAlternativeName([_name(host)]), critical=True)  # RFC 5280, 4.2.1.6: no subject
+            .add_extension(x509.SubjectAlternativeName(names), critical=True)  # RFC 5280, 4.2.1.6: no subject
             .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
             .add_extension(_usage(signs_certificates=False), critical=True)
             .add_extension(x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH]), critical=False)

@@ -17,15 +17,19 @@ _TO_BROKER: Final = {
     "sslmode": "disable",
     "channel_binding": "disable",
     "require_auth": "password",
+    "sslnegotiation": "postgres",
 }
 
 
-def at_broker(value: bytes | None, placeholder: str, proxy: str, environment: Mapping[str, str]) -> str | None:
+def at_broker(
+    value: bytes | None, placeholder: str, proxy: str, environment: Mapping[str, str], bundle: str = ""
+) -> str | None:
     """The URL that a program gets for a database's: it leads to the broker, which speaks TLS in its place.
 
     Args:
         proxy: the broker's URL.
         environment: the variables from which the broker takes TLS defaults.
+        bundle: the CA bundle that has the broker's CA.
     """
     database = database_of(value)
     if database is None:
@@ -33,13 +37,14 @@ def at_broker(value: bytes | None, placeholder: str, proxy: str, environment: Ma
     url, user = database.url, quote(database.login.user or "", safe="")
     kept = [each for each in url.query.split("&") if each and not is_tls_option(unquote(each.partition("=")[0]))]
     if database.engine == POSTGRESQL:
-        kept += _override_defaults(url, environment)
+        kept += _override_defaults(url, environment, bundle)
     options = f"?{'&'.join(kept)}" if kept else ""
+    # Without TLS, so that it works for clients that cannot trust the broker's CA, such as Java's.
     scheme = {"rediss": "redis", "valkeys": "valkey"}.get(url.scheme, url.scheme)
     return f"{scheme}://{user}:{placeholder}@127.0.0.1:{urlsplit(proxy).port}{url.path}{options}"
 
 
-def _override_defaults(url: SplitResult, environment: Mapping[str, str]) -> list[str]:
+def _override_defaults(url: SplitResult, environment: Mapping[str, str], bundle: str) -> list[str]:
     """Options that stop a client from applying PGSSLMODE and the like to the broker, which enforces them itself.
 
     They are only added where needed, because some clients reject libpq's options.
@@ -52,4 +57,6 @@ def _override_defaults(url: SplitResult, environment: Mapping[str, str]) -> list
     overrides = {name: text for name, text in _TO_BROKER.items() if name in defaults}
     if defaults.get("sslrootcert") == "system":  # libpq allows it with verify-full only
         overrides |= {"sslmode": "disable", "sslrootcert": ""}
+    elif bundle and "sslrootcert" in defaults and (overrides or "PGSSLROOTCERT" in environment):
+        overrides["sslrootcert"] = quote(bundle)  # for a program that sets sslmode itself
     return [f"{name}={text}" for name, text in overrides.items()]

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import ssl
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from struct import unpack
 from typing import Final
@@ -60,9 +60,14 @@ class _Peer:
 
 
 class PostgreSqlSessions:
-    """See the module."""
+    """See the module.
 
-    def __init__(self, routes: Routes, environment: Mapping[str, str]) -> None:
+    Args:
+        tls: returns the context for a client that asks for TLS.
+    """
+
+    def __init__(self, routes: Routes, environment: Mapping[str, str], tls: Callable[[], ssl.SSLContext]) -> None:
+        self._tls = tls
         self._routes = routes
         self._environment = environment
         self._cancelable: dict[bytes, Database] = {}  # by the key with which a client cancels its query
@@ -75,7 +80,12 @@ class PostgreSqlSessions:
         """
         client = _Peer(stream)
         while (start := await client.start()) in messages.ENCRYPTIONS:
-            await stream.write(b"N")  # it is on this machine
+            # Bytes that came with the request must not pass for encrypted ones.
+            if messages.started(start) == messages.ASK_FOR_TLS and stream.tls is None and not client.rest:
+                await stream.write(b"S")
+                await stream.secure(self._tls())
+            else:
+                await stream.write(b"N")
         if start.startswith(messages.CANCEL):
             with suppress(Refusal, FactoryWagerError, OSError):  # the protocol has no answer for it
                 await self._cancel(start)

@@ -103,6 +103,9 @@ class ProjectReader:
             resolver.close()
 
     def note(self, outcome: str, name: str, request: str) -> None:
+        if outcome == "untrusted":
+            self._uses.note("untrusted", name, request)
+            return
         declaration = self.manifest.declarations.get(name)
         if outcome != "used":
             self._uses.note("refused", name, request, () if declaration is None else declaration.requests)

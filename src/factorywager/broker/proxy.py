@@ -11,6 +11,7 @@ import hmac
 import re
 import secrets
 import socket
+import ssl
 import traceback
 from base64 import b64decode
 from collections.abc import Coroutine, Mapping
@@ -137,19 +138,19 @@ class Broker:
         """What speaks a client's protocol, if that is not HTTP, which begins with a letter.  Few programs need them."""
         if begun.startswith(b"\0"):  # the length of the first message
             return self._postgresql
-        return self._redis if begun.startswith(b"*") else None
+        return self._redis if begun.startswith((b"*", b"\x16")) else None  # a command, or TLS
 
     @cached_property
     def _postgresql(self) -> PostgreSqlSessions:
         from .postgresql_sessions import PostgreSqlSessions
 
-        return PostgreSqlSessions(self._routes, self.environment)
+        return PostgreSqlSessions(self._routes, self.environment, lambda: self._authority.context("127.0.0.1"))
 
     @cached_property
     def _redis(self) -> RedisSessions:
         from .redis_sessions import RedisSessions
 
-        return RedisSessions(self._routes, self.environment)
+        return RedisSessions(self._routes, self.environment, lambda: self._authority.context("127.0.0.1"))
 
     def _ended(self, task: asyncio.Task[None]) -> None:
         self._tasks.discard(task)
@@ -286,7 +287,10 @@ class Broker:
 
     async def _intercept(self, stream: Stream, host: str, port: int, values: Values) -> None:
         """Begin TLS in the place of a server that a rule names, and forward the requests."""
-        await stream.secure(self._authority.context(host))
+        try:
+            await stream.secure(self._authority.context(host))
+        except ssl.SSLError as error:
+            return values.note_untrusted(host, port, error)
         if stream.protocol == "h2":
             from .http2 import Http2  # few programs need it
 

@@ -5,7 +5,8 @@ A client sends its placeholder with AUTH or HELLO, before anything else.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+import ssl
+from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
 from ..transports.database_tls.context import create_tls_context
@@ -22,9 +23,14 @@ _MOST: Final = 32  # words
 
 
 class RedisSessions:
-    """See the module."""
+    """See the module.
 
-    def __init__(self, routes: Routes, environment: Mapping[str, str]) -> None:
+    Args:
+        tls: returns the context for a client that starts with TLS.
+    """
+
+    def __init__(self, routes: Routes, environment: Mapping[str, str], tls: Callable[[], ssl.SSLContext]) -> None:
+        self._tls = tls
         self._routes = routes
         self._environment = environment
 
@@ -34,6 +40,9 @@ class RedisSessions:
         Raises:
             ConnectionResetError: it has gone, or sends no command.
         """
+        stream.put_back(begun := await stream.read())
+        if not begun.startswith(b"*"):
+            await stream.secure(self._tls())
         client = _Commands(stream)
         while (at := _password(command := await client.next())) is None:
             await stream.write(b"-NOAUTH Authentication required.\r\n")

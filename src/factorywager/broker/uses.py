@@ -24,7 +24,8 @@ from ..transports.files.private import make_directory
 from ..transports.files.reading import read_owned
 from ..transports.files.writing import append, write_over
 
-Outcome: TypeAlias = Literal["used", "refused", "blocked"]  # "blocked" is for a host, and has no variable
+# The last two are for a host, and have no variable.  "untrusted": a client rejected the broker's certificate.
+Outcome: TypeAlias = Literal["used", "refused", "blocked", "untrusted"]
 
 _LONGEST: Final = 1 << 16  # bytes of the file; then its lines are summed up, and the latest are kept
 _LONGEST_REQUEST: Final = 600  # characters
@@ -138,7 +139,7 @@ def _read(raw: bytes) -> list[Use]:
     for line in raw.splitlines():
         with suppress(ValueError, TypeError):  # a line that was cut off
             name, request, outcome, count, last = json.loads(line)
-            if outcome in ("used", "refused", "blocked"):
+            if outcome in ("used", "refused", "blocked", "untrusted"):
                 found.append(Use(str(name), str(request), outcome, int(count), int(last)))
     return found
 

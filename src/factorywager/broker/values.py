@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import re
+import ssl
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import Final, TypeVar
@@ -86,6 +88,11 @@ class Values:
         """Keep a record of a use."""
         if credential.variable:
             self._note("used", credential.name, request)
+
+    def note_untrusted(self, host: str, port: int, error: ssl.SSLError) -> None:
+        """Keep a record if a handshake failed because the client rejected the broker's certificate."""
+        if re.search("_ALERT_(?:UNKNOWN_CA|.*CERTIFICATE)", error.reason or ""):
+            self._note("untrusted", "", host if port == 443 else f"{host}:{port}")
 
     async def denied(self, request: Request, head: Admitted, headers: Headers) -> None:
         """Take note that a server wants another login, or none yet.

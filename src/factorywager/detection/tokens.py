@@ -182,7 +182,8 @@ _MARKED: Final = (
 # An issuer's API, as the requests to it, by the first word of its tokens' names.  They are in the issuers' references:
 # docs.github.com/rest, docs.gitlab.com/api/rest, docs.slack.dev, docs.stripe.com/api, linear.app/developers,
 # developers.openai.com/api/reference, platform.claude.com/docs/en/api, docs.digitalocean.com/reference/api,
-# twilio.com/docs/sendgrid/api-reference, docs.doppler.com/reference, developers.notion.com/reference.
+# twilio.com/docs/sendgrid/api-reference, docs.doppler.com/reference, developers.notion.com/reference,
+# core.telegram.org/bots/api, twilio.com/docs/usage/api.
 APIS: Final = MappingProxyType(
     {
         "anthropic": "api.anthropic.com",
@@ -196,6 +197,8 @@ APIS: Final = MappingProxyType(
         "sendgrid": "api.sendgrid.com",
         "slack": "slack.com/api/**",
         "stripe": "api.stripe.com",
+        "telegram": "api.telegram.org/bot{secret}/*",
+        "twilio": "*.twilio.com",
     }
 )
 

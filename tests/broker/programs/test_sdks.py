@@ -20,6 +20,7 @@ from harness.client_table import SDKS, ClientTable
 from harness.conda import install_programs
 from harness.isolated import Isolated, send_response
 from harness.parts import require
+from harness.process import eventually
 from harness.web_server import WebServer
 
 pytestmark = [pytest.mark.long, pytest.mark.xdist_group("sdks")]
@@ -235,6 +236,16 @@ def test_client_works_as_the_guide_says(name: str, project: Project, client_tabl
         return "" if done.status == 0 and any(map(_has_value, server.requests)) else f"{done.status}: {output[-900:]}"
 
     client_table.check_client(name, attempt, client.setting)
+
+
+def test_rule_list_explains_a_rejected_certificate(project: Project) -> None:
+    machine, client = project.machine, _CLIENTS["Python: `stripe`"]
+    state = {"XDG_STATE_HOME": str(machine.home / "own-state")}
+    machine.check("fw", "allow", env=state)
+    assert "certificate" not in machine.run("fw", "rule", "list", env=state).err
+    assert machine.run("fw", "run", "--broker", "--", "python", "-c", client.source, env=state).status == 1
+    cause = f"rejected the broker's certificate for {_HOST}"
+    eventually(lambda: cause in machine.run("fw", "rule", "list", env=state).err, "the rejection is listed")
 
 
 _AGENTS: Final = f"""\

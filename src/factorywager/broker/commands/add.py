@@ -2,7 +2,7 @@
 
 Rules apply to commands started with `fw run --broker` and to `fw mcp`. REQUEST is a host, such as `api.example.com`,
 optionally with methods and a path: `GET,POST api.example.com/repos/*/issues`. It defaults to the API of the token's
-issuer, or to the server in a PostgreSQL or Redis URL.
+issuer, or to the server in a webhook, PostgreSQL or Redis URL.
 
 With --host, it allows connections to a host that the sandbox or `others = "refuse"` blocks. No secret is sent there.
 Without a port, HOST stands for ports 443 and 80.
@@ -27,8 +27,8 @@ from ...project import current
 from ...project.delivery import check_declared
 from ...project.manifest.requests import AllowedRequest, parse, parse_host
 from ...project.trust import Trust
-from ..database import Database, database_of
 from ..rule_change import RuleChange, plan_host, planned
+from ..suggestions import list_sdk_settings, suggest_rule
 
 if TYPE_CHECKING:
     from ...project.manifest.compiled import Declaration
@@ -88,7 +88,8 @@ def run(session: Session, options: Options) -> Result[RuleAdded]:
         return _result(
             options, str(rule), place.rsplit(":", 2)[0], allowed, [f"this rule already exists in {place}"], added=False
         )
-    return _apply_change(session, options, project, planned(project, options.name, str(rule)), can)
+    change = planned(project, options.name, str(rule))
+    return _apply_change(session, options, project, change, [can, *list_sdk_settings(rule.host)])
 
 
 def _add_host(session: Session, options: Options, host: str) -> Result[RuleAdded]:
@@ -99,11 +100,11 @@ def _add_host(session: Session, options: Options, host: str) -> Result[RuleAdded
         later = "" if allowed else "; review the file, then run `fw allow`"
         notes = [f"{host} is already listed in {change.file.shown}{later}"]
         return _result(options, host, change.file.shown, allowed, notes, added=False)
-    return _apply_change(session, options, project, change, f"commands behind the broker can connect to {host}")
+    return _apply_change(session, options, project, change, [f"commands behind the broker can connect to {host}"])
 
 
 def _apply_change(
-    session: Session, options: Options, project: Project, change: RuleChange, outcome: str
+    session: Session, options: Options, project: Project, change: RuleChange, outcome: list[str]
 ) -> Result[RuleAdded]:
     rule, path = change.request, change.file.shown
     if options.dry_run:
@@ -121,7 +122,7 @@ def _apply_change(
         raise CanceledError("nothing was changed")
     allowed = change.write(session.settings.profiles)
     later = " after you review factorywager.toml and run `fw allow`"
-    return _result(options, rule, path, allowed, [outcome if allowed else outcome + later], added=True)
+    return _result(options, rule, path, allowed, [outcome[0] + ("" if allowed else later), *outcome[1:]], added=True)
 
 
 def _result(
@@ -141,17 +142,20 @@ def _result(
 
 
 def _proposed(session: Session, declaration: Declaration) -> AllowedRequest:
-    """The API of the issuer that the type names, or else the variable; a person is asked for any other one."""
+    """The rule that fits the value, or the API of the issuer in the type or name; else the user is asked."""
     from ...detection.tokens import APIS
     from ...project.kinds.registry import read
 
     kind, options = read(declaration.type)
     issuer = options.get("issuer") if kind.name == "token" else None
-    for word in [issuer] if issuer else declaration.variable.lower().split("_"):
-        if word in APIS:
-            return parse(APIS[word])
-    if database := _database(session, declaration.variable):
-        return parse(database.request)
+    words = declaration.variable.lower().split("_")
+    api = next((APIS[word] for word in ([issuer] if issuer else words) if word in APIS), None)
+    # Reading a value can prompt or start a lease, so only where the name is not enough.
+    needs_value = api is None or not {"url", "uri", "webhook", "hook", "sid"}.isdisjoint(words)
+    if needs_value and (rule := _suggest_for_value(session, declaration.variable)):
+        return rule
+    if api is not None:
+        return parse(api)
     if not session.at_terminal:
         raise ArgumentValueError(
             f"cannot tell which API {declaration.variable} is for",
@@ -162,12 +166,11 @@ def _proposed(session: Session, declaration: Declaration) -> AllowedRequest:
     )
 
 
-def _database(session: Session, variable: str) -> Database | None:
-    """The database to which a variable's value leads."""
+def _suggest_for_value(session: Session, variable: str) -> AllowedRequest | None:
     outcome = session.run(current.resolver(session).resolve_all([variable]))[variable]
     if outcome.value is None:
         return None
     with outcome.value.bytes as view:
-        found = database_of(bytes(view))
+        found = suggest_rule(bytes(view))
     outcome.value.wipe()
     return found

@@ -43,3 +43,6 @@ class RulesListed(TypedDict):
     allowed: Annotated[bool, Schema(description="whether the rules are in effect, which requires `fw allow`")]
     rules: list[RuleShown]
     hosts: list[HostShown]
+    untrusted: Annotated[
+        list[str], Schema(description="hosts for which a client rejected the broker's certificate in the last day")
+    ]

@@ -6,6 +6,7 @@ factorywager.toml.
 
 from __future__ import annotations
 
+import time
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from typing import TYPE_CHECKING
@@ -18,10 +19,13 @@ from ...project import current
 from ...project.manifest.requests import AllowedRequest, parse_host
 from ...project.trust import Trust
 from ..hosts import is_allowed, spell_host_command
+from ..suggestions import explain_rejection
 from ..uses import Use, Uses, rule_for
 
 if TYPE_CHECKING:
     from .documents import HostShown, RuleShown, RulesListed
+
+_DAY = 86400
 
 
 class Options(ProjectOptions):
@@ -32,7 +36,7 @@ def run(session: Session, options: Options) -> Result[RulesListed]:
     project = current.project(session)
     rules = {name: each.requests for name, each in project.manifest.declarations.items() if each.reaches("broker")}
     uses = Uses(project.root).all()
-    found = _counted(rules, [use for use in uses if use.outcome != "blocked"])
+    found = _counted(rules, [use for use in uses if use.outcome in ("used", "refused")])
     hosts = _list_hosts(
         project.manifest.agents.get("hosts", ()), [rule for each in rules.values() for rule in each], uses
     )
@@ -43,7 +47,9 @@ def run(session: Session, options: Options) -> Result[RulesListed]:
     notes = [] if rows else ["this project has no rules; run `fw rule add NAME` to add one"]
     if commands := [each["command"] for each in hosts if each["command"]]:
         notes.append(f"to allow {'the' if len(commands) == 1 else 'the last'} blocked host, run: {commands[-1]}")
-    if unused := _list_unused(found):
+    untrusted = [use.request for use in uses if use.outcome == "untrusted" and use.last > time.time() - _DAY]
+    notes += [line for server in untrusted for line in explain_rejection(server)]
+    if not untrusted and (unused := _list_unused(found)):
         notes.append(
             f"no request has used {', '.join(unused)} yet; if a server answers 401, check that its host has a rule and "
             "that the client uses HTTPS_PROXY"
@@ -52,7 +58,9 @@ def run(session: Session, options: Options) -> Result[RulesListed]:
     if any(rules.values()) and not allowed:
         notes.append("these rules are not in effect yet; review factorywager.toml, then run `fw allow`")
     table = Table(("NAME", "REQUEST", "USAGE", "LATEST"), rows, spare=("LATEST",)) if rows else None
-    return Result(lambda: {"allowed": allowed, "rules": found, "hosts": hosts}, table=table, note=notes)
+    return Result(
+        lambda: {"allowed": allowed, "rules": found, "hosts": hosts, "untrusted": untrusted}, table=table, note=notes
+    )
 
 
 def _counted(rules: Mapping[str, Sequence[AllowedRequest]], uses: Iterable[Use]) -> list[RuleShown]:

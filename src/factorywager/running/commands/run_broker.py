@@ -197,7 +197,7 @@ class BrokeredRun:
                 for path in find_unguarded_files([here(), self._project.root])
             ]
         for variable, mark in self._placeholders.items():
-            if url := at_broker(self._values.get(variable), mark, answer.proxy, tls_variables):
+            if url := at_broker(self._values.get(variable), mark, answer.proxy, tls_variables, answer.file):
                 # its reference has the placeholder too, and may be the only variable that does
                 environment |= {name: url.encode() for name, value in environment.items() if value == mark.encode()}
         if not self._is_told:
