@@ -19,6 +19,7 @@ from harness.command_line import CommandLine
 from harness.sources import trees
 
 NOT_THE_LIBRARY = (
+    "broker/installs/",
     *("backup", "bench", "cli", "demo", "overview", "testing", "ui"),
     *("team_admin/current", "vault_admin/current"),
     "migration/importing/",  # only commands reach it
