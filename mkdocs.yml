@@ -84,6 +84,8 @@ nav:  # docs/site.py adds the pages that are not named here
       - Credential helpers: reference/tools.md
       - factorywager.toml: reference/manifest.md
       - Environment: reference/environment.md
+      - Broker clients: reference/clients.md
+      - The --contain sandbox: reference/contain.md
       - Database TLS: reference/database-tls.md
       - Errors: reference/errors.md
       - File formats: reference/formats.md

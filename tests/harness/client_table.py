@@ -1,4 +1,4 @@
-"""`ClientTable`: the table of clients in docs/guides/agents.md, whose cells are what the tests saw."""
+"""`ClientTable`: the table of clients in docs/reference/clients.md, whose cells are what the tests saw."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Final
 
-PAGE: Final = Path(__file__).parents[2] / "docs/guides/agents.md"
+PAGE: Final = Path(__file__).parents[2] / "docs/reference/clients.md"
 SDKS: Final = Path(__file__).parent / "peers/sdks/node_modules"
 _BEGIN, _END = "<!-- clients -->\n", "<!-- end of clients -->"
 _HEAD: Final = "| client | `--broker` | `--broker --contain` |\n|---|---|---|\n"

@@ -17,7 +17,7 @@ _SDK_SETTINGS: Final = (
     (re.compile(r"\w+\.stripe\.com"), 'Python\'s stripe needs `stripe.ca_bundle_path = os.environ["SSL_CERT_FILE"]`'),
     (
         re.compile(r".*\.sentry\.io"),
-        "Python's sentry_sdk needs `proxy_headers`; see Supported clients in the agents guide",
+        "Python's sentry_sdk needs `proxy_headers`; see the Broker clients page of the documentation",
     ),
 )
 

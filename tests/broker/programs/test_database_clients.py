@@ -1,4 +1,4 @@
-"""Database clients that insist on TLS, with real servers.  They add rows to the table in docs/guides/agents.md."""
+"""Database clients that insist on TLS, with real servers.  They add rows to the table in docs/reference/clients.md."""
 
 from __future__ import annotations
 
