@@ -6,6 +6,7 @@ The server is reachable without the broker too, so a client that bypasses it sen
 from __future__ import annotations
 
 import base64
+import json
 import re
 import socket
 import sys
@@ -15,6 +16,7 @@ from typing import Final, NamedTuple
 
 import pytest
 
+from factorywager.broker.runtimes import DIRECTORY
 from harness.brokered import _WHEEL, _wheel
 from harness.client_table import SDKS, ClientTable
 from harness.conda import install_programs
@@ -305,3 +307,9 @@ def test_preload_reports_a_broker_failure_on_the_request(change: str, error: str
     source = f"require('https').get('{_URL}').on('error', (error) => console.log(error.message))"
     line = f"FACTORYWAGER_BROKER=$(echo $FACTORYWAGER_BROKER | sed '{change}') node20"
     assert error in project.machine.check("fw", "run", "--broker", "--", "sh", "-c", line, stdin=source.encode())
+
+
+def test_preload_works_without_functions_of_newer_nodes(project: Project) -> None:
+    """A mock of Node 10, which has no `syncBuiltinESMExports`."""
+    source = f"delete require('module').syncBuiltinESMExports; require({json.dumps(f'{DIRECTORY}/preload.cjs')})"
+    project.machine.check("fw", "run", "--broker", "--", "env", "NODE_OPTIONS=", "node20", "-e", source)

@@ -79,7 +79,8 @@ function install() {
     }
     return secure;
   };
-  require("module").syncBuiltinESMExports();
+  const { syncBuiltinESMExports } = require("module"); // Node 12.12 and later
+  if (syncBuiltinESMExports) syncBuiltinESMExports();
 }
 
 if (broker && hosts && !process.versions.bun && !process.versions.deno) install();
