@@ -111,3 +111,13 @@ def test_an_older_codex_entry_gets_the_profile_of_the_shell(machine: Workstation
     assert "ada" in other
     assert "FACTORYWAGER_PROFILE=staging" in variables
     assert "BAO_TOKEN" not in variables
+
+
+@pytest.mark.parametrize("words", [["--profile", "staging", "--", "codex", "exec", "hi"], ["@agent"]])
+def test_the_server_uses_the_profile_of_a_run_without_the_broker(machine: Workstation, words: list[str]) -> None:
+    agent = _integrate(machine, "codex")
+    with (machine.directory / "factorywager.toml").open("a") as manifest:
+        manifest.write('[commands.agent]\nrun = ["codex", "exec", "hi"]\nprofile = "staging"\n')
+    machine.check("sh", "-ec", "fw allow; fw allow --profile staging")
+    agent.command = words
+    assert "login" in agent.run([_REQUEST], "fw", "run")[0]

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from ..errors import ArgumentValueError, NotFoundError
 from ..model.named_tuple import NamedTuple
-from ..model.settings import BROKER
+from ..model.settings import BROKER, PROFILE
 from ..project import current
 from .environment import inherited
 from .preparation import Prepared, Wish, prepare
@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from .resources import RunResources
 
 _NPM: Final = ("npm", "npx", "pnpm", "pnpx")
+_AGENTS: Final = ("claude", "codex", "cursor", "gemini", "opencode")  # those that `fw integrate` gives `fw mcp`
 
 
 class CommandInput(NamedTuple):
@@ -65,6 +66,7 @@ class _Command(NamedTuple):
     project: Project | None = None
     scope: str | None = None
     masks: bool = False
+    profile: str | None = None  # of a command in the manifest
 
 
 def build_plan(resources: RunResources) -> RunPlan:
@@ -94,6 +96,10 @@ def build_plan(resources: RunResources) -> RunPlan:
         from .shared_servers import avoid_codex_server
 
         prepared = prepared._replace(environment=avoid_codex_server(prepared.environment))
+    profile = ",".join(resources.session.settings.profiles) or command.profile
+    if profile and (broker is not None or any(agent in word for word in command.argv for agent in _AGENTS)):
+        selected = {PROFILE.variable.encode(): os.fsencode(profile)}  # the agent's `fw mcp` must use it too
+        prepared = prepared._replace(environment={**prepared.environment, **selected})
     if any(b"op://" in value for value in prepared.environment.values()):
         warnings += _check_op(prepared, command.argv, request.env_file, () if declared is None else declared.known)
     is_chosen = request.env_file or request.only or request.besides or command.scope
@@ -158,7 +164,7 @@ def _find_named(resources: RunResources, project: Project, name: str) -> _Comman
     masks, how = bool(said.get("mask")), said.get("watch", "no")
     if how != "no":
         resources.start_watch(how, said.get("signal") or ("SIGTERM" if how == "restart" else "SIGHUP"))
-    return _Command([*said["run"], *request.command[1:]], project, request.scope or said.get("scope"), masks)
+    return _Command([*said["run"], *request.command[1:]], project, request.scope or said.get("scope"), masks, profile)
 
 
 def _find_declared(

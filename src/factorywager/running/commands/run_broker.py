@@ -10,7 +10,7 @@ from ...broker.process import BrokerProcess
 from ...cli.output import is_new
 from ...errors import ArgumentValueError
 from ...model import Secret
-from ...model.settings import BROKER, BROKER_ENV, PROFILE
+from ...model.settings import BROKER, BROKER_ENV
 from ...model.suggestions import suggest_name
 from ...project.location import here
 from ...project.outcome import ValueOutcome, ValueStatus
@@ -220,12 +220,10 @@ class BrokeredRun:
         return prepared._replace(environment=prepared.environment | replace_copies(passed_on, marks))
 
     def _add_recovery(self, environment: dict[bytes, bytes], prepared: Prepared, parent: Mapping[bytes, bytes]) -> None:
-        """Let `fw` find this broker and profile again below an agent that filters the environment."""
+        """Let `fw` find this broker again below an agent that filters the environment."""
         from ...broker.recovery import pack_variables
 
         assert self._project is not None
-        if self._options.profile:
-            environment[PROFILE.variable.encode()] = os.fsencode(self._options.profile)
         declared = self._project.manifest.declarations
         marks = [mark.encode() for mark in self._placeholders.values()]
         settings = {spelled(name) for name, each in declared.items() if not each.secret} - prepared.secret.keys()
