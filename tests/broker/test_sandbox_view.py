@@ -12,6 +12,7 @@ from factorywager.broker.containment.agent_files import hide_agent_servers, iden
 from factorywager.broker.containment.mounts import Mounts
 from factorywager.broker.containment.programs import ProgramSearch, resolve_path
 from factorywager.broker.containment.redaction import redact_settings
+from factorywager.broker.containment.tool_settings import copy_settings
 from factorywager.broker.containment.view import ToolView
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has bubblewrap")
@@ -253,3 +254,41 @@ def test_a_link_into_the_agent_s_own_directory_is_kept(home: Path) -> None:
     search = ProgramSearch([f"{home}/.codex"])
     search.add_directory(f"{home}/bin")
     assert link in search.links
+
+
+@pytest.mark.parametrize(
+    ("place", "text"),
+    [
+        ("PIP_CONSTRAINT", "~/pins/a.txt"),
+        ("UV_OVERRIDE", "other.txt file://~/pins/a.txt"),
+        (".config/pip/pip.conf", "[install]\nconstraint =\n  ~/pins/a.txt\n"),
+        (".pip/pip.conf", "[global]\nbuild_constraint: ~/pins/a.txt\n"),
+    ],
+)
+def test_constraints_are_copied_without_logins(
+    home: Path, monkeypatch: pytest.MonkeyPatch, place: str, text: str
+) -> None:
+    pins = 'six<2 ; python_version>"3"\nshop @ https://{}a.test/shop.whl#sha256=01\n'
+    create_files(home, [f"pins/a.txt*# {SECRET}\n{pins.format(f'me:{SECRET}@')}"])
+    if place.isupper():
+        monkeypatch.setenv(place, text.replace("~", str(home)))
+    else:
+        create_files(home, [f"{place}*{text}"])
+    copies = copy_settings(Mounts(), ProgramSearch([]), f"{home}/shop")
+    assert copies[f"{home}/pins/a.txt"].decode().lstrip() == pins.format("")
+
+
+def test_find_links_shares_a_directory_but_not_the_home(home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    create_files(home, ["wheels/a.whl"])
+    monkeypatch.setenv("PIP_FIND_LINKS", f"{home}/wheels {home}")
+    mounts = Mounts()
+    copy_settings(mounts, ProgramSearch([]), f"{home}/shop")
+    assert mounts.list_arguments() == ["--ro-bind", f"{home}/wheels", f"{home}/wheels"]
+
+
+def test_a_project_cannot_name_a_private_file_as_constraints(home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    settings = "blog/pip.conf*[global]\nconstraint = ~/private\n"
+    create_files(home, ["private", "blog/.git/HEAD", settings, "blog/pins.txt>~/private"])
+    monkeypatch.setenv("PIP_CONFIG_FILE", f"{home}/blog/pip.conf")
+    monkeypatch.setenv("PIP_CONSTRAINT", f"{home}/blog/pins.txt")
+    assert SECRET not in str(copy_settings(Mounts(), ProgramSearch([]), f"{home}/shop"))

@@ -128,13 +128,13 @@ class ProgramSearch:
             return
         self._seen.add(directory)
         self._add_installation(found, directory)
-        is_shared = self._is_shared(directory)
+        is_shared = self.is_shared(directory)
         with suppress(OSError), os.scandir(directory) as entries:
             for entry in entries:
                 self.commands.add(entry.name)
                 if entry.is_symlink():
                     target = os.path.normpath(os.path.join(directory, os.readlink(entry.path)))
-                    if not (is_shared and self._is_shared(target)):
+                    if not (is_shared and self.is_shared(target)):
                         self.add_program(entry.path)
                 elif not is_shared or directory == "/usr/local/bin":
                     self.add_program(entry.path)
@@ -159,7 +159,7 @@ class ProgramSearch:
             else:
                 for link, target in found.links.items() if is_trusted else ():  # its target may be shared anyway
                     self.links[link] = target
-                    if self._is_in_project(link):
+                    if self.is_in_project(link):
                         break
                 self.withheld[path] = "is a link in a project, which a sandboxed command may have changed"
             return
@@ -172,7 +172,7 @@ class ProgramSearch:
         head = _read_start(real, 4)
         text = os.fsdecode(_read_start(real, _LONGEST_SCRIPT)) if head.startswith(b"#!") else ""
         self._add_installation(found, os.path.dirname(real))
-        if not self._is_shared(real):
+        if not self.is_shared(real):
             if not (text or head == b"\x7fELF" or real.endswith(_LAUNCHED) or is_chosen):
                 return
             if not is_chosen and has_secret(text):
@@ -180,18 +180,18 @@ class ProgramSearch:
                 return
             self._share(found, [real])
         for named in _list_started(text, path):
-            self.add_program(named, is_trusted=not self._is_in_project(real))
+            self.add_program(named, is_trusted=not self.is_in_project(real))
 
     def find_checkout(self, command: str) -> str | None:
         """Return the project that a script is in, as after `npm link`, if only the script itself is shared."""
         real = os.path.realpath(find_command(command, os.environ.get("PATH", "")) or "/")
-        if real not in self.paths or not self._is_in_project(real) or _read_start(real, 2) != b"#!":
+        if real not in self.paths or not self.is_in_project(real) or _read_start(real, 2) != b"#!":
             return None
         return next(filter(is_project, _list_upward(os.path.dirname(real))))
 
     def is_trusted(self, found: ResolvedPath) -> bool:
         """Whether no sandboxed command can have chosen where a path leads."""
-        return not any(map(self._is_in_project, found.links))
+        return not any(map(self.is_in_project, found.links))
 
     def _add_self(self) -> None:
         """Add this package, which an editable installation keeps outside its environment."""
@@ -229,12 +229,13 @@ class ProgramSearch:
             else:
                 self.paths.add(part)
 
-    def _is_shared(self, path: str) -> bool:
+    def is_shared(self, path: str) -> bool:
+        """Whether the sandbox already sees a path."""
         return f"{path}/".startswith((*SYSTEM_PREFIXES, *self._writable)) or any(
             map(self.paths.__contains__, _list_upward(path))
         )
 
-    def _is_in_project(self, path: str) -> bool:
+    def is_in_project(self, path: str) -> bool:
         """Whether a path is in this sandbox's writable directories, or in another project."""
         if path.startswith(self._writable):
             return True

@@ -37,6 +37,11 @@ def redact_settings(name: str, text: str) -> str:
         return ""
 
 
+def redact_requirements(text: str) -> str:
+    """Return a requirements file of pip without its comments, and without the credentials in its URLs."""
+    return _redact_urls(re.sub(r"(?m)(?:^|[ \t]+)#.*", "", text))
+
+
 def has_secret(script: str) -> bool:
     """Whether a script seems to contain a credential."""
     from ...detection.tokens import known
@@ -60,9 +65,13 @@ def _redact_text(key: str, value: str) -> str | None:
         return value
     if _SECRET_KEY.search(key):
         return None
-    value = _URL_LOGIN.sub(lambda login: login[0] if _REFERENCE.fullmatch(login[0][:-1].split(":")[-1]) else "", value)
-    value = _URL.sub(_redact_url, value)
+    value = _redact_urls(value)
     return None if any(_is_suspect(key, word) for word in _OPAQUE.findall(_URL.sub("", value))) else value
+
+
+def _redact_urls(text: str) -> str:
+    text = _URL_LOGIN.sub(lambda login: login[0] if _REFERENCE.fullmatch(login[0][:-1].split(":")[-1]) else "", text)
+    return _URL.sub(_redact_url, text)
 
 
 def _redact_url(url: re.Match[str]) -> str:

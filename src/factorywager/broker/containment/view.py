@@ -25,6 +25,8 @@ class ToolView:
         warnings: about programs that the sandbox does not get.
     """
 
+    _with_inputs = True  # see `copy_settings`
+
     def __init__(self, mounts: Mounts, root: str, command: Sequence[str], files: Sequence[str] = ()) -> None:
         self._mounts, self._files = mounts, files
         search = ProgramSearch(mounts.list_writable())
@@ -33,7 +35,7 @@ class ToolView:
             mounts.add(path, ("--ro-bind", path, path))
         for path in list_tool_files():
             mounts.add(path, ("--ro-bind-try", path, path))
-        self._copies = copy_settings(mounts, search, root)
+        self._copies = copy_settings(mounts, search, root, with_inputs=self._with_inputs)
         home = os.path.normpath(user_home() or "/")
         links = {path: target for path, target in search.links.items() if not contains_path(path, home)}
         if (real_home := os.path.realpath(home)) != home:  # in the sandbox, these are two directories

@@ -84,6 +84,7 @@ class _InstallView(ToolView):
 
     texts: Mapping[str, str]
     binds: Sequence[str]
+    _with_inputs = False  # only Python's installers get them, with placeholders for the logins
 
     def write_settings(self, folder: str) -> list[str]:
         self._copies = {path: text for path, text in self._copies.items() if path not in self.texts}
