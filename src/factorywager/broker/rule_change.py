@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import os
+import sys
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 
 from .. import __version__
-from ..errors import ArgumentValueError, ConflictError
+from ..errors import ArgumentValueError, ConflictError, FactoryWagerError
 from ..model.named_tuple import NamedTuple
 from ..project.location import started_from
 from ..project.manifest import profiles
@@ -60,6 +61,11 @@ class RuleChange(NamedTuple):
             after = load(None, names, os.environ, __version__)
             if self._is_alone(project.manifest.document, after.manifest.document):
                 Trust().allow(after)
+        if sys.platform == "linux":
+            from .containment.manifests import record_own_change
+
+            with suppress(OSError, FactoryWagerError):  # the rule is written; at worst, a sandbox warns about it
+                record_own_change(self.change)
         return Trust().is_allowed(load(None, selected, os.environ, __version__))
 
     def _is_alone(self, before: Mapping[str, Any], after: Mapping[str, Any]) -> bool:

@@ -11,6 +11,7 @@ import pytest
 from harness.brokered import API, TOKEN, Shop
 from harness.process import eventually
 from harness.repository import Repository
+from harness.terminal import at_terminal
 
 pytestmark = [pytest.mark.long, pytest.mark.skipif(sys.platform != "linux", reason="only Linux has bubblewrap")]
 
@@ -291,3 +292,13 @@ def test_the_command_cannot_bring_back_a_removed_rule(repository: Repository) ->
     with repository.running(f"git checkout -q factorywager.toml; {get} > first", get) as process:
         assert repository.shop("allow").status == 0
         assert ((repository.top / "first").read_text(), process.communicate("\n")[0]) == ("403", "200")
+
+
+@pytest.mark.parametrize("edit", ["true", "echo '# mine' >> factorywager.toml"])
+def test_a_rule_that_the_user_adds_is_no_change_to_review(repository: Repository, edit: str) -> None:
+    with repository.running(edit) as process:
+        terminal = at_terminal(repository.shop, "rule", "add", "--host", "other.example.test")
+        terminal.expect("Add this rule?")
+        terminal.type("y\n")
+        assert terminal.end() == 0
+        assert ("factorywager.toml changed" in process.communicate("\n")[1]) == (edit != "true")

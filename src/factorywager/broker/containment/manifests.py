@@ -16,10 +16,11 @@ from ...model.home import state_directory
 from ...project.location import PYPROJECT, here
 from ...project.trust import Trust
 from .mounts import contains_path
-from .state import locate_state, read_record
+from .state import SharedState, locate_state, read_record
 from .untrusted import read_file
 
 if TYPE_CHECKING:
+    from ...project.manifest_file import ManifestChange
     from ...project.project import Project
 
 STATE: Final = "project"  # the kind of `SharedState` whose record has the hashes
@@ -46,6 +47,20 @@ def check_manifests(project: Project) -> None:
             f"{project.root}: the manifest has changed since a sandbox could write to it, so the command was not run",
             hint="review the manifest, then run `fw allow`",
         )
+
+
+def record_own_change(change: ManifestChange) -> None:
+    """Tell the running sandboxes that the user made this change, so that they do not ask for a review of it."""
+    if change.before is None or not state_directory():
+        return
+    top = path = os.path.realpath(change.path)
+    while (top := os.path.dirname(top)) != "/":
+        if BEFORE in read_record(locate_state(top, STATE)):
+            state = SharedState(top, STATE)
+            with state.update(running=False):
+                # If it differs, the sandbox has changed the file too.
+                if (hashes := state.record.get(BEFORE, {})).get(path) == sha256(change.before).hexdigest():
+                    hashes[path] = sha256(change.after).hexdigest()
 
 
 def _was_changed(project: Project) -> bool:

@@ -31,9 +31,9 @@ _MOUNTS: Final = {
 # Kept without a note: caches and histories in the home directory. `git.user_config` reports changes of .gitconfig.
 _UNREPORTED: Final = (  # noqa: SIM905 - one name per line would fill a page
     ".bash_history .bun/install .cache .cargo/.global-cache .cargo/.package-cache .cargo/.package-cache-mutate "
-    ".cargo/git .cargo/registry .config/configstore .config/go/telemetry .gitconfig .gradle .lesshst .local/share/pnpm "
-    ".local/state .m2/repository .node-gyp .node_repl_history .npm .nuget/packages .pnpm-store .python_history "
-    ".viminfo .wget-hsts .yarn/berry .zsh_history go/pkg"
+    ".cargo/git .cargo/registry .config/configstore .config/go/telemetry .gitconfig .gradle .lesshst "
+    ".local/share/opentui .local/share/pnpm .local/state .m2/repository .node-gyp .node_repl_history .npm "
+    ".nuget/packages .pnpm-store .python_history .viminfo .wget-hsts .yarn/berry .zsh_history go/pkg"
 ).split()
 _MOST_NAMED: Final = 5  # paths in one note
 
