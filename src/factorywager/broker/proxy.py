@@ -65,7 +65,7 @@ class _Tunnel(NamedTuple):
 
 
 class Broker:
-    """See the module.
+    """See the module.  Subclasses extend `prepare_values`, `serve_client` and `answer_connect`.
 
     Args:
         password, authority: made before; ``None``: new ones.
@@ -111,8 +111,7 @@ class Broker:
         Args:
             network: the sockets of a sandbox, whose direct connections are served too.
         """
-        self._routes.prepare()
-        values = Values(self._credentials)
+        values = self.prepare_values()
 
         def start(work: Coroutine[Any, Any, None]) -> None:
             task = asyncio.create_task(work)
@@ -127,12 +126,17 @@ class Broker:
 
             start(DirectConnections(network, accepted).serve(self._policy, self._refresh_policy))
         try:
-            await accept_clients(listener, lambda stream: start(self._serve(stream, values)))
+            await accept_clients(listener, lambda stream: start(self.serve_client(stream, values)))
         finally:
             for task in self._tasks:
                 task.cancel()
             await asyncio.gather(*self._tasks, return_exceptions=True)
             await values.close()
+
+    def prepare_values(self) -> Values:
+        """Return what puts the credentials into requests, and load what the first such request needs."""
+        self._routes.prepare()
+        return Values(self._credentials)
 
     def _speaker(self, begun: bytes) -> PostgreSqlSessions | RedisSessions | None:
         """What speaks a client's protocol, if that is not HTTP, which begins with a letter.  Few programs need them."""
@@ -162,20 +166,20 @@ class Broker:
                 {"message": f"the broker closed a connection after an internal error: {what}"}
             )
 
-    async def _serve(self, stream: Stream, values: Values) -> None:
+    async def serve_client(self, stream: Stream, values: Values) -> None:
         """Answer one client."""
         client = Peer(stream, h11.SERVER)
         forwarding, plain = Forwarding(client, self._routes), PlainForwarding(client, self._routes)
 
         async def answer(request: Request) -> bool:
             try:
-                self._check_password(request)
+                self.check_password(request)
                 if request.method != "CONNECT":
                     is_plain = request.target.lower().startswith("http://")
-                    asked = _of_url(request, HTTP if is_plain else HTTPS)
+                    asked = parse_proxy_request(request, HTTP if is_plain else HTTPS)
                     await self._check_server(asked.host, asked.port, values, has_tls=not is_plain)
                     return await (plain if is_plain else forwarding).forward(asked)
-                await self._connect(client, request, values)
+                await self.answer_connect(client, request, values)
                 return False
             except Refusal as refusal:
                 return await forwarding.refuse(refusal, request)
@@ -230,7 +234,7 @@ class Broker:
         if self._refreshing is not None and not self._refreshing.done():
             await asyncio.shield(self._refreshing)
 
-    def _check_password(self, request: Request) -> None:
+    def check_password(self, request: Request) -> None:
         for name, value in request.headers:
             if name.lower() == b"proxy-authorization":
                 scheme, _, login = value.partition(b" ")
@@ -251,22 +255,22 @@ class Broker:
                 await values.doubted()
         raise BlockedHost(await asyncio.to_thread(self._policy.record_blocked, host, port))
 
-    async def _connect(self, client: Peer, request: Request, values: Values) -> None:
+    async def answer_connect(self, client: Peer, request: Request, values: Values) -> None:
         """Lead a client to a server, or answer in the server's place."""
         host, port = _address(_SERVER.fullmatch(request.target))
         stream = client.stream
         if host == HOST:
-            await _agree(client)
+            await accept_tunnel(client)
             await stream.secure(self._authority.context(host))
             return await self._take_logins(Peer(stream, h11.SERVER), values)
         try:
             await self._check_server(host, port, values)
             server = None if values.may_reach(host, port) else await self._routes.connect(host, port)
         except BlockedHost as refusal:
-            await _agree(client)
+            await accept_tunnel(client)
             return await self._explain(stream, host, port, refusal, values)
         try:
-            await _agree(client)
+            await accept_tunnel(client)
         except BaseException:
             if server is not None:
                 server.close()
@@ -341,7 +345,7 @@ class Broker:
             await asyncio.sleep(0)  # `asyncio` closes a socket one step later
 
 
-async def _agree(client: Peer) -> None:
+async def accept_tunnel(client: Peer) -> None:
     """Answer that the connection leads to the server from here on."""
     client.http.next_event()  # the end of the request
     await client.send(h11.Response(status_code=200, headers=[], reason=b"Connection established"))
@@ -356,7 +360,7 @@ def _address(found: re.Match[str] | None, default_port: int = HTTPS) -> tuple[st
     return found["host"].strip("[]").lower(), port
 
 
-def _of_url(request: Request, default_port: int) -> Request:
+def parse_proxy_request(request: Request, default_port: int) -> Request:
     """The request to a server, from one that a proxy gets.
 
     Raises:

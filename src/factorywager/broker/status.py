@@ -31,9 +31,9 @@ class ReportingBroker(Broker):
 
     handed: Mapping[str, Any]
 
-    async def _connect(self, client: Peer, request: Request, values: Values) -> None:
+    async def answer_connect(self, client: Peer, request: Request, values: Values) -> None:
         if request.target != TARGET:
-            return await super()._connect(client, request, values)
+            return await super().answer_connect(client, request, values)
         body = json.dumps(await asyncio.to_thread(self._build_status)).encode()
         return await client.stream.write(b"HTTP/1.1 200 OK\r\n\r\n" + body)
 

@@ -33,21 +33,22 @@ class PrivateNetwork:
     """See the module.  Make it before any value is here: it forks.
 
     Args:
-        trial: a command that must work in the network; its first word is a path.
+        trial: a command that must work in the network; its first word is a path.  See `wait_for_trial`.
+        option: of `fw run`, for the hint of an error.
 
     Attributes:
         sockets: through which it is served.
         link: gives them to the process that serves it; see `NetworkSockets.receive`.
 
     Raises:
-        PlatformError: the system does not allow it, or the trial fails.
+        PlatformError: the system does not allow it.
     """
 
     _namespaces: list[int]
     sockets: NetworkSockets
     link: socket.socket
 
-    def __init__(self, trial: Sequence[str]) -> None:
+    def __init__(self, trial: Sequence[str], option: str) -> None:
         if sys.platform == "win32":
             raise NotImplementedError
         import fcntl  # noqa: F401 - the child must import nothing: a thread that it lost may hold the lock
@@ -58,30 +59,43 @@ class PrivateNetwork:
         from .network_sockets import MOST_DESCRIPTORS, NetworkSockets
         from .supervision.child import forked
 
-        ours, theirs = socket.socketpair()
-        with ours:
-            with theirs:
-                child = forked(lambda: _make(theirs, trial))
-            text, descriptors, _, _ = socket.recv_fds(ours, 1, MOST_DESCRIPTORS)
-            while more := ours.recv(1 << 12):
-                text += more
-        status = os.waitpid(child, 0)[1]
-        if status or not descriptors:
-            for each in descriptors:
-                os.close(each)
-            reason = (
-                text.decode(errors="replace").strip().partition("\n")[0]
-                or f"the setup process exited with status {status}"
-            )
-            raise PlatformError(
-                f"cannot create the sandbox: {reason}",
-                hint="enable user namespaces on this system (or for this container), or run without --contain",
-            )
+        self._option = option
+        self._channel, theirs = socket.socketpair()
+        with theirs:
+            self._child = forked(lambda: _make(theirs, trial))
+        self._output, descriptors, _, _ = socket.recv_fds(self._channel, 1, MOST_DESCRIPTORS)
+        if not descriptors:
+            self._fail(self._end_trial())
         self._namespaces = descriptors[:2]
         self.sockets = NetworkSockets(descriptors[2:])
         sender, self.link = socket.socketpair()
         with sender:
             socket.send_fds(sender, [b"\n"], descriptors[2:])
+
+    def wait_for_trial(self) -> None:
+        """Wait for the trial, which runs while the caller prepares the sandbox.
+
+        Raises:
+            PlatformError: it has failed.
+        """
+        if status := self._end_trial():
+            self._fail(status)
+
+    def _end_trial(self) -> int:
+        """Collect its output, and return its status; 0 if that was done before."""
+        if self._channel.fileno() < 0:
+            return 0
+        with self._channel:
+            while more := self._channel.recv(1 << 12):
+                self._output += more
+        return os.waitpid(self._child, 0)[1]
+
+    def _fail(self, status: int) -> NoReturn:
+        reason = self._output.decode(errors="replace").strip().partition("\n")[0]
+        raise PlatformError(
+            f"cannot create the sandbox: {reason or f'the setup process exited with status {status}'}",
+            hint=f"enable user namespaces on this system (or for this container), or run without {self._option}",
+        )
 
     def inside(self, bubblewrap: Sequence[str], program: Program, links: Sequence[str] = ()) -> Program:
         """Return the launcher that runs a program in this network, in the sandbox that bubblewrap's options describe.
@@ -97,6 +111,7 @@ class PrivateNetwork:
         return Program([*map(os.fsencode, words), *program.argv, os.fsencode(IMPORT_PATH)], program.environment)
 
     def close(self) -> None:
+        self._end_trial()
         self.link.close()
         self.sockets.close()
         while self._namespaces:

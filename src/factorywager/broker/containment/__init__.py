@@ -52,8 +52,11 @@ _LEADING_OUT: Final = frozenset(
 class Containment:
     """See the module.  Make it before any value is here.
 
+    Args:
+        option: the option of `fw run` that asks for it, for error messages.
+
     Attributes:
-        network: the command's.
+        network: the command's.  The caller must call its `wait_for_trial`.
 
     Raises:
         PlatformError: this system has no bubblewrap, or does not let it work.
@@ -63,7 +66,7 @@ class Containment:
     _bubblewrap: str
     _mounts: Mounts
 
-    def __init__(self) -> None:
+    def __init__(self, option: str = "--contain") -> None:
         if sys.platform != "linux":
             raise PlatformError(
                 "--contain is only available on Linux",
@@ -74,10 +77,10 @@ class Containment:
             self._bubblewrap = find("bwrap", {"PATH": _PLACES})
         except PlatformError:
             raise PlatformError(
-                "--contain requires bubblewrap, which is not installed",
-                hint="install it (for example, `apt install bubblewrap`), or run without --contain",
+                f"{option} requires bubblewrap, which is not installed",
+                hint=f"install it (for example, `apt install bubblewrap`), or run without {option}",
             ) from None
-        self.network = PrivateNetwork([self._bubblewrap, *_APART, *list_system_mounts(), "--", "true"])
+        self.network = PrivateNetwork([self._bubblewrap, *_APART, *list_system_mounts(), "--", "true"], option)
         self._workspaces: list[Workspace] = []  # one for each start, with --watch
         self._mounts = Mounts()
 

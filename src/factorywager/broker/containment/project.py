@@ -34,19 +34,18 @@ class Workspace:
 
     Args:
         files: the project's manifests.
-        install: for a package installation. It has a separate home, and cannot change `.git` or the manifests.
     """
 
-    def __init__(self, mounts: Mounts, root: str, files: Sequence[str], *, install: bool = False) -> None:
-        self._mounts, self._files, self._is_install = mounts, files, install
+    def __init__(self, mounts: Mounts, root: str, files: Sequence[str]) -> None:
+        self._mounts, self._files = mounts, files
         self._home = os.path.normpath(user_home() or "/")
-        program = None if install else find_git(root)
+        program = find_git(root)
         self._git = None if program is None else Git(program)
         self._repository = self._git and find_repository(self._git, root, os.path.realpath(self._home))
         if self._repository and self._repository.top != root and self._is_ignored(root):
             self._repository = None
         self._root, self._top = root, self._repository.top if self._repository else root
-        self._storage = Storage(self._top, "install" if install else "contain")
+        self._storage = Storage(self._top, "contain")
         self._state = SharedState(self._top, manifests.STATE)
         self._roots = [self._top]
         self._copies: list[PrivateCopy] = []
@@ -67,17 +66,15 @@ class Workspace:
         mounts = self._mounts
         shared = [path for path in mounts.list_writable() if os.path.isdir(path)]
         for path in self._files:
-            if self._is_install or not contains_path(self._top, path):
+            if not contains_path(self._top, path):
                 mounts.protect(path)
         for path in shared:
-            if self._is_install or not contains_path(self._top, path):
+            if not contains_path(self._top, path):
                 mounts.protect(f"{path}/.envrc")
-            if self._is_install or self._git is None or not os.path.isdir(f"{path}/.git"):
+            if self._git is None or not os.path.isdir(f"{path}/.git"):
                 mounts.protect(f"{path}/.git")
             elif os.path.islink(f"{path}/.git"):
                 mounts.pin_link(f"{path}/.git")
-        if self._is_install:
-            return
         candidates = [each for path in shared for each in (path, f"{path}/.git") if "HEAD" in list_names(each)]
         self._roots += sorted({each for each in candidates if not contains_path(self._top, each)})
         self._policy = Policy(self._roots, [*shared, os.path.realpath(state_directory() or "/")])

@@ -22,7 +22,11 @@ def open_parent(path: str, *, create: bool = False) -> Iterator[tuple[int, str]]
     if sys.platform != "linux":
         raise NotImplementedError
     *parents, name = path.split("/")
-    directory = os.open("/", os.O_PATH)
+    directory = _open_real_directory("/".join(parents))
+    if directory is None:
+        directory = os.open("/", os.O_PATH)
+    else:
+        parents = []
     try:
         for each in filter(None, parents):
             if create:
@@ -33,6 +37,21 @@ def open_parent(path: str, *, create: bool = False) -> Iterator[tuple[int, str]]
         yield directory, name
     finally:
         os.close(directory)
+
+
+def _open_real_directory(path: str) -> int | None:
+    """Open a directory in one step instead of one for each component; ``None`` unless it is at exactly this path."""
+    if sys.platform != "linux":
+        raise NotImplementedError
+    try:
+        directory = os.open(path, os.O_PATH | os.O_DIRECTORY)  # O_PATH has no effect on what a link leads to
+    except OSError:
+        return None
+    with suppress(OSError):
+        if os.readlink(f"/proc/self/fd/{directory}") == path and not path.endswith(" (deleted)"):
+            return directory
+    os.close(directory)
+    return None
 
 
 def read_mode(path: str) -> int:

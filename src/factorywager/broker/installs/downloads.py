@@ -19,7 +19,7 @@ from ..exchange import Admitted, Request
 from ..forwarding import Peer
 from ..hosts import HTTP, LOOPBACK_NAMES, HostPolicy, is_listed, name_server
 from ..plain_http import PlainForwarding
-from ..proxy import Broker, _agree, _of_url
+from ..proxy import Broker, accept_tunnel, parse_proxy_request
 from ..refusal import Refusal
 from ..routes import Routes
 from ..streams import Stream
@@ -150,45 +150,46 @@ class DownloadBroker(Broker):
             "proxy": options["proxy"] or handed["proxy"] or None,
         }
         super().__init__(self._downloads, **{**options, **own})
-        self._download_values = _DownloadValues(self._downloads)
 
-    async def _serve(self, stream: Stream, values: Values) -> None:
+    def prepare_values(self) -> Values:
+        if self._downloads.now():  # else every connection is a tunnel, and loading the CAs would be wasted
+            self._routes.prepare()
+        return _DownloadValues(self._downloads)
+
+    async def serve_client(self, stream: Stream, values: Values) -> None:
         try:
             if self._downloads.plain:
                 stream.put_back(begun := await stream.read())
                 if _PLAIN_REQUEST.match(begun):
-                    return await self._serve_plain(stream)
-            await super()._serve(stream, self._download_values)
+                    return await self._serve_plain(stream, values)
+            await super().serve_client(stream, values)
         except OSError:  # the client has gone
             pass
         finally:
             stream.close()
 
-    async def _serve_direct(self, stream: Stream, host: str, port: int, values: Values) -> None:
-        await super()._serve_direct(stream, host, port, self._download_values)
-
-    async def _connect(self, client: Peer, request: Request, values: Values) -> None:
+    async def answer_connect(self, client: Peer, request: Request, values: Values) -> None:
         """Node's `fetch` asks for a tunnel even for plain HTTP."""
         host, _, port = request.target.lower().rpartition(":")
         if not port.isdecimal() or (host, int(port)) not in self._downloads.plain:
-            return await super()._connect(client, request, values)
-        await _agree(client)
-        forwarding = self._make_plain(client.stream)
+            return await super().answer_connect(client, request, values)
+        await accept_tunnel(client)
+        forwarding = self._make_plain(client.stream, values)
         return await forwarding.serve(forwarding.forward, host, int(port))
 
-    async def _serve_plain(self, stream: Stream) -> None:
-        forwarding = self._make_plain(stream)
+    async def _serve_plain(self, stream: Stream, values: Values) -> None:
+        forwarding = self._make_plain(stream, values)
 
         async def answer(request: Request) -> bool:
             try:
-                self._check_password(request)
+                self.check_password(request)
                 if not request.target.startswith("http://"):
                     raise Refusal(400, "invalid proxy request: use a new connection for HTTPS")
-                return await forwarding.forward(_of_url(request, HTTP))
+                return await forwarding.forward(parse_proxy_request(request, HTTP))
             except Refusal as refusal:
                 return await forwarding.refuse(refusal, request)
 
         await forwarding.serve(answer)
 
-    def _make_plain(self, stream: Stream) -> _PlainDownloads:
-        return _PlainDownloads(Peer(stream, h11.SERVER), self._routes, self._download_values, self._downloads.plain)
+    def _make_plain(self, stream: Stream, values: Values) -> _PlainDownloads:
+        return _PlainDownloads(Peer(stream, h11.SERVER), self._routes, values, self._downloads.plain)

@@ -124,7 +124,7 @@ def _conceal_setting(registries: Registries, key: str, value: str, settings: dic
         registries.servers.update(servers)
         return _conceal_login(registries, login[2], value, servers) or None
     if name == "cafile":
-        registries.add_authority(value)
+        registries.add_authority(value, is_for_npm=True)
     elif name == "ca":
         registries.inline_authorities.append(value)
     elif name in _PROXIES:
@@ -187,7 +187,7 @@ def conceal_project_npmrc(registries: Registries, text: str, directory: str) -> 
             lines.append(line if concealed == value else f"{key}={concealed}\n" if concealed else "")
         elif key.rpartition(":")[2] != "key":
             if key.rpartition(":")[2] == "cafile":
-                registries.add_authority(value, directory)
+                registries.add_authority(value, directory, is_for_npm=True)
             elif key in ("ca", "ca[]"):
                 registries.inline_authorities.append(value)
             lines.append(registries.conceal_urls(line))

@@ -73,6 +73,7 @@ class Registries:
         originals: the files that these are made from, which the command must not see.
         inputs: local files and directories that the settings name, such as constraints and wheels.
         authorities: files with the CAs that the configuration names.
+        npm_authorities: those of them that are for Node's package managers.
         proxy: the user's proxy, if only a package manager's configuration names it.
     """
 
@@ -88,6 +89,7 @@ class Registries:
         self.originals: list[str] = []
         self.inputs: list[str] = []
         self.authorities: list[str] = []
+        self.npm_authorities: list[str] = []
         self.inline_authorities: list[str] = []
         self.proxy = ""
         self.warnings: list[str] = []
@@ -152,9 +154,11 @@ class Registries:
         self.trust(text)
         return self.conceal_urls(text, uses_keyring=uses_keyring)
 
-    def add_authority(self, path: str, directory: str = "") -> None:
+    def add_authority(self, path: str, directory: str = "", *, is_for_npm: bool = False) -> None:
         path = f"{self.home}/{path[2:]}" if path.startswith("~/") else os.path.join(directory, path)
         self.authorities.append(os.path.realpath(path))
+        if is_for_npm:
+            self.npm_authorities.append(self.authorities[-1])
 
     def warn_untrusted(self, variable: str, url: str, file: str, fix: str) -> None:
         where = remove_logins(url).encode("unicode_escape").decode()

@@ -161,11 +161,25 @@ class InstallSandbox(Containment):
 
     def describe(self) -> dict[str, Any]:
         """Return what the broker needs; see `downloads.Downloads`."""
-        registries = self._registries
-        texts = [*map(read_text, registries.authorities), *registries.inline_authorities]
-        found = _CERTIFICATE.findall("".join(texts).replace("\\n", "\n"))
-        authorities = "".join(f"{each}\n" for each in dict.fromkeys(found))
-        return {**registries.describe(), "authorities": authorities, "hosts": self._hosts}
+        authorities = _read_certificates(self._registries.authorities, self._registries.inline_authorities)
+        return {**self._registries.describe(), "authorities": authorities, "hosts": self._hosts}
+
+    def write_authorities(self, bundle: str) -> str:
+        """Add the registries' CAs to the broker's bundle, which ends with its own CA; return the new bundle's path."""
+        registries, known = self._registries, read_text(bundle)
+        own = _CERTIFICATE.findall(known)[-1]
+        named = os.path.realpath(registries.environment.get("NODE_EXTRA_CA_CERTS") or os.devnull)
+        self._node_authorities = f"{bundle}.node"
+        texts = {
+            self._node_authorities: _read_certificates(
+                [named, *registries.npm_authorities], [own, *registries.inline_authorities]
+            ),
+            f"{bundle}.all": _read_certificates(registries.authorities, [known, *registries.inline_authorities]),
+        }
+        for path, text in texts.items():
+            with open(path, "x", encoding="ascii") as file:
+                file.write(text)
+        return f"{bundle}.all"
 
     def around(self, program: Program, files: Sequence[str]) -> Program:
         """Also send plain HTTP to the broker, and requests for a registry on localhost."""
@@ -179,6 +193,10 @@ class InstallSandbox(Containment):
             **dict.fromkeys(map(str.encode, _PROXY_VARIABLES), program.environment[b"HTTPS_PROXY"]),
             **dict.fromkeys((b"NO_PROXY", b"no_proxy"), b"" if is_local else OWN_SERVERS.encode()),
         }
+        # Node has the public CAs built in.  It would parse a whole bundle at each start, and npm for each connection.
+        environment[b"NODE_EXTRA_CA_CERTS"] = os.fsencode(self._node_authorities)
+        if not (self._registries.npm_authorities or self._registries.inline_authorities):  # else it overrides `cafile`
+            del environment[b"NPM_CONFIG_CAFILE"]
         if self.network.sockets.is_redirected:  # it slows down the start of every Node process
             environment.pop(b"NODE_USE_ENV_PROXY", None)
         return Program(outer.argv, environment)
@@ -191,6 +209,12 @@ class InstallSandbox(Containment):
             return super().finish()
         except OSError as error:
             return [f"cannot finish cleaning up after the sandbox; the next run tries again: {error}"]
+
+
+def _read_certificates(paths: Sequence[str], texts: Sequence[str]) -> str:
+    """Return the certificates in files and texts as PEM, each once."""
+    found = _CERTIFICATE.findall("".join([*texts, *map(read_text, paths)]).replace("\\n", "\n"))
+    return "".join(f"{each}\n" for each in dict.fromkeys(found))
 
 
 def _load_settings(installation: Installation, registries: Registries, hosts: Collection[str]) -> str | None:

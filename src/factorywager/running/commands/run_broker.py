@@ -63,6 +63,7 @@ class BrokeredRun:
             from ...broker.containment import Containment
 
             self._containment = Containment()
+            self._containment.network.wait_for_trial()
         if sys.platform == "win32":
             from ...broker.thread import BrokerThread
 

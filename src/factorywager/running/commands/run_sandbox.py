@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import socket
 import sys
+from importlib.machinery import PathFinder
 from typing import TYPE_CHECKING, TypeVar
 
 from ...broker.process import BrokerProcess
@@ -43,6 +44,10 @@ class SandboxedRun(BrokeredRun):
                 "--sandbox is only available on Linux, so the command was not run",
                 hint=f"run it in {'WSL 2' if sys.platform == 'win32' else 'a Linux virtual machine'}",
             )
+        if PathFinder.find_spec("h11") is None:
+            from ...model.installation import with_extra
+
+            raise PlatformError("--sandbox requires the `broker` extra", hint=with_extra("broker"))
         self._session, self._options = session, options
         sender, link = socket.socketpair()  # the broker loads its modules now, and gets the network's sockets later
         with sender, link:
@@ -51,10 +56,10 @@ class SandboxedRun(BrokeredRun):
             from ...transports.network_sockets import MOST_DESCRIPTORS
 
             try:
-                self._containment = Containment()
-            except PlatformError as error:
+                self._containment = Containment("--sandbox")
+            except PlatformError:
                 self._broker.close()
-                raise _reword(error) from None
+                raise
             message, descriptors, _, _ = socket.recv_fds(self._containment.network.link, 1, MOST_DESCRIPTORS)
             socket.send_fds(sender, [message], descriptors)
             for each in descriptors:
@@ -79,18 +84,10 @@ class SandboxedRun(BrokeredRun):
         variables |= {name: os.environ[name] for name in options.give}
         argv = [options.command[0], *map(registries.conceal_urls, options.command[1:])]
         downloads = sandbox.describe()
-        try:
-            answer = self._broker.hand_over({"downloads": downloads})
-        except PlatformError as error:
-            raise PlatformError(
-                error.message.replace("the broker requires", "--sandbox requires"), hint=error.hint
-            ) from None
+        sandbox.network.wait_for_trial()
+        answer = self._broker.hand_over({"downloads": downloads})
         self._broker.leave()
-        self._authorities = answer.file
-        if downloads["authorities"]:
-            self._authorities = f"{answer.file}.with-registries"
-            with open(answer.file, encoding="ascii") as known, open(self._authorities, "x", encoding="ascii") as file:
-                file.write(known.read() + downloads["authorities"])
+        self._authorities = sandbox.write_authorities(answer.file)
         encoded = {os.fsencode(name): os.fsencode(value) for name, value in variables.items()}
         environment = through(encoded, answer.proxy, self._authorities, answer.replaced)
         for text in dict.fromkeys([*answer.warnings, *registries.warnings]):
@@ -153,13 +150,6 @@ def _check_options(options: Options) -> None:
         raise ArgumentValueError(
             "--sandbox cannot be used under `fw run --broker` or in another sandbox", hint="run it in another terminal"
         )
-
-
-def _reword(error: PlatformError) -> PlatformError:
-    hint = (error.hint or "").partition(", or run without")[0]
-    return PlatformError(
-        error.message.replace("--contain", "--sandbox").replace("the sandbox:", "the sandbox for --sandbox:"), hint=hint
-    )
 
 
 class _Store:
