@@ -33,7 +33,9 @@ _UNREPORTED: Final = (  # noqa: SIM905 - one name per line would fill a page
     ".bash_history .bun/install .cache .cargo/.global-cache .cargo/.package-cache .cargo/.package-cache-mutate "
     ".cargo/git .cargo/registry .config/configstore .config/go/telemetry .gitconfig .gradle .lesshst "
     ".local/share/opentui .local/share/pnpm .local/state .m2/repository .node-gyp .node_repl_history .npm "
-    ".nuget/packages .pnpm-store .python_history .viminfo .wget-hsts .yarn/berry .zsh_history go/pkg"
+    ".nuget/packages .pnpm-store .python_history .viminfo .wget-hsts .yarn/berry .zsh_history go/pkg "
+    ".conda/environments.txt .conda/pkgs .mamba/pkgs .local/share/mamba/pkgs .local/share/uv/tools/.gitignore "
+    ".local/share/uv/tools/.lock .yarn/bin"
 ).split()
 _MOST_NAMED: Final = 5  # paths in one note
 

@@ -40,6 +40,9 @@ _TOKEN: Final = re.compile(
 _GIT_SECRET: Final = re.compile(r"(?im)^[ \t]*(?:[#;].*|(?:extraheader|helper|\w*(?:token|pass\w*|secret))[ \t]*=.*)$")
 # Other programs run these without being asked.
 _READ_ONLY: Final = frozenset({NAME, LOCAL, "factorywager.team", ".git", ".husky", ".githooks"})
+_NAMES: Final = frozenset(
+    [*_HIDDEN_NAMES, *_SETTINGS, *_READ_ONLY, *map(os.path.basename, _HIDDEN_PATHS), PYPROJECT, "config"]
+)
 
 
 class Covers(NamedTuple):
@@ -55,11 +58,11 @@ class Covers(NamedTuple):
     installed: list[str]
 
 
-def find_covers(root: str, environments: Sequence[str], registries: Registries) -> Covers:
-    """Search a project.  No link is followed out of it."""
+def find_covers(root: str, others: Sequence[str], registries: Registries) -> Covers:
+    """Search a project and the other directories that the command sees.  No link is followed out of them."""
     covers = Covers({}, [*filter(None, [_find_hooks_directory(root)])], [])
-    for environment in map(os.path.realpath, environments):
-        _cover_directory(environment, covers, registries)
+    for directory in map(os.path.realpath, others):
+        _cover_directory(directory, covers, registries)
     _cover_directory(root, covers, registries)
     return covers
 
@@ -67,7 +70,11 @@ def find_covers(root: str, environments: Sequence[str], registries: Registries) 
 def _cover_directory(root: str, covers: Covers, registries: Registries) -> None:
     entries = [*_walk(root)]
     for entry in entries:
-        name, path = entry.name, entry.path
+        name = entry.name
+        is_notable = name[0] == "." or name in _NAMES or "env" in name.lower() or "/.git/" in entry.path
+        if not is_notable and entry.is_file(follow_symlinks=False):
+            continue  # nearly all of a project
+        path = entry.path
         if name in _READ_ONLY or (name == PYPROJECT and "tool.factorywager" in read_text(path)):
             covers.read_only.extend(filter(None, [_resolve(root, path)]))
         if entry.is_symlink() and (name in _READ_ONLY or _is_hidden(name, path)):

@@ -6,7 +6,7 @@ import os
 from collections.abc import Mapping, Sequence
 
 from ...model.named_tuple import NamedTuple
-from .installers import PYTHON, check_destination, list_ecosystems, name_installer
+from .installers import PYTHON, check_destination, list_ecosystems, list_inputs, name_installer
 from .workspace import find_environments, find_root
 
 
@@ -16,12 +16,19 @@ class Installation(NamedTuple):
         ecosystems: those whose settings and credentials it gets.
         root: the project or workspace.
         environments: virtual environments outside of that.
+        inputs: the files and directories that the command line tells it to read.
     """
 
     command: Sequence[str]
     ecosystems: Sequence[str]
     root: str
     environments: Sequence[str]
+    inputs: Sequence[str]
+
+    @property
+    def is_generic(self) -> bool:
+        """Whether the command may run any package manager."""
+        return len(self.ecosystems) > 1
 
 
 def find_installation(
@@ -36,4 +43,4 @@ def find_installation(
     root = find_root(directory, home, ecosystems)
     environments = find_environments(command, environment, root, home) if PYTHON in ecosystems else []
     check_destination(command, environment, [root, *map(os.path.realpath, environments)])
-    return Installation(command, ecosystems, root, environments)
+    return Installation(command, ecosystems, root, environments, list_inputs(command))

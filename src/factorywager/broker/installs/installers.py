@@ -13,7 +13,11 @@ from ..containment.mounts import contains_path
 
 NODE, PYTHON, CARGO = "node", "python", "cargo"
 ECOSYSTEMS: Final = (NODE, PYTHON, CARGO)
+ARCHIVES: Final = (".whl", ".tgz", ".tar.gz", ".zip")
 
+_CONDAS: Final = ("conda", "mamba", "micromamba")
+_INPUT_OPTIONS: Final = re.compile(r"-[rcf]|--(?:find-links|(?:with-|build-)?(?:requirement|constraint|override)s?)")
+_FLAGS_OF_PACKAGES: Final = ("-e", "--editable", "-D", "--dev", "--save-dev", "-U", "--upgrade")
 _PROGRAMS: Final = {
     **dict.fromkeys(("npm", "npx", "pnpm", "pnpx", "yarn", "corepack", "bun", "bunx"), NODE),
     **dict.fromkeys(("pip", "python", "uv", "uvx", "pipx"), PYTHON),
@@ -29,6 +33,7 @@ _GLOBAL_COMMANDS: Final = {
     "pipx": ("install", "inject", "upgrade", "upgrade-all", "reinstall"),
     "uv": ("tool install", "tool upgrade", "python install", "python upgrade", "self update"),
     "cargo": ("install",),
+    **dict.fromkeys(_CONDAS, ("create", "install", "update", "env create", "env update")),
 }
 _DESTINATION_OPTIONS: Final = {
     "npm": ("--prefix", "-C", "--pack-destination"),
@@ -36,6 +41,7 @@ _DESTINATION_OPTIONS: Final = {
     "pip": ("--target", "-t", "--prefix", "--root", "--dest", "-d", "--wheel-dir", "-w", "--src"),
     "uv": ("--target", "-t", "--prefix", "--directory", "--project", "--out-dir", "-o", "--output-file"),
     "cargo": ("--root", "--target-dir"),
+    **dict.fromkeys(_CONDAS, ("--prefix", "-p")),
 }
 _DESTINATION_VARIABLES: Final = {"pip": ("PIP_TARGET", "PIP_PREFIX", "PIP_ROOT")}
 
@@ -66,7 +72,9 @@ def check_destination(command: Sequence[str], environment: Mapping[str, str], wr
     plain = [word for word in words if not word.startswith(("-", "+"))]
     if installer in ("npx", "pnpx", "bunx", "uvx") or plain[:1] in (["run"], ["exec"], ["dlx"]):
         return  # the options are another program's
-    pairs = [*pairwise(words), *(word.partition("=")[::2] for word in words if "=" in word)]
+    if installer in _PROGRAMS and {"install", "i", "add"}.intersection(plain[:2]):
+        _check_sources(words, writable)
+    pairs = _pair_options(words)
     destinations = [value for option, value in pairs if option in _DESTINATION_OPTIONS.get(installer, ())]
     if not destinations:
         spellings = {*words, *map("=".join, pairs)}
@@ -87,8 +95,37 @@ def check_destination(command: Sequence[str], environment: Mapping[str, str], wr
             )
 
 
+def _check_sources(words: Sequence[str], writable: Collection[str]) -> None:
+    """Reject a package in a directory that the command cannot see.  npm would link to it, and report success."""
+    for before, word in pairwise(words):
+        path = word.removeprefix("file:")
+        is_package = path.startswith(("/", "..")) and (before in _FLAGS_OF_PACKAGES or not before.startswith("-"))
+        if is_package and os.path.isdir(path) and not any(contains_path(e, os.path.realpath(path)) for e in writable):
+            raise ArgumentValueError(
+                f"--sandbox cannot install from {path}: it is outside the project",
+                hint="make it a member of the project's workspace, or pack it and install the archive",
+            )
+
+
+def list_inputs(command: Sequence[str]) -> list[str]:
+    """Return the archives, requirements files and wheel directories that a package manager's arguments name."""
+    installer, words = name_installer(command)
+    if installer not in _PROGRAMS or installer == "python" or words[:1] in (["run"], ["exec"]):
+        return []
+    named = [word for word in words if word.endswith(ARCHIVES)]
+    if _PROGRAMS[installer] == PYTHON:
+        named += [value for option, value in _pair_options(words) if _INPUT_OPTIONS.fullmatch(option)]
+    return [os.path.abspath(path) for path in named if os.path.exists(path)]
+
+
+def _pair_options(words: Sequence[str]) -> list[tuple[str, str]]:
+    """Return each word with the one that may be its value."""
+    return [*pairwise(words), *((name, value) for name, equals, value in (w.partition("=") for w in words) if equals)]
+
+
 def _reject_global(what: str) -> NoReturn:
+    where = "an environment in the project (--prefix ./env)" if what.startswith(_CONDAS) else ""
     raise ArgumentValueError(
         f"`{what}` installs outside the project, which --sandbox does not allow",
-        hint="install into the project or a virtual environment instead, or run without --sandbox",
+        hint=f"install into {where or 'the project or a virtual environment'} instead, or run without --sandbox",
     )

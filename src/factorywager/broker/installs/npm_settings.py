@@ -45,9 +45,9 @@ def load_npm_settings(registries: Registries) -> str | None:
             if key == "ca[]":
                 registries.inline_authorities.append(value)
             else:
-                settings[_expand(key, registries)] = value
+                settings[expand_variables(key, registries)] = value
     raw = settings | of_variables
-    settings = {key: _expand(value, registries) for key, value in raw.items()}
+    settings = {key: expand_variables(value, registries) for key, value in raw.items()}
     for key, value in settings.items():
         if key.endswith("registry"):
             registries.trust(value)
@@ -109,7 +109,7 @@ def _unquote(text: str) -> str:
     return value_of(text)
 
 
-def _expand(text: str, registries: Registries) -> str:
+def expand_variables(text: str, registries: Registries) -> str:
     return _VARIABLE.sub(lambda found: registries.environment.get(found[1], ""), text)
 
 
@@ -122,7 +122,7 @@ def _conceal_setting(registries: Registries, key: str, value: str, settings: dic
         if value.startswith("fw://"):
             value = registries.stored.reference(value) or ""
         registries.servers.update(servers)
-        return _conceal_login(registries, login[2], value, servers) or None
+        return conceal_login(registries, login[2], value, servers) or None
     if name == "cafile":
         registries.add_authority(value, is_for_npm=True)
     elif name == "ca":
@@ -142,7 +142,7 @@ def _list_servers(registries: Registries, place: str) -> list[Server]:
     return [*filter(None, [plain if plain in registries.plain else None, secure])]
 
 
-def _conceal_login(
+def conceal_login(
     registries: Registries, kind: str, value: str, servers: Sequence[Server], *, hides_user: bool = False
 ) -> str:
     if kind.lower() == "_authtoken":
@@ -185,7 +185,7 @@ def conceal_project_npmrc(registries: Registries, text: str, directory: str) -> 
         elif login := _LOGIN.fullmatch(key):
             concealed = _conceal_project_login(registries, login[1] or _HUB, login[2], value)
             lines.append(line if concealed == value else f"{key}={concealed}\n" if concealed else "")
-        elif key.rpartition(":")[2] != "key":
+        elif key.rpartition(":")[2] not in ("key", *_PROXIES):  # a proxy would take precedence over the broker
             if key.rpartition(":")[2] == "cafile":
                 registries.add_authority(value, directory, is_for_npm=True)
             elif key in ("ca", "ca[]"):
@@ -197,7 +197,7 @@ def conceal_project_npmrc(registries: Registries, text: str, directory: str) -> 
 def _conceal_project_login(registries: Registries, place: str, kind: str, value: str) -> str:
     servers = _list_servers(registries, place)
     if "${" not in value:
-        return _conceal_login(registries, kind, value, servers)
+        return conceal_login(registries, kind, value, servers)
     # Only a whole variable counts: text around it could make a part of its value pass for a user name.
     if not (found := _VARIABLE.fullmatch(value)) or not (secret := registries.environment.get(name := found[1])):
         return ""
@@ -209,4 +209,4 @@ def _conceal_project_login(registries: Registries, place: str, kind: str, value:
         return ""
     if secret.startswith("fw://"):
         secret = registries.stored.reference(secret) or ""
-    return _conceal_login(registries, kind, secret, servers, hides_user=True)
+    return conceal_login(registries, kind, secret, servers, hides_user=True)

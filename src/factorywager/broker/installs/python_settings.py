@@ -53,7 +53,8 @@ def _conceal_setting(registries: Registries, key: str, value: str, uses_keyring:
         registries.proxy = registries.proxy or value
     elif key not in _OUTSIDE and not has_secret_name(key):
         if _INPUT.search(key):
-            registries.inputs += [each for word in value.split() if (each := word.removeprefix("file://"))[:1] == "/"]
+            words = (re.sub(r"\A~(?=/)", lambda _: registries.home, word) for word in value.split())
+            registries.inputs += [each for word in words if (each := word.removeprefix("file://"))[:1] == "/"]
         return registries.adopt(value, uses_keyring=uses_keyring) if _INDEX.search(key) else remove_logins(value)
     return None
 

@@ -24,27 +24,19 @@ from .covers import find_covers
 from .hard_links import InstalledFiles
 from .host_logins import load_git_logins, load_netrc
 from .installation import Installation
-from .installers import CARGO, NODE, PYTHON
+from .installers import ARCHIVES, CARGO, NODE, PYTHON
 from .registries import Registries, Server, parse_server
 from .variables import NOWHERE, select_variables
-from .workspace import passes_through, read_text
+from .workspace import find_outer_repository, passes_through, read_text
 
 if TYPE_CHECKING:
     from ..containment.project import Workspace
 
-_CLAIMED: Final = (
-    "/.npmrc",
-    "/etc/npmrc",
-    "/pnpm/rc",
-    "/pip.conf",
-    "/uv/uv.toml",
-    "/settings.xml",
-    "/.condarc",
-    "gemrc",
-)
+_CLAIMED: Final = ("/.npmrc", "/etc/npmrc", "/pnpm/rc", "/pip.conf", "/uv/uv.toml")
+_OF_OTHER_TOOLS: Final = ("/settings.xml", "/.condarc", "gemrc")
 _CERTIFICATE: Final = re.compile(r"-----BEGIN CERTIFICATE-----[\s\w+/=]+-----END CERTIFICATE-----", re.ASCII)
 # These take precedence over a proxy in the project's own settings.
-_PROXY_VARIABLES: Final = ("HTTP_PROXY", "http_proxy", "PIP_PROXY", "CARGO_HTTP_PROXY", "npm_config_https_proxy")
+_PROXY_VARIABLES: Final = ("HTTP_PROXY", "http_proxy", "PIP_PROXY", "CARGO_HTTP_PROXY")
 
 
 class _InstallMounts(Mounts):
@@ -54,14 +46,14 @@ class _InstallMounts(Mounts):
             the patterns of all known secrets.
     """
 
-    def __init__(self, own: Collection[str]) -> None:
+    def __init__(self, own: Collection[str], endings: tuple[str, ...]) -> None:
         super().__init__()
         self.claimed: list[str] = []
-        self._own = own
+        self._own, self._endings = own, endings
 
     def find_mount(self, path: str) -> str | None:
         found = super().find_mount(path)
-        if found is None and (path in self._own or path.endswith(_CLAIMED)) and not is_system_path(path):
+        if found is None and (path in self._own or path.endswith(self._endings)) and not is_system_path(path):
             self.claimed.append(path)
             return path
         return found
@@ -118,12 +110,14 @@ class InstallSandbox(Containment):
         root, home = installation.root, registries.home
         self._registries, self._hosts = registries, [*hosts]
         store = _load_settings(installation, registries, hosts)
-        covers = find_covers(root, installation.environments, registries)
+        repository = find_outer_repository(root, os.path.realpath(home))
+        covers = find_covers(root, [*installation.environments, *repository], registries)
+        registries.inputs += installation.inputs
         own = {f"{home}/{name}" for name in registries.home_files}
-        mounts = self._mounts = _InstallMounts(own)
+        mounts = self._mounts = _InstallMounts(own, _CLAIMED if installation.is_generic else _CLAIMED + _OF_OTHER_TOOLS)
         mounts.bind(root)
         self._workspaces.append(cast("Workspace", Storage(root, "install")))  # with .git read-only, no more is needed
-        mounts.share(installation.environments, os.path.realpath(home))
+        mounts.share([*installation.environments, *(f"{path}:ro" for path in repository)], os.path.realpath(home))
         view = self._tools = _InstallView(mounts, root, installation.command)
         inputs = _share_inputs(mounts, registries, root)
         if not contains_path(home, rustup := expand_path("~/.rustup", "RUSTUP_HOME")) and not is_system_path(rustup):
@@ -227,9 +221,11 @@ def _load_settings(installation: Installation, registries: Registries, hosts: Co
             of_git.update(filter(None, [parse_server(word)] if "git" in word else ()))
     store = None
     if NODE in installation.ecosystems:
+        from .node_tool_settings import load_node_tool_settings
         from .npm_settings import load_npm_settings
 
         store = load_npm_settings(registries)
+        load_node_tool_settings(registries, installation.root)
     if PYTHON in installation.ecosystems:
         from .python_settings import load_python_settings
 
@@ -245,12 +241,12 @@ def _load_settings(installation: Installation, registries: Registries, hosts: Co
 
 
 def _share_inputs(mounts: Mounts, registries: Registries, root: str) -> dict[str, str]:
-    """Share the directories that the user's settings name, read-only, and return copies of the files."""
+    """Share the directories and archives that the user names, read-only, and return copies of other files."""
     copies = {}
     for path in map(os.path.normpath, registries.inputs):
         if passes_through(root, path) or is_system_path(path):
             continue
-        if os.path.isdir(path):
+        if os.path.isdir(path) or path.endswith(ARCHIVES):
             mounts.share([f"{path}:ro"], os.path.realpath(registries.home))
         elif os.path.isfile(path):
             copies[path] = registries.conceal_urls(read_text(os.path.realpath(path)))

@@ -152,6 +152,20 @@ def find_environments(command: Sequence[str], environment: Mapping[str, str], ro
     return [*dict.fromkeys(found)]
 
 
+def find_outer_repository(root: str, home: str) -> list[str]:
+    """Return the git directory of a worktree or submodule, if the project is one.  Builds ask git for their version."""
+    if not os.path.isfile(f"{root}/.git"):
+        return []
+    from ..containment.git.config import Git, find_git
+    from ..containment.git.layout import find_repository
+
+    program = find_git(root)
+    repository = None if program is None else find_repository(Git(program), root, home)
+    if repository is None or repository.top != root or contains_path(root, repository.common):
+        return []
+    return [repository.common] if "/.git/" in f"{repository.common}/" else []  # `covers` recognizes no other name
+
+
 def passes_through(root: str, path: str) -> bool:
     """Whether a path leads into the project at some point, so that a link there decides where it ends."""
     while path != "/":

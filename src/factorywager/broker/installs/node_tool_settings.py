@@ -1,0 +1,124 @@
+"""The settings of Yarn, Bun and Corepack for the sandbox, with placeholders for their credentials.
+
+All of them also follow npm's settings, or some of those.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from typing import Any, Final
+
+from .npm_settings import conceal_login, expand_variables
+from .registries import Registries, has_secret_name, parse_server, remove_logins
+from .toml_settings import read_user_toml, write_toml
+from .workspace import dig, read_text
+
+_NPM_REGISTRY, _YARN_REGISTRY = "https://registry.npmjs.org", "https://registry.yarnpkg.com"
+_YAML_PAIR: Final = re.compile(r"""( *)["']?(\S+?)["']?:(?: +["']?(.*?)["']?)? *""")
+# These lead to files and programs outside the sandbox.
+_OF_YARN_OUTSIDE: Final = re.compile(r"(?i).*(?:Folder|Path|Proxy)|plugins")
+_INLINE_LOGIN: Final = re.compile(r"(?i)npmAuth|_auth|password")
+
+
+def load_node_tool_settings(registries: Registries, root: str) -> None:
+    """Give the command the user's settings."""
+    _load_yarn_file(registries)
+    _load_bun_file(registries)
+    environment = registries.environment
+    for address, token, default in (
+        ("COREPACK_NPM_REGISTRY", "COREPACK_NPM_TOKEN", _NPM_REGISTRY),
+        ("YARN_NPM_REGISTRY_SERVER", "YARN_NPM_AUTH_TOKEN", _YARN_REGISTRY),
+    ):
+        if url := environment.get(address):
+            registries.variables[address] = registries.adopt(url)
+        if value := environment.get(token):
+            registries.variables[token] = registries.add_login(value, parse_server(url or default))
+    linkers = f"{read_text(f'{root}/.yarnrc.yml')}\n{registries.home_files.get('.yarnrc.yml', '')}"
+    linker = re.search(r"""(?m)^nodeLinker: *["']?([\w-]+)""", linkers)
+    if linker is None or linker[1] == "pnp":  # packages are loaded from the cache, so it must exist outside too
+        registries.variables["YARN_ENABLE_GLOBAL_CACHE"] = "false"
+
+
+def _load_yarn_file(registries: Registries) -> None:
+    """Copy ``~/.yarnrc.yml``.  A token belongs to the registry that its mapping names, or else to the default one."""
+    if not (text := registries.read_user_file(f"{registries.home}/.yarnrc.yml")):
+        return
+    lines = _parse_yaml_lines(expand_variables(re.sub(r"(?m)(?:^|[ \t])#.*", "", text), registries))
+    addresses = {keys[:-1]: value for _, keys, value in lines if keys[-1:] == ("npmRegistryServer",) and value}
+    kept = []
+    for line, keys, value in lines:
+        key = keys[-1] if keys else ""
+        if keys[:1] == ("npmRegistries",) and len(keys) > 1:
+            url = f"https:{keys[1]}" if keys[1].startswith("//") else keys[1]
+        else:
+            url = addresses.get(keys[:-1]) or addresses.get((), _YARN_REGISTRY)
+        if key in ("npmAuthToken", "npmAuthIdent"):
+            registries.trust(url)
+            concealed = _conceal_yarn_login(registries, key, value, url)
+            kept.append(f"{line[: len(line) - len(line.lstrip())]}{key}: {json.dumps(concealed)}")
+        elif key in ("httpsCaFilePath", "caFilePath"):
+            registries.add_authority(value, registries.home, is_for_npm=True)
+        elif key in ("httpsProxy", "httpProxy"):
+            registries.proxy = registries.proxy or value
+        elif _INLINE_LOGIN.search(value) or any(map(_OF_YARN_OUTSIDE.fullmatch, [*keys[:1], key])):
+            continue
+        elif key == "npmAlwaysAuth" or not (has_secret_name(key) and value):
+            kept.append(registries.adopt(line) if key == "npmRegistryServer" else remove_logins(line))
+    registries.home_files[".yarnrc.yml"] = "\n".join([*kept, ""])
+
+
+def _parse_yaml_lines(text: str) -> list[tuple[str, tuple[str, ...], str]]:
+    """Return each line of block-style YAML with the keys that lead to it, and its value."""
+    above: list[tuple[int, str]] = []
+    lines = []
+    for line in filter(str.strip, text.splitlines()):
+        if found := _YAML_PAIR.fullmatch(line):
+            above = [*(each for each in above if each[0] < len(found[1])), (len(found[1]), found[2])]
+        lines.append((line, tuple(key for _, key in above), found[3] or "" if found else line.strip()))
+    return lines
+
+
+def _conceal_yarn_login(registries: Registries, key: str, value: str, url: str) -> str:
+    servers = [*filter(None, [parse_server(url)])]
+    if key == "npmAuthToken":
+        return registries.add_login(value, *servers)
+    if ":" in value:
+        user, _, password = value.partition(":")
+        return f"{user}:{registries.add_login(password, *servers)}"
+    return conceal_login(registries, "_auth", value, servers)
+
+
+def _load_bun_file(registries: Registries) -> None:
+    """Copy the ``[install]`` table of Bun's global settings."""
+    paths = (f"{registries.config_home}/.bunfig.toml", f"{registries.home}/.bunfig.toml")
+    install = next(filter(None, (dig(read_user_toml(registries, path), "install") for path in paths)), None)
+    if not isinstance(install, dict):
+        return
+    if authority := install.get("cafile"):
+        registries.add_authority(str(authority), registries.home, is_for_npm=True)
+    own = ("registry", "scopes", "cafile", "cache", "globalDir", "globalBinDir")
+    settings = {key: value for key, value in install.items() if key not in own}
+    lines = ["[install]\n", write_toml(settings, lambda _, text: remove_logins(text))]
+    if "registry" in install:
+        lines.append(f"registry = {_conceal_bun_registry(registries, install['registry'])}\n")
+    if isinstance(scopes := install.get("scopes"), dict):
+        for name, registry in scopes.items():
+            lines.append(f"scopes.{json.dumps(name)} = {_conceal_bun_registry(registries, registry)}\n")
+    registries.home_files[".bunfig.toml"] = "".join(lines)
+
+
+def _conceal_bun_registry(registries: Registries, registry: Any) -> str:
+    """Return a registry, which is a URL or a table, as TOML."""
+
+    def expand(value: object) -> str:
+        return re.sub(r"\A\$(\w+)\Z", lambda found: registries.environment.get(found[1], ""), str(value))
+
+    if not isinstance(registry, dict):
+        return json.dumps(registries.adopt(expand(registry)))
+    table = {key: expand(registry[key]) for key in ("url", "username", "password", "token") if key in registry}
+    server = parse_server(table.get("url", _NPM_REGISTRY))
+    for key, value in table.items():
+        if key != "username":
+            table[key] = registries.adopt(value) if key == "url" else registries.add_login(value, server)
+    return f"{{ {', '.join(f'{key} = {json.dumps(value)}' for key, value in table.items())} }}"
