@@ -10,7 +10,7 @@ import pytest
 
 from factorywager.broker.installs.installation import find_installation
 from factorywager.broker.installs.registries import Registries, StoredLogins
-from factorywager.errors import ArgumentValueError
+from factorywager.errors import ArgumentValueError, PlatformError
 from harness.isolated import Isolated
 from harness.package_registry import TOKEN, Registry
 from harness.parts import require
@@ -146,3 +146,13 @@ def test_npms_scripts_get_no_setting_of_the_broker(machine: Isolated) -> None:
 def test_other_tools_keep_their_channels(machine: Isolated) -> None:
     write_files(machine.home, {".condarc": f"channels:\n  - https://ada:{TOKEN}@conda.test/corp\n"})
     assert "https://conda.test/corp" in run_script(machine, "cat ~/.condarc")
+
+
+@pytest.mark.long
+def test_a_failing_bubblewrap_is_explained(machine: Isolated) -> None:
+    script = 'mount --bind /usr/bin/false /usr/bin/bwrap && exec "$@"'
+    done = machine.run("unshare", "-Urm", "sh", "-c", script, "sh", *SANDBOX, "touch", "started")
+    assert done.status == PlatformError.exit_status
+    assert "cannot create the sandbox" in done.err
+    assert "run without --sandbox" in done.err
+    assert not (machine.directory / "started").exists()

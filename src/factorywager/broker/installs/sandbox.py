@@ -151,24 +151,24 @@ class InstallSandbox(Containment):
         installed = InstalledFiles(covers.installed, f"{state}/installed.json")
         installed.separate()
         self._installed = installed
+        self._authorities = _read_certificates(registries.authorities, registries.inline_authorities)
         return variables
 
     def describe(self) -> dict[str, Any]:
         """Return what the broker needs; see `downloads.Downloads`."""
-        authorities = _read_certificates(self._registries.authorities, self._registries.inline_authorities)
-        return {**self._registries.describe(), "authorities": authorities, "hosts": self._hosts}
+        return {**self._registries.describe(), "authorities": self._authorities, "hosts": self._hosts}
 
     def write_authorities(self, bundle: str) -> str:
         """Add the registries' CAs to the broker's bundle, which ends with its own CA; return the new bundle's path."""
         registries, known = self._registries, read_text(bundle)
-        own = _CERTIFICATE.findall(known)[-1]
+        own = known[known.rindex("-----BEGIN") :]
         named = os.path.realpath(registries.environment.get("NODE_EXTRA_CA_CERTS") or os.devnull)
         self._node_authorities = f"{bundle}.node"
         texts = {
             self._node_authorities: _read_certificates(
                 [named, *registries.npm_authorities], [own, *registries.inline_authorities]
             ),
-            f"{bundle}.all": _read_certificates(registries.authorities, [known, *registries.inline_authorities]),
+            f"{bundle}.all": known + self._authorities,
         }
         for path, text in texts.items():
             with open(path, "x", encoding="ascii") as file:
