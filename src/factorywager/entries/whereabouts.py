@@ -108,9 +108,8 @@ def _elsewhere(session: Session, name: str) -> Ref | None:
 
 def _similar(session: Session, service: str, name: str) -> str | None:
     """An entry that `migrate` would have made of the variable ``name``, or one whose name is nearly the same."""
-    from difflib import get_close_matches
-
     from ..model.standard_names import name_of
+    from ..model.suggestions import suggest_name
 
     operations = session.operations.internally("hint")
     operations.interactive = False
@@ -119,5 +118,4 @@ def _similar(session: Session, service: str, name: str) -> str | None:
         names = [info.name for info in session.run(operations.list(service))]
     wanted = name_of(service, name)
     same = [each for each in (name, wanted) if each in names]
-    near = same or get_close_matches(wanted, names, n=1, cutoff=0.75)
-    return near[0] if near else None
+    return same[0] if same else suggest_name(wanted, names, cutoff=0.75)

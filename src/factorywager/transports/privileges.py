@@ -20,7 +20,7 @@ _LOAD, _JUMP_IF_EQUAL, _RETURN = 0x20, 0x15, 0x06  # linux/filter.h
 _NUMBER, _ARCHITECTURE, _SECOND_ARGUMENT = 0, 4, 24  # offsets in struct seccomp_data; the low half, little-endian
 _TIOCSTI, _TIOCLINUX = 0x5412, 0x541C
 # The numbers of ioctl(2) for each AUDIT_ARCH value (linux/audit.h) that a machine's programs can use.
-_IOCTL: Final = {
+_IOCTL: Final[dict[str, dict[int, tuple[int, ...]]]] = {
     "x86_64": {0xC000003E: (16, 0x40000010, 0x40000202), 0x40000003: (54,)},
     "aarch64": {0xC00000B7: (29,), 0x40000028: (54,)},
 }

@@ -13,6 +13,7 @@ from ...cli.statuses import FOUND
 from ...cli.terminal import progress as line
 from ...errors import ArgumentValueError, FactoryWagerError
 from ...model.dangerous_variables import is_dangerous
+from ...model.plurals import format_count
 from ...project.decrypting import decrypt_file
 from ..importing.batch import undo_batch
 from ..importing.cautions import join_names
@@ -21,7 +22,7 @@ from ..importing.finding import find_owner, is_app, locate_file
 from ..importing.targets import find_target, load_project
 from ..transaction import Tally
 from .import_prompts import confirm_overwriting, confirm_step
-from .import_report import count_things, describe_step, name_store
+from .import_report import describe_step, name_store
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -111,7 +112,7 @@ def _find_folder(sources: Sequence[ValueFile]) -> str:
 def _announce(session: Session, plan: EncryptedPlan, sources: Sequence[ValueFile]) -> None:
     output, names = session.output, [one.found.key for one in plan.chosen]
     if names:
-        output.note(f"Found {count_things(len(names), 'variable')} in {_name_files(sources)} (encrypted with sops):")
+        output.note(f"Found {format_count(len(names), 'variable')} in {_name_files(sources)} (encrypted with sops):")
         output.note(f"  {join_names(names)}")
     reasons: dict[str, list[str]] = {}
     for each in plan.skipped:
@@ -133,7 +134,7 @@ def _summarize(
     if not any(tally.plan is not None and tally.plan.changes_something for tally in tallies):
         yield f"No new values to copy from {files}. Nothing was changed."
         return
-    what = f"{count_things(len(plan.chosen), 'variable')} to {name_store(session)}"
+    what = f"{format_count(len(plan.chosen), 'variable')} to {name_store(session)}"
     yield f"Would copy {what}." if dry_run else f"Copied {what}, and left {files} unchanged."
     if plan.manifest is not None:
         path = os.path.relpath(plan.manifest.path)

@@ -16,6 +16,7 @@ from ...cli.statuses import FOUND
 from ...cli.terminal import progress as line
 from ...errors import ArgumentValueError, NotFoundError
 from ...flow import Deadline
+from ...model.plurals import format_count
 from ...model.shell import join_arguments
 from ...project import value_files
 from ...stores.provider import AUTO
@@ -29,7 +30,7 @@ from ..migrations import Migrations
 from ..transaction import Tally
 from . import migrate
 from .import_prompts import confirm_overwriting, confirm_step
-from .import_report import count_things, describe_step, name_store
+from .import_report import describe_step, name_store
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -138,7 +139,7 @@ def _list_stuck(plan: McpPlan) -> list[McpToken]:
 def _announce(session: Session, plan: McpPlan) -> None:
     output, file = session.output, plan.config.given
     if plan.moved:
-        output.note(f"Found {count_things(len(plan.moved), 'secret')} in {file}:")
+        output.note(f"Found {format_count(len(plan.moved), 'secret')} in {file}:")
     for server in dict.fromkeys(token.server for token in plan.moved):
         output.note(f"  {server}: {join_names(token.name for token in plan.moved if token.server == server)}")
     for problem in dict.fromkeys(token.problem for token in _list_stuck(plan)):
@@ -158,12 +159,12 @@ def _summarize(session: Session, plans: Sequence[McpPlan], done: Sequence[McpPla
         yield "Nothing was moved." if left else f"No secrets to move in {named}. Nothing was changed."
         return
     files = [plan.config.given for plan in done]
-    secrets = count_things(sum(len(plan.moved) for plan in done), "secret")
-    servers = count_things(sum(len({token.server for token in plan.moved}) for plan in done), "server")
+    secrets = format_count(sum(len(plan.moved) for plan in done), "secret")
+    servers = format_count(sum(len({token.server for token in plan.moved}) for plan in done), "server")
     moved, wrapped = ("Would move", "wrap") if session.dry_run else ("Moved", "wrapped")
     yield f"{moved} {secrets} from {join_names(files)} to {name_store(session)}, and {wrapped} {servers} in `fw run`."
     if left:
-        yield f"{count_things(left, 'secret')} {'stays' if left == 1 else 'stay'} in plaintext."
+        yield f"{format_count(left, 'secret')} {'stays' if left == 1 else 'stay'} in plaintext."
     if not session.dry_run:
         yield ""
         yield "Restart your agent to use the new configuration."

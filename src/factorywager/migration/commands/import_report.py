@@ -16,6 +16,7 @@ from ...formats.document import OTHERS_STAY
 from ...formats.found import Found
 from ...ledger.fingerprints import SHOWN
 from ...model.op_references import OP_UNRESOLVED
+from ...model.plurals import format_count
 from ...model.ref import describe_store
 from ...model.shell import join_arguments, quote_argument
 from ..importing.cautions import join_names, list_cautions
@@ -84,8 +85,8 @@ class ImportReport:
         if self._moved:
             files = join_names(move.file.shown for move in self._moved)
             settings = sum(each.reason is None for each in self._left)
-            staying = f" ({count_things(settings, 'setting')} will stay)" if settings else ""
-            self._session.output.note(f"Found {count_things(len(self._moved), 'secret')} in {files}{staying}:")
+            staying = f" ({format_count(settings, 'setting')} will stay)" if settings else ""
+            self._session.output.note(f"Found {format_count(len(self._moved), 'secret')} in {files}{staying}:")
             self._session.output.note(f"  {join_names(move.found.key for move in self._moved)}")
         self.warn()
 
@@ -130,7 +131,7 @@ class ImportReport:
         batch, dry_run, store = self.batch, self._dry_run, name_store(self._session)
         updated = [move.found.key for plan in batch.plans for move in plan.moves if move.text and not move.is_new]
         if self._moved:
-            secrets = count_things(len(self._moved), "secret")
+            secrets = format_count(len(self._moved), "secret")
             yield (
                 f"Would move {secrets} to {store}."
                 if dry_run
@@ -244,8 +245,3 @@ def _find_strays(plan: FolderPlan) -> Iterator[Candidate]:
 def name_store(session: Session) -> str:
     """The store in use, for a sentence."""
     return describe_store(session.store).replace("the keyring", "your keyring")
-
-
-def count_things(number: int, noun: str) -> str:
-    """A number with its noun."""
-    return f"{number:,} {noun}{'' if number == 1 else 's'}"

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final, cast
 
 from ...cli.output import STDOUT, fitted, name_program, shown
 from ...cli.results import Result
+from ...model.plurals import format_count
 from ...model.shell import quote_argument
 from ...project.location import NAME
 
@@ -146,7 +147,7 @@ class UndoReport:
             yield f"{self._choose('Undid', 'Would undo')} {what}: {'; '.join(acts) or 'no file to restore'}."
         if removed := sum(item.outcome == "removed" for _, item in entries):
             yield (
-                f"{self._choose('Removed', 'Would remove')} {_count(removed)} from the store (for every checkout of "
+                f"{self._choose('Removed', 'Would remove')} {format_count(removed, 'secret')} from the store (for every checkout of "
                 f"this project)."
             )
         if restored := [name for name, item in entries if item.outcome == "restored"]:
@@ -154,7 +155,7 @@ class UndoReport:
         if written := sum(len(write.written) for write in self.writes):
             paths = _join([os.path.relpath(write.file.path) for write in self.writes])
             wrote = self._choose("Wrote", "Would write")
-            yield f"{wrote} {_count(written)} back into {paths}. The store keeps its copy."
+            yield f"{wrote} {format_count(written, 'secret')} back into {paths}. The store keeps its copy."
 
     def _say_kept(self) -> Iterator[str]:
         files, entries = self._list_items("file"), self._list_items("entry")
@@ -213,7 +214,9 @@ class UndoReport:
         waiting = [one["name"] for one in self._remaining if one["file"] is not None and one["problem"] is None]
         parts = [f"Still only in the store: {_join(waiting)}."] if waiting else []
         if self._earlier:
-            parts.append(f"{_count(self._earlier, 'other import')} {'remains' if self._earlier == 1 else 'remain'}.")
+            parts.append(
+                f"{format_count(self._earlier, 'other import')} {'remains' if self._earlier == 1 else 'remain'}."
+            )
         if parts:
             yield " ".join(parts)
             yield f"To put every secret back in its file: fw import --undo --all{self._session.store_option}"
@@ -226,10 +229,6 @@ class UndoReport:
 
 def _count_imports(journals: Iterable[Journal[FileNote]]) -> int:
     return len({journal.items[0].batch or journal.identity for journal in journals})
-
-
-def _count(number: int, noun: str = "secret") -> str:
-    return f"{number:,} {noun}{'' if number == 1 else 's'}"
 
 
 def _join(names: Sequence[str]) -> str:

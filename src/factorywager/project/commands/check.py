@@ -19,6 +19,7 @@ from ...cli.results import Result, Table
 from ...cli.session import Session
 from ...cli.terminal.progress import of_a_scan
 from ...errors import ArgumentValueError, FactoryWagerError, NotFoundError
+from ...model.plurals import format_count
 from .. import current
 from ..manifest_file import nearest
 from ..requirement import describe_problem, describe_search, spell_command
@@ -230,12 +231,12 @@ class _Report:
 
     def summarize(self, checked: int, *, failed: bool) -> str:
         """The one line that ends the output."""
-        head = f"{self._manifest.project}: {_count(checked, 'variable')}"
+        head = f"{self._manifest.project}: {format_count(checked, 'variable')}"
         if failed:
             problems = len(self._find_problems()) + len(self._groups) + len(self._undeclared or ())
-            return f"{head}, {_count(problems, 'problem')} found"
+            return f"{head}, {format_count(problems, 'problem')} found"
         warnings = len(self._find_overdue()) + len(self._unused or ()) + len(self._differing) + self._skipped
-        found = _count(warnings, "warning") if warnings else "no problems found"
+        found = format_count(warnings, "warning") if warnings else "no problems found"
         return f"{head}, {found}{' (values not checked)' if self._outcomes is None else ''}"
 
     def lines(self, *, verbose: bool) -> list[str]:
@@ -293,10 +294,6 @@ class _Report:
             "due": self._due.get(name),
             "declared": list(self._manifest.declared_at(name)),
         }
-
-
-def _count(number: int, noun: str) -> str:
-    return f"{number} {noun}{'' if number == 1 else 's'}"
 
 
 def _said(outcome: ValueOutcome) -> str:

@@ -130,18 +130,18 @@ def not_there(operations: Operations, missing: Mapping[str, Reference]) -> Flow[
 
     .. versionadded:: 1.4
     """
-    from difflib import get_close_matches
+    from ...model.suggestions import suggest_name
 
     said, listed = [], {}
     for reference in dict.fromkeys(missing.values()):
         who = ", ".join(name for name, each in missing.items() if each == reference)
-        service, near = reference.ref.service, []
+        service, near = reference.ref.service, None
         if reference.provider is None and reference.version is None:
             if service not in listed:
                 listed[service] = yield from _names(operations, service)
-            near = get_close_matches(reference.ref.name, listed[service], n=1)
+            near = suggest_name(reference.ref.name, listed[service])
         version = "" if reference.version is None else f" at version {reference.version}"
-        said.append(f"{who} refers to {reference.ref}{version}" + (f" (did you mean {near[0]}?)" if near else ""))
+        said.append(f"{who} refers to {reference.ref}{version}" + (f" (did you mean {near}?)" if near else ""))
     what = "secret not found" if len(said) == 1 else f"{len(said)} secrets not found"
     return NotFoundError(
         f"{what}: {'; '.join(said)}",

@@ -10,11 +10,12 @@ from typing import TYPE_CHECKING, Any, Final
 from ...cli.results import Result
 from ...errors import ArgumentValueError, NotFoundError
 from ...flow import Deadline
+from ...model.plurals import format_count
 from ...transports.files.descriptor import Failures, read_into
 from ...transports.files.reading import FileKind, reading_named
 from .. import git_changes, hook
 from ..document import describe_places
-from .report import count, state_outcome
+from .report import state_outcome
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -110,10 +111,10 @@ def summary(session: Session, report: Report) -> str | None:
         return None  # the line about what is staged has just been printed
     details = [f"searched {describe_places(report.searched)}"]
     if report.skipped:
-        details.append(f"{count(len(report.skipped), 'path')} skipped")
-    details += [f"{count(each.files, 'file')} excluded by {each.by}" for each in report.excluded]
+        details.append(f"{format_count(len(report.skipped), 'path')} skipped")
+    details += [f"{format_count(each.files, 'file')} excluded by {each.by}" for each in report.excluded]
     chosen = ("configuration", "not asked for", "excepted")
     unsearched = sum(left.why not in chosen and (left.is_secret or not left.is_replaced) for left in report.left_out)
     if unsearched:
-        details.append(f"{count(unsearched, 'secret')} skipped, see `fw scan --staged`")
+        details.append(f"{format_count(unsearched, 'secret')} skipped, see `fw scan --staged`")
     return f"fw scan: {state_outcome(report)} ({'; '.join(details)})."

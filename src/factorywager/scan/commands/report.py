@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from ...cli.results import Table
 from ...entries.labels import find_manifest
+from ...model.plurals import format_count
 from ...project.naming import find_declared_variable, words
 from ...transports.files.descriptor import BLOCKED_BY_MACOS
 from ..document import coverage, describe_places, describe_reason, stated
@@ -74,7 +75,7 @@ def summarize_scan(session: Session, report: Report, *, is_partial: bool, verbos
     if gaps and not report.findings and not any(report.searched.values()):
         return f"Nothing was scanned ({gaps})."
     details = "; ".join(filter(None, (searched, _count_foreign(session, report), gaps)))
-    accepted = f"; {count(report.accepted, 'finding')} accepted by the baseline" if report.accepted else ""
+    accepted = f"; {format_count(report.accepted, 'finding')} accepted by the baseline" if report.accepted else ""
     return f"{state_outcome(report, is_partial=is_partial)} ({details}{accepted})."
 
 
@@ -82,7 +83,7 @@ def _count_foreign(session: Session, report: Report) -> str:
     """Why the summary counts more secrets than the project has; empty if it does not."""
     manifest = None if report.findings else find_manifest(session)
     foreign = 0 if manifest is None else sum(ref.service not in manifest.services for ref in report.searched_for)
-    return f"includes {count(foreign, 'secret')} from outside this project" if foreign else ""
+    return f"includes {format_count(foreign, 'secret')} from outside this project" if foreign else ""
 
 
 def state_outcome(report: Report, *, is_partial: bool = False) -> str:
@@ -91,27 +92,27 @@ def state_outcome(report: Report, *, is_partial: bool = False) -> str:
     unknown = sum(1 + each.more for each in report.findings if not each.refs)
     found = []
     if copies:
-        secrets = count(len({ref for each in report.findings for ref in each.refs}), "secret")
+        secrets = format_count(len({ref for each in report.findings for ref in each.refs}), "secret")
         found.append(f"{copies:,} plaintext {'copy' if copies == 1 else 'copies'} of {secrets}")
     if unknown:
-        found.append(count(unknown, "possible secret"))
+        found.append(format_count(unknown, "possible secret"))
     if found:
         return f"Found {' and '.join(found)}"
     new = "new " if report.accepted else ""
-    secrets = f" of {count(len(report.searched_for), 'secret')}" if report.searched_for else ""
+    secrets = f" of {format_count(len(report.searched_for), 'secret')}" if report.searched_for else ""
     return f"No {new}plaintext copies{secrets} found{', but the scan is incomplete' if is_partial else ''}"
 
 
 def count_gaps(report: Report) -> Iterator[str]:
     """The numbers of paths and secrets that were not searched, whatever the reason."""
     if report.skipped:
-        yield f"{count(len(report.skipped), 'path')} skipped"
+        yield f"{format_count(len(report.skipped), 'path')} skipped"
     if excluded := sum(each.files + each.directories for each in report.excluded):
-        yield f"{count(excluded, 'path')} excluded"
+        yield f"{format_count(excluded, 'path')} excluded"
     if any(each.by.startswith("--since") for each in report.excluded):
         yield "older files and commits excluded"
     if secrets := {left.ref for left in report.left_out if not left.is_replaced}:
-        yield f"{count(len(secrets), 'secret')} skipped"
+        yield f"{format_count(len(secrets), 'secret')} skipped"
     if report.earlier or any(left.is_replaced for left in report.left_out):
         yield "some previous versions skipped"
 
@@ -166,22 +167,22 @@ def _list_details(session: Session, report: Report, skipped: Sequence[Skipped]) 
     """Everything that the summary only counts."""
     yield from map(_describe_skipped, skipped)
     for by, files, directories in report.excluded:
-        yield f"excluded by {by}: {count(files, 'file')}, {directories:,} director{'y' if directories == 1 else 'ies'}"
+        yield f"excluded by {by}: {format_count(files, 'file')}, {directories:,} director{'y' if directories == 1 else 'ies'}"
     for left in report.left_out:
         what = "a previous version of " * left.is_replaced + _name_secret(session, left.ref, left.member)
         advice = f"; use --only {left.ref.name} to include it" * (left.why == CONFIGURATION_ONLY)
         yield f"did not search for {what}: {describe_reason(left.why)}{advice}"
     if report.earlier:
-        secrets = count(report.earlier, "secret")
+        secrets = format_count(report.earlier, "secret")
         yield f"did not search for previous versions of {secrets}; use --earlier to include them"
     if report.findings and report.key_id is None:
         yield "fingerprints are valid for this run only, because the store has no fingerprint key yet"
-    yield f"searched {report.bytes / 1e6:,.1f} MB for {count(report.values, 'value')} in {report.seconds:.1f} s"
+    yield f"searched {report.bytes / 1e6:,.1f} MB for {format_count(report.values, 'value')} in {report.seconds:.1f} s"
 
 
 def result_of(report: Report) -> str:
     """The result with the reasons for every gap, for output that has no ``--verbose``."""
-    accepted = f"; {count(report.accepted, 'finding')} accepted by the baseline" if report.accepted else ""
+    accepted = f"; {format_count(report.accepted, 'finding')} accepted by the baseline" if report.accepted else ""
     return stated(f"{state_outcome(report)} (searched {describe_places(report.searched)}{accepted})", coverage(report))
 
 
@@ -211,8 +212,3 @@ def _warn_of_secrets(session: Session, report: Report) -> None:
             )
     if not report.values and report.needs_values:
         session.output.warning("there are no secrets to search for; run `fw list --all` to see what is stored")
-
-
-def count(number: int, noun: str) -> str:
-    """A number of things."""
-    return f"{number:,} {noun}" if number == 1 else f"{number:,} {noun}s"

@@ -26,6 +26,7 @@ from ...cli.statuses import FOUND, UNSEARCHED
 from ...cli.terminal import progress as line
 from ...errors import ArgumentValueError, NotFoundError
 from ...ledger import leaks
+from ...model.plurals import format_count
 from ...project import current
 from ...project.naming import entry_of
 from .. import baseline, document
@@ -34,7 +35,7 @@ from ..finding import seen_by_others
 from ..hook import STAGES
 from ..scan import PLACES, Report, Scope, scan, scan_to_accept
 from . import hooks as scan_hooks
-from .report import count, notes_of, result_of, summarize_scan, table_of
+from .report import notes_of, result_of, summarize_scan, table_of
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -166,7 +167,7 @@ def run(session: Session, options: Options) -> Result[Scanned]:
             session.run(baseline.write(options.write_baseline, report))
         wrote = options.done("wrote", "write")
         notes.append(
-            f"{wrote} baseline {options.write_baseline} with {count(len(report.findings), 'accepted finding')}"
+            f"{wrote} baseline {options.write_baseline} with {format_count(len(report.findings), 'accepted finding')}"
         )
         status = 0
     elif options.dry_run:

@@ -16,10 +16,11 @@ from ...cli.session import Session
 from ...cli.statuses import PERSON
 from ...errors import ArgumentValueError, CanceledError, CorruptError
 from ...flow import Deadline
+from ...model.plurals import format_count
 from ...model.stored_format import StoredFormat
 from ...transports.files.reading import FileKind, read_named
 from ..merging import Consent
-from .parts import ALWAYS, SyncOptions, count_of, document_of, list_notes, needs_person, syncing, table_of, what
+from .parts import ALWAYS, SyncOptions, document_of, list_notes, needs_person, syncing, table_of, what
 
 if TYPE_CHECKING:
     from ..execution import Plan
@@ -47,7 +48,7 @@ def run(session: Session, options: Options) -> Result[SyncPlanned]:
             return
         for change in changes:
             session.output.note(f"{what(plan, change)}: {plan.label(change.name)}")
-        if not session.prompts.confirm(f"Apply {count_of(len(changes), 'change')}?"):
+        if not session.prompts.confirm(f"Apply {format_count(len(changes), 'change')}?"):
             raise CanceledError("canceled; nothing was changed")
 
     with syncing(session, options.pairing) as syncs:
@@ -58,7 +59,7 @@ def run(session: Session, options: Options) -> Result[SyncPlanned]:
             return Result(
                 lambda: document_of(session, syncs, plan, failed=rejected, consent=consent),
                 table=table_of(plan, rejected),
-                note=(*list_notes(plan), f"would apply {count_of(count, 'change')}"),
+                note=(*list_notes(plan), f"would apply {format_count(count, 'change')}"),
                 failure=next(iter(rejected.values()), None),
             )
         outcome = session.run(syncs.apply(consent, seal, agree))
@@ -68,7 +69,7 @@ def run(session: Session, options: Options) -> Result[SyncPlanned]:
         return Result(
             lambda: document,
             table=table_of(outcome.plan, outcome.failed),
-            note=f"applied {count_of(len(done), 'change')}" if document["changes"] else "already in sync",
+            note=f"applied {format_count(len(done), 'change')}" if document["changes"] else "already in sync",
             status=PERSON if needs_person(outcome.plan) else 0,
             failure=outcome.failure or first,
         )

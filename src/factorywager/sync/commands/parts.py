@@ -99,11 +99,6 @@ def table_of(plan: Plan, failed: Mapping[str, FactoryWagerError]) -> Table | Non
     return Table(("NAME", "CHANGE", "SKIPPED BECAUSE"), rows) if rows else None
 
 
-def count_of(number: int, noun: str) -> str:
-    """``1 change``, ``2 changes``."""
-    return f"{number} {noun}{'' if number == 1 else 's'}"
-
-
 def what(plan: Plan, change: EntryChange) -> str:
     """The change of an entry, for people."""
     return change.action.value if change.renamed is None else f"rename to {plan.label(change.renamed)}"

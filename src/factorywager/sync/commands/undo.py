@@ -12,7 +12,8 @@ from ...cli.results import Result
 from ...cli.session import Session
 from ...cli.spans import iso_of
 from ...cli.statuses import PERSON
-from .parts import count_of, syncing
+from ...model.plurals import format_count
+from .parts import syncing
 
 if TYPE_CHECKING:
     from .documents import SyncUndone
@@ -30,14 +31,14 @@ def run(session: Session, options: Options) -> Result[SyncUndone]:
             begun, names = iso_of(latest.begun), [syncs.label(item.name) for item in latest.items]
             return Result(
                 lambda: {"pairing": name, "begun": begun, "restored": [], "left": [], "dry_run": True},
-                note=f"would undo the sync from {begun} and restore {count_of(len(names), 'secret')}: "
+                note=f"would undo the sync from {begun} and restore {format_count(len(names), 'secret')}: "
                 f"{', '.join(names)}",
             )
         undone = session.run(syncs.undo())
         begun = iso_of(undone.begun)
         restored = [item.name for item, was in undone.entries if was]
         left = [item.name for item, was in undone.entries if not was]
-        notes = [f"undid the sync from {begun}: restored {count_of(len(restored), 'secret')}"]
+        notes = [f"undid the sync from {begun}: restored {format_count(len(restored), 'secret')}"]
         if left:
             notes.append(f"skipped because they changed after the sync: {', '.join(map(syncs.label, left))}")
         return Result(
