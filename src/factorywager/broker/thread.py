@@ -57,6 +57,9 @@ class BrokerThread:
             self._thread.start()
         return BrokerAnswer(**self._opening.answer)
 
+    def leave(self) -> None:
+        """Do nothing: a thread cannot outlive this process."""
+
     def close(self) -> None:
         """End its connections, write its last records, and remove its file."""
         with self._opened:

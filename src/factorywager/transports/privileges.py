@@ -11,7 +11,8 @@ from typing import Final
 
 from .libc import call
 
-assert sys.platform == "linux"
+if sys.platform != "linux":
+    raise ImportError("this module is for Linux")
 
 _SET_SECCOMP, _DROP_CAPABILITY, _NO_NEW_PRIVILEGES = 22, 24, 38  # linux/prctl.h
 _FILTER_MODE: Final = 2  # linux/seccomp.h

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import sys
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import Final
@@ -109,7 +110,7 @@ def _walk(root: str) -> Iterator[os.DirEntry[str]]:
         try:
             entries = [*os.scandir(directory)]
         except PermissionError:
-            if not os.access(directory, os.X_OK) and os.stat(directory).st_uid != os.getuid():
+            if not os.access(directory, os.X_OK) and not _is_own(directory):
                 continue  # such as a container's database
             raise ArgumentValueError(
                 f"--sandbox cannot search {directory} for files to hide: permission denied",
@@ -163,3 +164,7 @@ def _find_hooks_directory(root: str) -> str | None:
         if found := re.search(r'(?im)^\s*hookspath\s*=\s*"?([^"\n]+)', read_text(f"{root}/.git/config")):
             return _resolve(root, os.path.join(root, found[1].strip()))
     return None
+
+
+def _is_own(path: str) -> bool:
+    return sys.platform == "linux" and os.stat(path).st_uid == os.getuid()

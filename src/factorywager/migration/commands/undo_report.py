@@ -147,8 +147,8 @@ class UndoReport:
             yield f"{self._choose('Undid', 'Would undo')} {what}: {'; '.join(acts) or 'no file to restore'}."
         if removed := sum(item.outcome == "removed" for _, item in entries):
             yield (
-                f"{self._choose('Removed', 'Would remove')} {format_count(removed, 'secret')} from the store (for every checkout of "
-                f"this project)."
+                f"{self._choose('Removed', 'Would remove')} {format_count(removed, 'secret')} from the store "
+                "(for every checkout of this project)."
             )
         if restored := [name for name, item in entries if item.outcome == "restored"]:
             yield f"{self._choose('Restored', 'Would restore')} the previous stored value of {_join(restored)}."

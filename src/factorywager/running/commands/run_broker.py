@@ -182,8 +182,7 @@ class BrokeredRun:
             self._containment.open_ports(self._project, document)
         answer = self._broker.hand_over(document)  # last, because the broker takes a while to start
         self._authorities = answer.file
-        if sys.platform != "win32":
-            self._broker.leave()
+        self._broker.leave()
         rules = [rule for name in self._placeholders for rule in declarations[name].requests]
         environment = through(environment, answer.proxy, answer.file, answer.replaced, rules)
         for_https = [name for name in self._placeholders if database_of(self._values.get(name)) is None]

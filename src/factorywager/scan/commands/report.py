@@ -167,7 +167,8 @@ def _list_details(session: Session, report: Report, skipped: Sequence[Skipped]) 
     """Everything that the summary only counts."""
     yield from map(_describe_skipped, skipped)
     for by, files, directories in report.excluded:
-        yield f"excluded by {by}: {format_count(files, 'file')}, {directories:,} director{'y' if directories == 1 else 'ies'}"
+        ending = "y" if directories == 1 else "ies"
+        yield f"excluded by {by}: {format_count(files, 'file')}, {directories:,} director{ending}"
     for left in report.left_out:
         what = "a previous version of " * left.is_replaced + _name_secret(session, left.ref, left.member)
         advice = f"; use --only {left.ref.name} to include it" * (left.why == CONFIGURATION_ONLY)

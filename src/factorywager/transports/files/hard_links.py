@@ -8,7 +8,8 @@ import sys
 from contextlib import suppress
 from shutil import copyfileobj
 
-assert sys.platform == "linux"
+if sys.platform != "linux":
+    raise ImportError("this module is for Linux")
 
 
 def copy_linked_files(directory: str) -> None:

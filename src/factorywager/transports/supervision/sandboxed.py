@@ -19,7 +19,8 @@ from ..libc import call
 from ..privileges import block_terminal_injection, drop_privileges
 from .child import FORWARDED, StartedProgram, end_as, forked
 
-assert sys.platform == "linux"
+if sys.platform != "linux":
+    raise ImportError("this module is for Linux")
 
 # Reports that the sandbox is ready, and keeps it open until its standard input ends. `pkill sh` must not end it.
 _KEEPER: Final = ("/bin/sh", "-c", 'trap "" HUP INT QUIT TERM; echo >&0; read -r line')
