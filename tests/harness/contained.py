@@ -37,6 +37,8 @@ def _entering(change: str) -> Callable[[], None]:
 
 def _view() -> None:
     containment.list_system_mounts = lambda: ["--bind", "/", "/", "--proc", "/proc", "--dev", "/dev"]
+    add = containment.Mounts.add  # every link is there now, and bubblewrap 0.8 fails to create one that exists
+    containment.Mounts.add = lambda self, path, mount: mount[0] == "--symlink" or add(self, path, mount)
 
 
 def _covers() -> None:
