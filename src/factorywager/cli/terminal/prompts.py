@@ -47,7 +47,7 @@ class Prompts:
             finally:
                 first.wipe()
                 second.wipe()
-            self._tell("The values do not match. Try again.\n")
+            self.tell("The values do not match. Try again.\n")
         raise CanceledError("the values did not match after three attempts")
 
     def line(self, question: str, default: str | None = None) -> str:
@@ -92,7 +92,8 @@ class Prompts:
                 raise CanceledError("no value was entered")
             return answer
 
-    def _tell(self, text: str) -> None:
+    def tell(self, text: str) -> None:
+        """Write text to the terminal."""
         with self._terminal(text) as terminal:
             terminal.say(text)
 
@@ -110,6 +111,15 @@ class Prompts:
             )
         with closing(terminal):
             yield terminal
+
+
+def is_in_foreground() -> bool:
+    """Return whether there is a controlling terminal, and this process can read from it without being stopped."""
+    terminal = _open()
+    if terminal is None:
+        return False
+    with closing(terminal):
+        return getattr(terminal, "is_in_foreground", True)  # a Windows console has no background
 
 
 def _open() -> Terminal | Console | None:

@@ -37,6 +37,15 @@ class Terminal:
     def __init__(self) -> None:
         self._descriptor = open_terminal(_PATH)
 
+    @property
+    def is_in_foreground(self) -> bool:
+        if sys.platform == "win32":
+            raise NotImplementedError
+        try:
+            return os.tcgetpgrp(self._descriptor) == os.getpgrp()
+        except OSError:  # the terminal is gone
+            return False
+
     def say(self, text: str) -> None:
         os.write(self._descriptor, text.encode("utf-8", "backslashreplace"))
 
