@@ -32,6 +32,7 @@ FORMAT: Final = StoredFormat("a leak record", 1)
 REVOKED: Final = "revoked"  # another service of the same vault, with a record for each value, under its fingerprint
 REVOKED_FORMAT: Final = StoredFormat("a revocation record", 1)
 _KEY: Final = Ref(REVOKED, "key")  # of these fingerprints
+_CHECKLIST: Final = Ref("incident", "checklist")  # see rotation/checklist.py
 _MOST_REVOKED: Final = 40  # records of one entry; stores keep 10 of its values
 
 T = TypeVar("T")
@@ -307,6 +308,22 @@ def forget(operations: ChainedOperations, ref: Ref) -> Flow[None]:
         revoked = yield from _revoked(vault, terms)
         names = [name for name, said in revoked.items() if Ref(*said["entry"]) == ref]
         yield from vault.delete_many(REVOKED, names, terms)
+
+    return _with_records(operations, write)
+
+
+def read_checklist(operations: ChainedOperations) -> Flow[Secret | None]:
+    """Return the record of `rotate --leaked --all`, if there is one."""
+    return _with_records(operations, lambda vault: vault.get(_CHECKLIST, operations.terms()))
+
+
+def write_checklist(operations: ChainedOperations, record: Secret) -> Flow[None]:
+    """Replace the record of `rotate --leaked --all`."""
+
+    def write(vault: VaultStore) -> Flow[None]:
+        terms = operations.terms()
+        yield from _make(vault, terms)
+        yield from vault.set(_CHECKLIST, record, terms, Options())
 
     return _with_records(operations, write)
 

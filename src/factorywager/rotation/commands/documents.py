@@ -41,10 +41,19 @@ class RotationPlanned(TypedDict):
     person: Annotated[str | None, Schema(description="why the secret cannot be rotated unattended")]
 
 
+class ChecklistItem(TypedDict):
+    """One secret to replace after an incident."""
+
+    service: str
+    name: str
+    step: Annotated[Literal["replace", "revoke", "done", "ignored"], Schema(description="what is left to do")]
+
+
 class RotationsShown(TypedDict):
     store: str
     rotations: list[RotationShown]
     planned: Annotated[list[RotationPlanned], Schema(description="the rotation schedule (only with --plan)")]
+    checklist: NotRequired[Annotated[list[ChecklistItem], Schema(description="every secret (only with --all)")]]
     timer: NotRequired[
         Annotated[
             str, Schema(description="the path of the timer file, or the timer's definition (only with --install-timer)")

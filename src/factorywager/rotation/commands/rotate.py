@@ -10,6 +10,9 @@ restores. Use `--resume` to continue an interrupted rotation, and `--undo` to ro
 
 `--due` is meant for scheduled jobs. It resumes unfinished rotations, then rotates the secrets that are due according
 to factorywager.toml.
+
+After an incident, first clean the affected machine or move to another one. `--leaked --all` then works through every
+secret in the store as a checklist; run it again to continue. It exits with 22 while secrets are left.
 """
 
 from __future__ import annotations
@@ -74,6 +77,8 @@ class Options(RehearsedOptions, ReadingOptions):
         "--overlap", "DURATION", "how long the old value stays valid, for example 12h", read=span
     )
     leaked: bool = flag("--leaked", help="the old value has leaked: revoke it immediately and close its open sessions")
+    all: bool = flag("--all", help="with --leaked: replace and revoke every secret, as a checklist that you can resume")
+    yes: bool = flag("--yes", "-y", help="with --all: rotate the secrets that need no input without asking")
     at: str | None = option(
         "--at", "URL", "with --leaked: URL of the self-hosted issuer that revokes the old value", read=issuer_address
     )
@@ -92,7 +97,9 @@ class Options(RehearsedOptions, ReadingOptions):
     )
     no_wait: bool = flag("--no-wait", help="with --resume: revoke the old value now instead of waiting")
     force: bool = flag(
-        "--force", help="with --resume or --undo: overwrite values that changed after the rotation started"
+        "--force",
+        help="with --resume or --undo: overwrite values that changed after the rotation started; "
+        "with --all: start a new checklist",
     )
 
     def check(self) -> None:
@@ -113,6 +120,14 @@ class Options(RehearsedOptions, ReadingOptions):
             raise ArgumentValueError(
                 f"--install-timer does not accept a secret name; expected a scheduler: {', '.join(KINDS)}"
             )
+        if self.all:
+            if not self.leaked:
+                raise ArgumentValueError("--all requires --leaked", hint="to rotate on a schedule, use --due")
+            last = ("resume",) if self.resume else ("force",)
+            self.alone("--all", besides=("leaked", "yes", "dry_run", "profile", "reason", *last))
+            return
+        if self.yes:
+            raise ArgumentValueError("--yes requires --leaked --all")
         for verb in _VERBS:
             if getattr(self, verb):
                 self.alone(_label(verb), besides=heeds[verb])
@@ -141,6 +156,11 @@ def run(session: Session, options: Options) -> Result[RotationsShown]:
         session.operations, make, os.environ, int(time.time()), ask=partial(read_secret, session, None)
     )
     try:
+        if options.all:
+            from .incident import IncidentRotation
+
+            perform = partial(_perform_leaked, session, rotations)
+            return IncidentRotation(session, options, rotations, partial(_task, session, options), perform).run()
         if options.due or options.plan:
             from .due import due, plan
 
@@ -148,10 +168,8 @@ def run(session: Session, options: Options) -> Result[RotationsShown]:
                 return plan(session)
             with _update_copies(session):
                 return due(session, rotations, dry_run=options.dry_run)
-        if options.status:
-            return _earlier(session, options, rotations)
-        if options.resume or options.undo:
-            with _update_copies(session):
+        if options.status or options.resume or options.undo:
+            with nullcontext() if options.status else _update_copies(session):
                 return _earlier(session, options, rotations)
         return _rotate(session, options, rotations)
     finally:
@@ -165,7 +183,8 @@ def _update_copies(session: Session) -> AbstractContextManager[None]:
 
 
 def _rotate(session: Session, options: Options, rotations: Rotations) -> Result[RotationsShown]:
-    task = _task(session, options)
+    assert options.name is not None  # see `check`
+    task = _task(session, options, options.name, options.driver)
     name_copies(session, rotations, task)
     if options.dry_run:
         accepted = session.run(rotations.rehearse(task))
@@ -183,22 +202,28 @@ def _rotate(session: Session, options: Options, rotations: Rotations) -> Result[
     return shown(session, [journal], after_leak(session, task.ref, options.at))
 
 
-def _task(session: Session, options: Options) -> Task:
+def _perform_leaked(session: Session, rotations: Rotations, task: Task) -> None:
+    """Rotate one secret of the checklist."""
+    name_copies(session, rotations, task)
+    with _update_copies(session), name_kept_secrets(session, task):
+        journal = session.run(rotations.rotate(task))
+    session.output.note(note_of(session, journal, remind=False))
+
+
+def _task(session: Session, options: Options, name: str, driver: str | None) -> Task:
     """The task from the options, completed from the project's file.
 
     Raises:
         ArgumentValueError: neither names a driver, and none fits the value.
     """
-    assert options.name is not None  # see `check`
-    if options.driver is None and (said := _declared(session, options.name)) is not None:
+    if driver is None and (said := _declared(session, name)) is not None:
         return said._replace(
             options={**said.options, **_gathered(options.given)},
             also=(*said.also, *options.also),
             overlap=said.overlap if options.overlap is None else options.overlap,
             leaked=options.leaked,
         )
-    ref = to_change(session, options.name)
-    driver, given = options.driver, _gathered(options.given)
+    ref, given = to_change(session, name), _gathered(options.given)
     if driver is None:
         driver, usual = _standard(session, ref)
         given = {**usual, **given}

@@ -1,0 +1,90 @@
+"""`rotate --leaked --all`: a checklist of every secret, which can be resumed."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from harness.command_line import CommandLine
+from harness.terminal import at_terminal
+
+pytestmark = pytest.mark.long
+
+ALL = ("rotate", "--leaked", "--all")
+
+
+@pytest.fixture
+def fw(command: CommandLine) -> CommandLine:
+    assert command("generate-jwt").status == 0
+    for name, value in (("api-key", "made-up-1Qa7"), ("fw://local.shop/stripe", "made-up-2Ws8"), ("region", "west")):
+        assert command("set", name, stdin=value.encode()).status == 0
+    assert command("set", "alias", stdin=b"fw://local.shop/stripe").status == 0
+    return command
+
+
+def read_steps(fw: CommandLine, *options: str) -> dict[str, str]:
+    return {each["name"]: each["step"] for each in json.loads(fw(*ALL, "--json", *options).out)["checklist"]}
+
+
+def test_without_a_terminal_it_warns_lists_and_changes_nothing(fw: CommandLine) -> None:
+    key = fw("get", "jwt-signing-key").out
+    done = fw(*ALL)
+    assert done.status == 22
+    assert done.err.startswith("warning: first clean the affected machine")
+    assert read_steps(fw) == dict.fromkeys(["api-key", "jwt-signing-key", "region", "stripe"], "replace")
+    assert fw("get", "jwt-signing-key").out == key
+    assert fw("status").status == 0
+
+
+def test_yes_rotates_what_needs_no_input_once(fw: CommandLine) -> None:
+    keys = [fw("get", "jwt-signing-key").out]
+    for _ in range(2):
+        assert fw(*ALL, "--yes").status == 22
+        keys.append(fw("get", "jwt-signing-key").out)
+    assert keys[0] != keys[1] == keys[2]
+    assert read_steps(fw) == {"api-key": "replace", "jwt-signing-key": "done", "region": "replace", "stripe": "replace"}
+
+
+def test_other_commands_tick_secrets_off(fw: CommandLine) -> None:
+    fw(*ALL, "--yes")
+    fw("set", "api-key", stdin=b"made-up-new")
+    fw("delete", "fw://local.shop/stripe")
+    assert [read_steps(fw)[name] for name in ("api-key", "stripe")] == ["revoke", "revoke"]
+    fw("revoke", "api-key", "--done")
+    assert read_steps(fw)["api-key"] == "done"
+
+
+def test_a_user_works_through_it_in_two_sittings(fw: CommandLine) -> None:
+    def answer(*dialogue: tuple[str, str]) -> int:
+        terminal = at_terminal(fw, *ALL)
+        for question, typed in dialogue:
+            terminal.expect(question)
+            terminal.type(f"{typed}\n")
+        status = terminal.end()
+        assert "made-up" not in terminal.screen
+        return status
+
+    first = [("clean?", "y"), ("api-key: e =", "e"), ("New value", "made-up-new"), ("revoked it?", "n")]
+    assert answer(*first, ("r = rotate", "r"), ("region: e =", "n"), ("stripe: e =", "q")) == 22
+    assert read_steps(fw) == {"api-key": "revoke", "jwt-signing-key": "done", "region": "ignored", "stripe": "replace"}
+    second = [("2 secrets to go", "y"), ("revoked it?", "y"), ("stripe: e =", "e"), ("New value", "made-up-too")]
+    assert answer(*second, ("revoked it?", "y")) == 0
+    assert fw("get", "fw://local.shop/stripe").out == b"made-up-too\n"
+    assert (fw("status").status, fw(*ALL, "--yes").status) == (0, 0)
+    assert set(read_steps(fw, "--force", "--dry-run").values()) == {"replace"}
+
+
+def test_a_projects_own_driver_is_used(command: CommandLine) -> None:
+    manifest = '[project]\nname = "shop"\n[secrets.SESSION_KEY]\nrotate = { driver = "generated" }\n'
+    (command.directory / "factorywager.toml").write_text(manifest)
+    command("set", "SESSION_KEY", stdin=b"made-up-3Ed9")
+    command("set", "other", "--service", "com.factorywager.cli", stdin=b"made-up-4Rf0")
+    assert read_steps(command, "--yes") == {"session-key": "done", "other": "replace"}
+    assert "error" not in command(*ALL, "--yes").err
+    assert read_steps(command, "--service", "com.factorywager.cli") == {"other": "replace"}
+
+
+@pytest.mark.parametrize("line", ["--all", "--leaked --all NAME", "--leaked --all --undo", "NAME --yes"])
+def test_options_that_do_not_fit_are_rejected(command: CommandLine, line: str) -> None:
+    assert command("rotate", *line.split()).status == 2
