@@ -231,3 +231,11 @@ def test_one_import_at_the_root_of_a_monorepo(in_git: bool, command: CommandLine
 def test_a_folder_of_unrelated_projects_is_not_a_monorepo(command: CommandLine) -> None:
     said = import_files(command, {"shop/.env": f"API_KEY={SECRET}\n", "shop/package.json": "{}"}, status=3)
     assert "`fw import shop/.env`" in said
+
+
+def test_an_import_from_the_home_writes_no_manifest_there(command: CommandLine) -> None:
+    write(command, {"code/notes/.env": f"API_KEY={SECRET}\n"})
+    done = command("import", "code/notes/.env", env={"HOME": str(command.directory)})
+    assert done.status == 0, done.err
+    assert not (command.directory / "factorywager.toml").exists()
+    assert "API_KEY" in read_manifest(command, "code/notes")["secrets"]

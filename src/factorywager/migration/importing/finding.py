@@ -88,6 +88,8 @@ def find_files(root: str, survey: Survey, known: Sequence[str], deadline: Deadli
 def find_owner(path: str, root: str) -> str:
     """The folder of the app that a file belongs to: the nearest one above it, up to the folder of the import."""
     folder = os.path.dirname(path)
+    if _is_home(root) and not is_app(root):  # a manifest there would give the secrets to everything below it
+        root = find_top(folder) or folder
     while is_within(folder, root) and folder != root and not is_app(folder):
         folder = os.path.dirname(folder)
     return folder if is_within(folder, root) or is_app(folder) else root
