@@ -20,6 +20,7 @@ from .tools import TOOLS
         ("/srv/app/.envrc", "shell"),
         ("/home/x/.zshrc", "shell"),
         ("deploy/.env.sh", "shell"),
+        ("/home/x/.config/fish/config.fish", "fish"),
         ("/home/x/.aws/credentials", "aws"),
         ("~/.aws/config", "aws"),
         ("/home/x/.npmrc", "npmrc"),

@@ -87,6 +87,21 @@ def _bash(file: str) -> dict[str, str]:
     return dict(zip(words[::2], words[1::2], strict=True))
 
 
+def _fish(file: str) -> dict[str, str]:
+    """Every variable that fish has after it has run the file, and did not have before."""
+    (program,) = require("fish")
+    script = (
+        "set before (set -n); eval (string collect <$argv[1]); for name in (set -n | string match -r '^[A-Z].*');"
+        r"contains $name $before; or printf '%s\0%s\0' $name $$name; end"
+    )
+    with tempfile.TemporaryDirectory() as home:
+        environment = {"PATH": os.defpath, "LC_ALL": "C.UTF-8", "HOME": home}
+        done = subprocess.run([program, "-Nc", script, file], capture_output=True, timeout=60, env=environment)
+    assert not done.stderr, done.stderr
+    words = done.stdout.decode().split("\0")[:-1]
+    return dict(zip(words[::2], words[1::2], strict=True))
+
+
 def _botocore(file: str) -> dict[str, str]:
     from botocore.configloader import raw_config_parse
 
@@ -301,7 +316,7 @@ def _samples(form: str) -> tuple[bytes, ...]:
     """The files of this format in `samples`, also with the line ends of Windows and a byte-order mark if it may be."""
     raws = [path.read_bytes() for path in sorted(SAMPLES.glob(f"{form}-*"))]
     variants = list(raws)
-    if form not in ("git-credentials", "shell"):
+    if form not in ("git-credentials", "shell", "fish"):
         variants += [raw.replace(b"\n", b"\r\n") for raw in raws]
     if form in ("dotenv", "npmrc", "bitwarden", "json", "yaml", "csv"):
         variants += [BOM + raw.removeprefix(BOM) for raw in raws]
@@ -317,6 +332,7 @@ def _tool(
 TOOLS = (
     _tool("dotenv", _in_a_file(_dotenv), lambda key, text: re.search(r"\$\{[^}:]*(:-[^}]*)?\}", text) is None),
     _tool("shell", _in_a_file(_bash)),
+    _tool("fish", _in_a_file(_fish)),
     _tool("aws", _in_a_file(_botocore), _ini_holds),
     _tool("pypirc", _in_a_file(_configparser), _ini_holds),
     _tool("pip", _in_a_file(_configparser), _ini_holds),

@@ -46,7 +46,7 @@ _OTHERS: Final = {
         ),
         "source code files are not supported",
     ),
-    **dict.fromkeys(("fish", "ps1", "bat", "cmd", "mk"), "this type of script is not supported"),
+    **dict.fromkeys(("ps1", "bat", "cmd", "mk"), "this type of script is not supported"),
 }
 _INSTEAD: Final = f"{_ONE_BY_ONE}, then pass them to your app as variables with `fw run -- COMMAND`"
 # One of these is in the file of such a tool.

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
         bitwarden,
         docker,
         dotenv,
+        fish,
         git_credentials,
         ini,
         json,
@@ -191,6 +192,7 @@ _BUNDLER_HOST: Final = r"BUNDLE_(?!(?:MIRROR|LOCAL|BUILD|GEM|PLUGINS?)__)[A-Z0-9
 _FORMATS: Final[Mapping[str, str | ToolFile]] = {
     "dotenv": "dotenv",
     "shell": "shell",
+    "fish": "fish",
     # botocore reads both with RawConfigParser
     "aws": ToolFile("aws", "rawconfig", ".aws/credentials", ".aws/config", secrets=_AWS_SECRETS),
     "npmrc": "npmrc",

@@ -172,7 +172,7 @@ def judgement_of(source: ValueFile, found: Found) -> Judgement:
     .. versionadded:: 1.4
     """
     judgement = judged(found, example=is_example(source.given or ""))
-    is_variable = source.format is None or source.format.name in ("dotenv", "shell")
+    is_variable = source.format is None or source.format.name in ("dotenv", "shell", "fish")
     if is_variable and not judgement.stays and has_op_reference(found.value):  # `op run` resolves it within a text too
         return Judgement(judgement.suspicion, OP_UNRESOLVED, stays=True)
     return judgement

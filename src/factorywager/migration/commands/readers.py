@@ -120,6 +120,10 @@ _READERS: Final = {
         'the script, write NAME="$(fw get SECRET)"',
         "commands started from this shell will get an empty value",
     ),
+    "fish": _Readers(
+        "commands will get the reference as the value unless you start them with `fw run`",
+        "commands started from this shell will get an empty value",
+    ),
 }
 _OTHERS: Final = _Readers("tools that read this file will get the reference instead of the value")
 

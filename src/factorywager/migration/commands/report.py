@@ -235,7 +235,7 @@ class MigrateReport:
         """The command that follows the references in the files, as a sentence."""
         if self._starting:
             return self._starting[0].command()
-        if any(source.format is not None and source.format.name == "shell" for source in self._sources):
+        if any(source.format is not None and source.format.name in ("shell", "fish") for source in self._sources):
             return "Open a new shell, then start your app with `fw run -- COMMAND`."
         return "Only `fw get` and HybridConfig resolve these references."
 

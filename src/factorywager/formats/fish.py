@@ -1,0 +1,128 @@
+"""fish scripts (``config.fish``): the variables that ``set`` and ``export`` give one value.
+
+Nothing is run.  Values that fish would expand (``(…)``, ``$NAME``, ``~``) and lists stay.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from typing import Final, NamedTuple
+
+from .document import MOST_VALUES, Document, by_key, repeated, verified
+from .found import Found, ValueOrigin
+
+name = "fish"
+
+_QUOTED: Final = r"""'(?:[^'\\]|\\.)*+'|"(?:[^"\\]|\\.)*+\""""
+_TOKEN: Final = re.compile(
+    rf"""(?:[ \t\r]|\\\r?\n)+|#[^\n]*|(?P<end>[\n;|&])|(?P<word>(?:{_QUOTED}|\\[^\r\n]|[^ \t\r\n;|&'"\\])++)""",
+    re.DOTALL,
+)
+_PART: Final = re.compile(rf"{_QUOTED}|\\.|.", re.DOTALL)
+_VARIABLE: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
+_SCOPE: Final = re.compile(r"-[glfUxu]+|--(?:global|local|function|universal|export|unexport)?")
+_SAFE: Final = re.compile(r"[A-Za-z0-9_./:@+,-]+")
+_BEFORE_COMMANDS: Final = {"and", "or", "not", "begin", "else", "if", "while", "builtin"}
+_EXPANDED: Final = ValueOrigin("a list, or computed by the shell when the script runs", outside=False)
+
+
+class _Assignment(NamedTuple):
+    variable: str
+    value: str
+    begin: int
+    end: int
+    is_literal: bool
+
+
+def recognizes(file: str) -> bool:
+    """``*.fish``."""
+    return file.lower().endswith(".fish")
+
+
+def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
+    """All variables; of several assignments, the last one counts.
+
+    Raises:
+        CorruptError: the file is not UTF-8 text, or a quote is not closed.
+    """
+    document = Document(raw, file)
+    assignments = by_key(_find_assignments(document), lambda each: each.variable)
+    founds = [_make_found(document, every) for every in assignments.values()]
+    return verified(raw, founds, lambda changed: read_values(changed, file, environment))
+
+
+def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
+    """See `Format.read_values`."""
+    return {each.variable: each.value for each in _find_assignments(Document(raw, file))}
+
+
+def _make_found(document: Document, every: list[_Assignment]) -> Found:
+    last = every[-1]
+    same = [each for each in every if each.value == last.value]
+    lines = (document.line(each.begin) for each in every)
+    return Found(
+        last.variable,
+        last.value,
+        document.line(last.begin),
+        tuple(document.place(each.begin, each.end, _write_value) for each in same if last.is_literal),
+        repeated(lines, "the last assignment that runs is used", alike=len(same) == len(every)),
+        origin=None if last.is_literal else _EXPANDED,
+        others=tuple(each.value for each in every if each.value != last.value),
+    )
+
+
+def _write_value(text: str) -> bytes:
+    return (text if _SAFE.fullmatch(text) else "'{}'".format(re.sub(r"['\\]", r"\\\g<0>", text))).encode()
+
+
+def _find_assignments(document: Document) -> Iterator[_Assignment]:
+    document.need_lines()
+    text = document.text
+    for count, words in enumerate(_split_commands(document)):
+        if count > MOST_VALUES:
+            document.refuse(0, f"too many values (the limit is {MOST_VALUES:,})")
+        first = next((at for at, word in enumerate(words) if word[0] not in _BEFORE_COMMANDS), 0)
+        command, *rest = words[first:]
+        if command[0] == "export":
+            for word in rest:
+                variable, sign, _ = word[0].partition("=")
+                if sign and _VARIABLE.fullmatch(variable):
+                    yield _read_value(text, variable, word.start() + len(variable) + 1, word.end())
+        elif command[0] == "set":
+            rest = rest[next((at for at, word in enumerate(rest) if not _SCOPE.fullmatch(word[0])), 0) :]
+            if len(rest) > 1 and _VARIABLE.fullmatch(rest[0][0]):
+                yield _read_value(text, rest[0][0], rest[1].start(), rest[-1].end())
+
+
+def _split_commands(document: Document) -> Iterator[list[re.Match[str]]]:
+    at, words = 0, list[re.Match[str]]()
+    while at < len(document.text):
+        token = _TOKEN.match(document.text, at)
+        if token is None:
+            document.refuse(at, "unclosed quote or incomplete escape", "check the script with `fish --no-execute FILE`")
+        if token["word"]:
+            words.append(token)
+        elif token["end"] and words:
+            yield words
+            words = []
+        at = token.end()
+    if words:
+        yield words
+
+
+def _read_value(text: str, variable: str, begin: int, end: int) -> _Assignment:
+    parts, is_literal = [], not text.startswith("~", begin)
+    for part in _PART.findall(text, begin, end):
+        if part[0] == "'":
+            parts.append(re.sub(r"\\(['\\])", r"\1", part[1:-1]))
+        elif part[0] == '"':
+            is_literal &= "$" not in re.sub(r"(?s)\\.", "", part)
+            parts.append(re.sub(r'\\(?:(["$\\])|\n)', r"\1", part[1:-1]))
+        elif part[0] == "\\":
+            is_literal &= part[1:] in tuple(" $\\*?~#(){}[]<>&|;\"'")  # not \n, \x41 and the like
+            parts.append(part[1:])
+        else:
+            is_literal &= part not in " \t$*?(){}<>"
+            parts.append(part)
+    return _Assignment(variable, "".join(parts), begin, end, is_literal)

@@ -1,0 +1,16 @@
+"""Values in a fish script that cannot be replaced."""
+
+from __future__ import annotations
+
+import pytest
+
+from factorywager.formats import fish
+
+
+@pytest.mark.parametrize(
+    "value", ["(pass show a; true)", "$OTHER", '"a$OTHER"', "~/key", "a b", r"\x41", "{a,b}", "a*"]
+)
+def test_lists_and_expanded_values_stay(value: str) -> None:
+    (found,) = fish.read(f"set -gx TOKEN {value}\nset -e OLD NEW\n".encode(), "config.fish", {})
+    assert (found.key, found.places) == ("TOKEN", ())
+    assert found.origin is not None
