@@ -216,6 +216,7 @@ COMMANDS: dict[str, tuple[list[str], Callable[[Heard], bool]]] = {
     "audit checkpoint": ([], _exactly()),
     "audit prune": (["90d"], _exactly()),
     "doctor": ([], _examined),
+    "checkup": (["."], _exactly()),
     "bench": (["--rounds", "1"], _only_in(reserved.BENCH, "set_many", "get", "get_many", "set", "delete")),
     "completion": (["bash"], _exactly()),
     "version": ([], _exactly()),

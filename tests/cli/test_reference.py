@@ -183,6 +183,7 @@ _EXAMPLES: dict[str, list[tuple[str, ...]]] = {
     "audit report": [("audit", "on"), ("audit", "report")],
     "audit prune": [("audit", "on"), ("audit", "prune", "90d")],
     "doctor": [("doctor",)],
+    "checkup": [("set", "x", "made-up"), ("checkup",)],
     "bench": [("bench", "--rounds", "1")],
     "completion": [("completion", "bash")],
     "version": [("version",)],

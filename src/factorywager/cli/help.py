@@ -32,6 +32,7 @@ _DAILY: Final = {
     "ui": "browse and manage secrets in a terminal UI",
     "status": "show the secrets that need attention",
     "check, setup": "check a project's variables; enter missing values",
+    "checkup": "find the plaintext credentials on this computer",
     "scan, rotate": "find plaintext copies; replace a secret",
     "doctor": "diagnose problems with your setup",
 }

@@ -69,6 +69,7 @@ GROUPS: Final = MappingProxyType(
             "helper": "act as a credential helper for another tool",
         },
         "Leaks": {
+            "checkup": "show what a malicious package could read, and how to fix it",
             "scan": "find plaintext copies of your secrets",
             "prove": "print a tamper-evident report of a scan",
         },
@@ -166,7 +167,7 @@ _FOLDERS: Final = MappingProxyType(
             "generate-jwt",
         ),
         "history": ("history", "diff", "restore"),
-        "health": ("status", "doctor"),
+        "health": ("status", "doctor", "checkup"),
         "migration": ("import", "migrate", "adopt"),
         "rotation": ("rotate", "revoke"),
         "project": ("init", "add", "check", "setup", "explain", "allow", "deny", "schema"),

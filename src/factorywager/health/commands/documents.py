@@ -1,4 +1,4 @@
-"""The documents of the commands about the program itself: `doctor`, `bench`, `demo`, `version`, `completion`."""
+"""The documents of the commands about the program itself: `doctor`, `checkup`, `bench`, `demo` and others."""
 
 from __future__ import annotations
 
@@ -29,6 +29,33 @@ class Examination(TypedDict):
     exit_status: int
     settings: list[SettingFound]
     sections: dict[str, list[Finding]]
+
+
+class Exposed(TypedDict):
+    """One row of `checkup`."""
+
+    kind: Literal["dotenv", "mcp", "login", "shell", "text", "ssh-key", "environment", "store"]
+    where: Annotated[str, Schema(description="the first file, `environment`, or the store")]
+    files: list[str]
+    tool: str | None
+    what: str
+    names: Annotated[list[str], Schema(description="the variables, keys or lines that have a secret")]
+    command: Annotated[str | None, Schema(description="the shell command that fixes it, or null if there is none")]
+    steps: Annotated[list[str], Schema(description="what to do by hand, instead of the command or after it")]
+
+
+class Unchecked(TypedDict):
+    """One thing that `checkup` could not read."""
+
+    where: str
+    why: str
+
+
+class Checkup(TypedDict):
+    paths: list[str]
+    files_checked: int
+    findings: list[Exposed]
+    unchecked: list[Unchecked]
 
 
 class Machine(TypedDict):

@@ -1,0 +1,141 @@
+"""Where tools and shells keep credentials, on Linux, macOS and Windows."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Mapping
+from typing import Final, NamedTuple
+
+from ...project.dotenv.file_names import is_copy, is_dotenv_name, is_example
+
+
+class Source(NamedTuple):
+    """A file to read.
+
+    Attributes:
+        tool: the tool that reads it.
+        form: a name from `formats.registry`, or one of the readers in `reading`.
+        is_in_use: as in `Exposure`.
+    """
+
+    path: str
+    tool: str
+    form: str
+    is_in_use: bool = True
+
+
+# Tool, format and paths.  A path is relative to the home directory or starts with a variable.  `$CONFIG` is each of the
+# platforms' folders for settings; `+` stands for a space; the last parts of a path may have a `*`.
+_TABLE: Final = """
+npm         npmrc     $NPM_CONFIG_USERCONFIG $npm_config_userconfig .npmrc
+pnpm        npmrc     $CONFIG/pnpm/rc Library/Preferences/pnpm/rc $LOCALAPPDATA/pnpm/config/rc $CONFIG/pnpm/auth.ini
+yarn        yaml      .yarnrc.yml
+yarn        text      .yarnrc
+bun         toml      .bunfig.toml $CONFIG/.bunfig.toml
+aws         aws       $AWS_SHARED_CREDENTIALS_FILE $AWS_CONFIG_FILE .aws/credentials .aws/config
+aws-cache   json      .aws/sso/cache/*.json .aws/cli/cache/*.json
+git         git-credentials  .git-credentials $CONFIG/git/credentials
+git-config  text      $GIT_CONFIG_GLOBAL .gitconfig $CONFIG/git/config
+docker      docker    $DOCKER_CONFIG/config.json .docker/config.json .dockercfg
+podman      docker    $REGISTRY_AUTH_FILE $CONFIG/containers/auth.json $XDG_RUNTIME_DIR/containers/auth.json
+helm        docker    $HELM_REGISTRY_CONFIG $CONFIG/helm/registry/config.json
+helm        docker    Library/Preferences/helm/registry/config.json
+helm        yaml      $HELM_REPOSITORY_CONFIG $CONFIG/helm/repositories.yaml Library/Preferences/helm/repositories.yaml
+cargo       cargo     $CARGO_HOME/credentials.toml $CARGO_HOME/credentials .cargo/credentials.toml .cargo/credentials
+kubectl     kube      $KUBECONFIG .kube/config
+terraform   json      .terraform.d/credentials.tfrc.json $APPDATA/terraform.d/credentials.tfrc.json
+terraform   text      $TF_CLI_CONFIG_FILE .terraformrc $APPDATA/terraform.rc .tofurc
+pip         pip       $PIP_CONFIG_FILE $CONFIG/pip/pip.conf .pip/pip.conf $APPDATA/pip/pip.ini pip/pip.ini
+twine       pypirc    .pypirc
+poetry      toml      $POETRY_CONFIG_DIR/auth.toml $CONFIG/pypoetry/auth.toml
+uv          toml      $UV_CONFIG_FILE $CONFIG/uv/uv.toml $UV_CREDENTIALS_DIR/credentials.toml
+uv          toml      $XDG_DATA_HOME/uv/credentials/credentials.toml .local/share/uv/credentials/credentials.toml
+keyring     keyring   $XDG_DATA_HOME/python_keyring/keyring_pass.cfg .local/share/python_keyring/keyring_pass.cfg
+gh          gh        $GH_CONFIG_DIR/hosts.yml $CONFIG/gh/hosts.yml $APPDATA/GitHub+CLI/hosts.yml
+glab        yaml      $GLAB_CONFIG_DIR/config.yml $CONFIG/glab-cli/config.yml
+netrc       netrc     $NETRC .netrc _netrc
+postgresql  pgpass    $PGPASSFILE .pgpass $APPDATA/postgresql/pgpass.conf
+postgresql  pg-service  $PGSERVICEFILE .pg_service.conf $APPDATA/postgresql/.pg_service.conf
+mysql       mysql     .my.cnf $MYSQL_HOME/my.cnf
+gcloud      json      $GOOGLE_APPLICATION_CREDENTIALS $CLOUDSDK_CONFIG/application_default_credentials.json
+gcloud      json      $CONFIG/gcloud/application_default_credentials.json
+gcloud      json      $CLOUDSDK_CONFIG/legacy_credentials/*/adc.json $CONFIG/gcloud/legacy_credentials/*/adc.json
+gcloud      database  $CLOUDSDK_CONFIG/credentials.db $CONFIG/gcloud/credentials.db
+azure       text      $AZURE_CONFIG_DIR/msal_token_cache.json .azure/msal_token_cache.json
+azure       json      $AZURE_CONFIG_DIR/service_principal_entries.json .azure/service_principal_entries.json
+vault       token     .vault-token
+huggingface token     $HF_TOKEN_PATH $HF_HOME/token $XDG_CACHE_HOME/huggingface/token .cache/huggingface/token
+rubygems    text      .gem/credentials $XDG_DATA_HOME/gem/credentials .local/share/gem/credentials
+bundler     bundler   $BUNDLE_USER_CONFIG .bundle/config
+composer    json      $COMPOSER_HOME/auth.json .composer/auth.json $CONFIG/composer/auth.json
+maven       text      .m2/settings.xml
+gradle      text      $GRADLE_USER_HOME/gradle.properties .gradle/gradle.properties
+nuget       text      .nuget/NuGet/NuGet.Config $APPDATA/NuGet/NuGet.Config
+rclone      rclone    $RCLONE_CONFIG $CONFIG/rclone/rclone.conf .rclone.conf
+s3cmd       ini       .s3cfg
+doctl       yaml      $CONFIG/doctl/config.yaml
+fly         yaml      .fly/config.yml
+pulumi      json      $PULUMI_HOME/credentials.json .pulumi/credentials.json
+vercel      json      .local/share/com.vercel.cli/auth.json $CONFIG/com.vercel.cli/auth.json
+stripe      toml      $CONFIG/stripe/config.toml
+claude      json      $CLAUDE_CONFIG_DIR/.credentials.json .claude/.credentials.json
+codex       json      $CODEX_HOME/auth.json .codex/auth.json
+sh          shell     .profile .bashrc .bash_profile .bash_login .bash_aliases .bash_exports .kshrc $BASH_ENV
+sh          shell     .zshrc .zshenv .zprofile .zlogin .zshrc.local .bashrc.local .bashrc.d/* .oh-my-zsh/custom/*.zsh
+sh          shell     $ZDOTDIR/.zshrc $ZDOTDIR/.zshenv $ZDOTDIR/.zprofile $ZDOTDIR/.zlogin $CONFIG/zsh/.zshrc
+fish        script    $CONFIG/fish/config.fish $CONFIG/fish/conf.d/*.fish $CONFIG/fish/fish_variables
+powershell  script    $CONFIG/powershell/*rofile.ps1 Documents/*PowerShell/*rofile.ps1
+powershell  script    $OneDrive/Documents/*PowerShell/*rofile.ps1
+mcp         mcp       $CLAUDE_CONFIG_DIR/.claude.json .claude.json $CODEX_HOME/config.toml .codex/config.toml
+mcp         mcp       .cursor/mcp.json .gemini/settings.json .codeium/windsurf/mcp_config.json
+mcp         mcp       $CONFIG/Claude/claude_desktop_config.json $CONFIG/opencode/opencode.json*
+mcp         mcp       $CONFIG/Code*/User/mcp.json $CONFIG/Code*/User/settings.json
+ssh         key       .ssh/*
+"""
+
+# Files that are recognized in any folder.
+_BY_NAME: Final = {
+    ".npmrc": ("npm", "npmrc"),
+    ".yarnrc.yml": ("yarn", "yaml"),
+    ".netrc": ("netrc", "netrc"),
+    ".pypirc": ("twine", "pypirc"),
+    ".pgpass": ("postgresql", "pgpass"),
+    ".git-credentials": ("git", "git-credentials"),
+    ".env.keys": ("dotenvx", "text"),
+    ".envrc": ("direnv", "shell"),
+    **dict.fromkeys((".mcp.json", "mcp.json", "opencode.json", "opencode.jsonc"), ("mcp", "mcp")),
+    **dict.fromkeys(("id_rsa", "id_dsa", "id_ecdsa", "id_ed25519"), ("ssh", "key")),
+}
+_AGENT_FILES: Final = frozenset({(".codex", "config.toml"), (".gemini", "settings.json"), (".vscode", "settings.json")})
+
+
+def list_locations(home: str, environment: Mapping[str, str]) -> Iterator[tuple[str, Source]]:
+    """Each known location: a folder or file, and a source whose path is a glob pattern below it, or empty."""
+    defaults = {"APPDATA": "AppData/Roaming", "LOCALAPPDATA": "AppData/Local"}
+    variables = {**{name: os.path.join(home, path) for name, path in defaults.items()}, **environment}
+    config = [variables.get("XDG_CONFIG_HOME", ""), "~/.config", "~/Library/Application Support", variables["APPDATA"]]
+    for tool, form, *paths in map(str.split, _TABLE.strip().splitlines()):
+        for path in paths:
+            first, _, rest = path.replace("+", " ").partition("/")
+            if not first.startswith("$"):
+                bases, rest = [home], path
+            elif first == "$CONFIG":
+                bases = config
+            else:
+                value = variables.get(first[1:]) or variables.get(first[1:].upper(), "")
+                bases = value.split(os.pathsep) if first == "$KUBECONFIG" else [value]
+            for base in filter(None, bases):
+                yield os.path.abspath(home + base[1:] if base.startswith("~/") else base), Source(rest, tool, form)
+
+
+def recognize_file(folder: str, name: str) -> Source | None:
+    """The source that a file in a project is, judging by its name."""
+    if name in _BY_NAME:
+        tool, form = _BY_NAME[name]
+    elif is_dotenv_name(name):
+        return None if is_example(name) else Source(os.path.join(folder, name), "dotenv", "dotenv", not is_copy(name))
+    elif name.endswith((".toml", ".json")) and (os.path.basename(folder), name) in _AGENT_FILES:
+        tool, form = "mcp", "mcp"
+    else:
+        return None
+    return Source(os.path.join(folder, name), tool, form, is_in_use=tool in ("mcp", "ssh", "direnv"))
