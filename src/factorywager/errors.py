@@ -178,10 +178,15 @@ class AccessDeniedError(AccessError):
 
 
 class LockedError(AccessError):
-    """The store is locked and was not unlocked."""
+    """The store is locked and was not unlocked, or the secret is protected and nobody could be asked to unlock it.
+
+    Attributes:
+        is_protected: whether the secret is protected (``fw protect``), as opposed to the whole store being locked.
+    """
 
     code = "ERR_SECRETS_LOCKED"
     exit_status = 5
+    is_protected = False
 
 
 class CanceledError(AccessError):

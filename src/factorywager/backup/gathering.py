@@ -17,7 +17,7 @@ from ..flow.blocking import run
 from ..model import Ref
 from ..model.home import user_home
 from ..model.operation import Verb
-from ..model.ref import AUDIT, SCAN, SYNCS, TEAM, VAULT, is_reserved
+from ..model.ref import AUDIT, PROTECTION, SCAN, SYNCS, TEAM, VAULT, is_reserved
 from ..project.folders import recorded
 from ..stores.abilities import Former, Formers, HasFormer
 from ..stores.provider import is_native
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from ..stores.store import Store, Terms
 
 # Of the program's own services, those whose entries nothing else can replace.
-_OWN: Final = frozenset({VAULT, SCAN, AUDIT, SYNCS, TEAM})
+_OWN: Final = frozenset({VAULT, SCAN, AUDIT, SYNCS, TEAM, PROTECTION})
 
 _AT_ONCE: Final = 100  # entries of a service that are in memory together
 

@@ -16,10 +16,11 @@ from ..flow import Deadline, Flow, Request
 from ..model import Ref, Secret
 from ..model.operation import Caller, Operation, Verb
 from ..model.ref import LONGEST_NAME, listing
+from ..model.secret import is_protected
 from ..stores.choice import Choice, choice_of
 from ..stores.store import PLAIN, Options, Store, Terms
 from . import verbs
-from .links import Context, Links
+from .links import Context, Links, Unlocker
 
 if TYPE_CHECKING:
     from typing import Self
@@ -48,6 +49,11 @@ class ChainedOperations:
         strict: whether a breach of best practices is an error instead of a warning; ``None`` is neither, where other
             programs choose the names.
         caller: on whose behalf the operations run.
+        unlocker: unlocks protected values; by default they stay locked.
+
+    Attributes:
+        uses_stored_form, protects: see `stored`, `protecting` and `unprotecting`.
+        written: keyed hashes of the stored form and of the value that were last encrypted for each entry.
     """
 
     def __init__(
@@ -59,12 +65,17 @@ class ChainedOperations:
         interactive: bool,
         strict: bool | None,
         caller: Caller,
+        unlocker: Unlocker | None = None,
     ) -> None:
         self.store = choice_of(store)
         self.timeout = timeout
         self.interactive = interactive
         self.strict = strict
         self.caller = caller
+        self.unlocker = unlocker or Unlocker()
+        self.uses_stored_form = False
+        self.protects: bool | None = None
+        self.written: dict[Ref, tuple[int, int]] = {}
         self._links = links
         self._for_text = False
 
@@ -130,7 +141,7 @@ class ChainedOperations:
 
     def set(self, ref: Ref, value: Secret, options: Options = PLAIN) -> Flow[None]:
         """Store ``value``, which is wiped when this ends; an empty one deletes the entry."""
-        flow = self._do(Verb.SET, ref.service, (ref.name,), verbs.entries.write, ref, value, options, self.strict)
+        flow = self._do(Verb.SET, ref.service, (ref.name,), verbs.entries.write, ref, value, options, self)
         return _wiping([value], flow)
 
     def delete(self, ref: Ref, *, for_good: bool = False) -> Flow[bool]:
@@ -177,7 +188,7 @@ class ChainedOperations:
     def get_or_create(self, ref: Ref, make: Callable[[], Secret | Request[Secret]]) -> Flow[Secret]:
         """The entry's value, made and stored first if there is none; all callers get the one that is stored."""
         act = verbs.making.get_or_create
-        return self._do(Verb.GET_OR_CREATE, ref.service, (ref.name,), act, ref, make, self.strict)
+        return self._do(Verb.GET_OR_CREATE, ref.service, (ref.name,), act, ref, make, self)
 
     # --- several ------------------------------------------------------------------------------
 
@@ -210,9 +221,7 @@ class ChainedOperations:
 
         When some fail, the first one's error is raised, and its ``stored`` names those that are stored nevertheless.
         """
-        flow = self._do(
-            Verb.SET_MANY, service, tuple(values), verbs.entries.write_many, service, values, options, self.strict
-        )
+        flow = self._do(Verb.SET_MANY, service, tuple(values), verbs.entries.write_many, service, values, options, self)
         return _wiping(values.values(), flow)
 
     def create_many(self, service: str, values: Mapping[str, Secret]) -> Flow[Sequence[str]]:
@@ -221,9 +230,7 @@ class ChainedOperations:
         Raises:
             ArgumentValueError: the store is not `CreatesMany`.
         """
-        flow = self._do(
-            Verb.CREATE_MANY, service, tuple(values), verbs.entries.create_many, service, values, self.strict
-        )
+        flow = self._do(Verb.CREATE_MANY, service, tuple(values), verbs.entries.create_many, service, values, self)
         return _wiping(values.values(), flow)
 
     def delete_many(self, service: str, names: Sequence[str]) -> Flow[None]:
@@ -256,7 +263,55 @@ class ChainedOperations:
         Raises:
             NotFoundError: the store does not have that version, or no longer has it.
         """
-        return self._do(Verb.RESTORE, ref.service, (ref.name,), verbs.entries.restore, ref, number)
+        return self._do(Verb.RESTORE, ref.service, (ref.name,), verbs.entries.restore, ref, number, self)
+
+    # --- protected entries (see ``protection/``) -----------------------------------------------
+
+    def locked(self) -> Self:
+        """The same, but protected values stay locked, even if this command may unlock them."""
+        return self._but(unlocker=Unlocker())
+
+    def stored(self) -> Self:
+        """The same, but protected values are read in their stored form, and may be written in it."""
+        return self._but(uses_stored_form=True)
+
+    def protecting(self) -> Self:
+        """The same, but every value is written encrypted."""
+        return self._but(protects=True)
+
+    def unprotecting(self) -> Self:
+        """The same, but no value is written encrypted, which removes the protection of its entry."""
+        return self._but(protects=False)
+
+    def find_protected(self, service: str, names: Sequence[str] | None = None) -> Flow[builtins.list[str]]:
+        """Return the protected entries among ``names``, or in the whole service. Never prompts."""
+        from .verbs.protecting import can_protect, read_protected
+
+        if not can_protect((yield from self.serving(self.terms())).name) or (names is not None and not names):
+            return []
+        return sorted((yield from self._do(Verb.EXISTS, service, tuple(names or ()), read_protected, service, names)))
+
+    def encrypt(self, ref: Ref, value: Secret) -> Flow[Secret]:
+        """Return the stored form of a value for a protected entry, without writing it. Never prompts."""
+        from .verbs.protecting import encode_values
+
+        terms = self.terms()
+        yield from self.serving(terms)
+        encoded = yield from encode_values(self.stored().protecting(), terms, ref.service, {ref.name: value})
+        return Secret(encoded[ref.name].bytes)
+
+    def decrypt(self, ref: Ref, stored: Secret) -> Flow[Secret]:
+        """Return the value of a stored form, as `get` would; a copy if it is not protected."""
+        if not is_protected(stored):
+            return Secret(stored.bytes)
+        from ..protection.link import decrypt_value
+
+        terms = self.terms()
+        return (yield from decrypt_value(self.unlocker, (yield from self.serving(terms)), terms, ref, stored))
+
+    def is_same(self, ref: Ref, stored: Secret, value: Secret) -> bool:
+        """Return whether what `stored` read is ``value``, or the form in which these operations last wrote it."""
+        return stored == value or (ref in self.written and self.written[ref] == (hash(stored), hash(value)))
 
     # --- other programs' ----------------------------------------------------------------------
 
@@ -305,7 +360,8 @@ class ChainedOperations:
         if verb in _CREATING and service is not None and max(map(len, (service, *names))) > LONGEST_NAME:
             yield from self.reject_new_long_names(service, names)
         operation = Operation(verb, service, names, self.caller)
-        context = Context(self.store, self.timeout, self.interactive, act is _given, self._for_text)
+        unlocker = None if self.uses_stored_form else self.unlocker
+        context = Context(self.store, self.timeout, self.interactive, act is _given, self._for_text, unlocker)
         try:
             result = yield from self._links.flow(operation, context, act, args)
         except (StoreError, ImportError, OSError) as raised:

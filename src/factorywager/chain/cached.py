@@ -14,6 +14,7 @@ from typing import Any, TypeAlias
 from ..flow import Flow
 from ..model import Ref
 from ..model.operation import Operation, Verb
+from ..model.secret import is_protected
 from .cache import Cache
 from .links import Context, Onward
 
@@ -55,7 +56,8 @@ class Cached:
         if found is not None and service is not None:
             several = found if operation.verb is Verb.GET_MANY else {operation.names[0]: found}
             for name, value in several.items():
-                self._cache.keep(Ref(service, name), value, moment)
+                if not is_protected(value):  # the shortcut would return its stored form
+                    self._cache.keep(Ref(service, name), value, moment)
         return found
 
 

@@ -8,6 +8,7 @@ error.  ``operations/`` puts the links in this order::
     audited     audit/                     records the operation, if there is an audit log
     the links of `Operations(links=…)`     may refuse it, or take note of it; guarded
     reserved    here                       refuses writes in this program's own services
+    protected   here, and protection/      decrypts protected values, or raises `LockedError`
     cached      chain/cached.py            keeps what is read
     offline     offline/                   keeps copies of servers' values, for when a server cannot be reached
     history     history/                   gives a store that has none versions and expiry dates
@@ -19,16 +20,22 @@ An operation passes only the links that hear its verb, so a link costs nothing w
 from __future__ import annotations
 
 import warnings
+from _thread import allocate_lock
 from collections.abc import Callable, Sequence
 from functools import partial
-from typing import Any, Protocol, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Any, Protocol, TypeAlias, TypeVar
 
 from ..errors import ArgumentValueError, FactoryWagerError, ObserverWarning, warn
 from ..flow import Deadline, Flow
 from ..model.operation import Operation, Verb
 from ..model.ref import Ref, is_reserved
+from ..model.secret import Secret, find_protected, is_protected
 from ..stores.choice import Choice
 from ..stores.store import Store, Terms
+
+if TYPE_CHECKING:
+    from ..formats.age.keys import PrivateKey
+    from ..protection.keys import KeyRecord
 
 T = TypeVar("T")
 
@@ -39,6 +46,24 @@ Act: TypeAlias = Callable[..., Flow[T]]
 """The action on the store at the end of the chain: called with the store, the terms and the verb's own arguments."""
 
 
+class Unlocker:
+    """Unlocks protected values for one command, and keeps their keys until it ends.
+
+    Attributes:
+        ask: prompts for a key, naming these entries; ``None`` if nobody may be asked.
+        announced: the entries that the command will read. The prompt names those that are protected.
+        keys: the unlocked keys, by ID.
+        failure: why the prompt failed; there is no second one.
+    """
+
+    def __init__(self, ask: Callable[[KeyRecord, Sequence[Ref]], PrivateKey] | None = None) -> None:
+        self.ask = ask
+        self.announced: list[Ref] = []
+        self.keys: dict[str, PrivateKey] = {}
+        self.failure: FactoryWagerError | None = None
+        self.asking = allocate_lock()
+
+
 class Context:
     """The data that the links of one operation share.
 
@@ -47,16 +72,26 @@ class Context:
         terms: the deadline, and whether prompts may be shown.
         cached: whether the cache answers, so that the store is not asked.
         for_text: whether the caller gets values as text, and an error for one that is none.
+        unlocker: decrypts protected values; ``None`` if the caller gets their stored form.
         view: returns what the verb gets in place of the store; by default, the store.
     """
 
-    __slots__ = ("cached", "choice", "for_text", "terms", "view")
+    __slots__ = ("cached", "choice", "for_text", "terms", "unlocker", "view")
 
-    def __init__(self, choice: Choice, timeout: float | None, interactive: bool, cached: bool, for_text: bool) -> None:
+    def __init__(
+        self,
+        choice: Choice,
+        timeout: float | None,
+        interactive: bool,
+        cached: bool,
+        for_text: bool,
+        unlocker: Unlocker | None,
+    ) -> None:
         self.choice = choice
         self.terms = Terms(Deadline(timeout), interactive)
         self.cached = cached
         self.for_text = for_text
+        self.unlocker = unlocker
         self.view: Callable[[Store], Store] = _itself
 
     @property
@@ -168,6 +203,30 @@ class Reserved:
 
 def _shown(onward: Onward) -> Flow[Any]:
     return [info for info in (yield from onward()) if not is_reserved(info.service)]
+
+
+class Protected:
+    """Decrypts protected values, or raises `LockedError`. The verbs that write encrypt: ``verbs/protecting.py``."""
+
+    verbs = frozenset({Verb.GET, Verb.GET_MANY, Verb.GET_OR_CREATE, Verb.GET_VERSION, Verb.GET_FOREIGN})
+    every_read = False
+
+    def __call__(self, operation: Operation, context: Context, onward: Onward) -> Flow[Any]:
+        found = yield from onward()
+        unlocker, service = context.unlocker, operation.service
+        if unlocker is None or service is None or context.cached:
+            return found
+        if isinstance(found, Secret):
+            if is_protected(found) and not is_reserved(service):
+                from ..protection.link import decrypt_value
+
+                ref = Ref(service, operation.names[0])
+                return (yield from decrypt_value(unlocker, (yield from context.choose()), context.terms, ref, found))
+        elif hasattr(found, "unreadable") and (names := find_protected(found)) and not is_reserved(service):
+            from ..protection.link import decrypt_several
+
+            yield from decrypt_several(unlocker, (yield from context.choose()), context.terms, service, found, names)
+        return found
 
 
 class ChangeLog:

@@ -24,12 +24,14 @@ from .options import CommonOptions, ConfirmedOptions, InternalOptions, ProjectOp
 from .output import shown
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Iterable, Sequence
 
-    from ..chain.links import ChangeLog, Link
+    from ..chain.links import ChangeLog, Link, Unlocker
+    from ..formats.age.keys import PrivateKey
     from ..offline import Offline
     from ..operations import Operations
     from ..project.project import Project
+    from ..protection.keys import KeyRecord
     from ..stores.choice import Choice
     from ..stores.registry import Registry
     from ..stores.store import Store
@@ -211,8 +213,33 @@ class Session:
             interactive=self.interactive,
             history=self.settings.history is not False,
             offline=self._offline,
+            unlocker=self.unlocker,
             caller=Caller("factorywager", self.command, self.settings.reason, self.purpose, internal=internal),
         )
+
+    @cached_property
+    def unlocker(self) -> Unlocker:
+        """Unlocks protected values in every store of this run, after `allow_protected`."""
+        from ..chain.links import Unlocker
+
+        return Unlocker()
+
+    def allow_protected(self, refs: Iterable[Ref] = (), *, program: Sequence[str] | None = None) -> None:
+        """Let this command read protected values, after one prompt when it reads the first. Calls no store.
+
+        Args:
+            refs: all entries that it may read; the prompt names the protected ones. Repeated calls add to them.
+            program: the command line that gets the values, if it is not this command itself.
+        """
+
+        def ask(record: KeyRecord, named: Sequence[Ref]) -> PrivateKey:
+            from ..protection.unlocking import unlock_key
+
+            return unlock_key(self, program, record, named)
+
+        self.unlocker.announced += refs
+        if program is not None or self.unlocker.ask is None:
+            self.unlocker.ask = ask
 
     @cached_property
     def changes(self) -> ChangeLog:
@@ -283,7 +310,7 @@ class Session:
 
     def _has_another(self, ref: Ref, value: Secret) -> bool:
         try:
-            now = self.run(self.operations.get(ref))
+            now = self.run(self.operations.stored().get(ref))
         except (AmbiguousError, CorruptError):
             return True  # it cannot be compared, and would be lost all the same
         if now is None:

@@ -21,6 +21,7 @@ ROTATIONS: Final = "com.factorywager.rotations"  # which machine rotates an entr
 SYNCS: Final = "com.factorywager.syncs"  # which runs of `sync` a store has seen, so that an older copy is recognized
 TEAM: Final = "com.factorywager.team"  # the key that opens teams' files, and each team's keys as last seen
 AWS: Final = "com.factorywager.aws"  # cached sessions of roles that require MFA
+PROTECTION: Final = "com.factorywager.protection"  # the keys of protected secrets
 DOCTOR: Final = "com.factorywager.doctor"  # entries that are written to try a store, and deleted
 BENCH: Final = "com.factorywager.bench"  # a run of `bench` works in a service below it
 
@@ -31,7 +32,7 @@ DEMO: Final = "com.factorywager.demo"  # the commands of a run of `demo` work in
 LONGEST_NAME: Final = 4096  # characters of a new entry's name, and of its service; the longest real ones are URLs
 
 _SERVICES: Final = frozenset(
-    (VAULT, SCAN, MIGRATIONS, AUDIT, HISTORY, OFFLINE, ROTATIONS, SYNCS, TEAM, AWS, DOCTOR, BENCH)
+    (VAULT, SCAN, MIGRATIONS, AUDIT, HISTORY, OFFLINE, ROTATIONS, SYNCS, TEAM, AWS, PROTECTION, DOCTOR, BENCH)
 )
 _FAMILIES: Final = (f"{BENCH}.",)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 import os
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
@@ -15,6 +15,7 @@ if TYPE_CHECKING:
     from datetime import datetime
 
 REDACTED = "**********"
+PROTECTED_PREFIX = b"fw-protected:"  # of the stored form of a protected value
 
 
 @functools.cache
@@ -184,3 +185,14 @@ class Secret:
     @classmethod
     def __get_pydantic_json_schema__(cls, schema: Any, handler: Any) -> dict[str, Any]:
         return {"type": "string", "format": "password", "writeOnly": True}
+
+
+def is_protected(value: Secret) -> bool:
+    """Return whether a value is the stored form of a protected secret."""
+    return value._buffer.view[: len(PROTECTED_PREFIX)] == PROTECTED_PREFIX
+
+
+def find_protected(values: Mapping[str, Secret]) -> list[str]:
+    """Return the names of the values for which `is_protected` is true, without a function call for each."""
+    size = len(PROTECTED_PREFIX)
+    return [name for name, value in values.items() if (value._buffer._view or b"")[:size] == PROTECTED_PREFIX]

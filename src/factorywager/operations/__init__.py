@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from ..audit import Audited
 from ..chain import ChainedOperations
-from ..chain.links import Guarded, Link, Links, Reserved
+from ..chain.links import Guarded, Link, Links, Protected, Reserved, Unlocker
 from ..history import History
 from ..model.operation import NOBODY, Caller
 from ..stores.choice import Choice
@@ -37,6 +37,7 @@ class Operations(ChainedOperations):
         audit: refuse operations that the audit log cannot record, also where the user has not turned it on.
         offline: keeps copies of servers' values, for when a server cannot be reached.
         history: keep the values that `set` and `set_many` replace, in a store that keeps no versions itself.
+        unlocker: unlocks protected values; by default they stay locked.
     """
 
     def __init__(
@@ -53,8 +54,9 @@ class Operations(ChainedOperations):
         audit: bool = False,
         history: bool = False,
         offline: Offline | None = None,
+        unlocker: Unlocker | None = None,
     ) -> None:
-        chain: list[Link] = [Audited(cache, audit), *map(Guarded, links), Reserved()]
+        chain: list[Link] = [Audited(cache, audit), *map(Guarded, links), Reserved(), Protected()]
         if observers != ():  # a list that is empty now may have some later
             from ..chain.observers import Observed
 
@@ -66,7 +68,15 @@ class Operations(ChainedOperations):
         if offline is not None:
             chain.append(offline)
         chain.append(History(history))
-        super().__init__(store, Links(chain), timeout=timeout, interactive=interactive, strict=strict, caller=caller)
+        super().__init__(
+            store,
+            Links(chain),
+            timeout=timeout,
+            interactive=interactive,
+            strict=strict,
+            caller=caller,
+            unlocker=unlocker,
+        )
         self.cache = cache
         self.offline = offline
         self._given: dict[str, Any] = {"observers": observers, "links": links, "audit": audit, "history": history}
@@ -80,6 +90,7 @@ class Operations(ChainedOperations):
             strict=self.strict,
             caller=self.caller,
             offline=self.offline,
+            unlocker=self.unlocker,
             **self._given,
         )
 

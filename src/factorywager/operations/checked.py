@@ -20,8 +20,8 @@ def create(operations: Operations, ref: Ref, value: Secret) -> Flow[None]:
     .. versionadded:: 1.4
     """
     # get_or_create wipes what it stores, so it takes a copy
-    stored = yield from operations.get_or_create(ref, lambda: Secret(value.bytes))
-    if not _is_same(stored, value):
+    stored = yield from operations.stored().get_or_create(ref, lambda: Secret(value.bytes))
+    if not _is_same(operations, ref, stored, value):
         raise operations.error(
             ConflictError,
             "another process just stored a different value",
@@ -42,7 +42,7 @@ def made(operations: Operations, ref: Ref, make: Callable[[], Secret]) -> Flow[S
     """
     stored = yield from operations.get_or_create(ref, make)
     again = yield from operations.require(ref)
-    if not _is_same(again, stored):
+    if not _is_same(operations, ref, again, stored):
         stored.wipe()
         raise operations.error(
             PlatformError, "verification failed: the store returned a different value from the one written", ref
@@ -59,16 +59,16 @@ def overwrite(operations: Operations, ref: Ref, value: Secret, options: Options 
     .. versionadded:: 1.4
     """
     yield from operations.set(ref, Secret(value.bytes), options)  # set wipes what it stores
-    stored = yield from operations.require(ref)
-    if not _is_same(stored, value):
+    stored = yield from operations.stored().require(ref)
+    if not _is_same(operations, ref, stored, value):
         raise operations.error(
             PlatformError, "verification failed: the store returned a different value from the one written", ref
         )
 
 
-def _is_same(stored: Secret, value: Secret) -> bool:
+def _is_same(operations: Operations, ref: Ref, stored: Secret, value: Secret) -> bool:
     """Compare, and wipe what was read back."""
     try:
-        return stored == value
+        return operations.is_same(ref, stored, value)
     finally:
         stored.wipe()

@@ -14,6 +14,7 @@ from ..flow import Flow
 from ..ledger.leaks import KnownValues, Leak
 from ..model import Ref, Secret, Version
 from ..model.operation import Verb
+from ..model.secret import is_protected
 from ..stores.abilities import Formers, HasFormer
 from ..stores.store import Store, Terms
 from . import Operations
@@ -23,7 +24,7 @@ class EarlierValue(NamedTuple):
     """A value that an entry had.
 
     Attributes:
-        value: ``None`` if the store does not keep it, or cannot read it.
+        value: ``None`` if the store does not keep it, cannot read it, or it is protected.
         version: ``None`` if the store does not keep it.
         leak: ``None`` if no leak of it is known.
         is_revoked: whether it is known to be revoked.
@@ -61,7 +62,7 @@ def earlier(
 
     .. versionadded:: 1.4
     """
-    operations = operations.internally("searched for earlier values")
+    operations = operations.internally("searched for earlier values").stored()
     lost = [leak for leak in known.leaks if leak.ref in refs and not leak.is_open and not leak.is_revoked]
     found: list[EarlierValue] = []
     unasked: set[Ref] = set()
@@ -74,7 +75,7 @@ def earlier(
             formers = yield from _one_by_one(operations, service, wanted)
         for name, version, value in formers:
             ref = Ref(service, name)
-            if value is None:
+            if value is None or is_protected(value):
                 found.append(EarlierValue(ref, None, version, None))
                 continue
             leak = next((each for each in lost if each.ref == ref and each.is_of(value)), None)

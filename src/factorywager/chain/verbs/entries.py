@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING
 
 from ...errors import ArgumentValueError, StoreError
 from ...flow import Flow
@@ -10,9 +11,15 @@ from ...model import Foreign, Info, Ref, Secret, Version
 from ...stores import abilities as ability
 from ...stores.abilities import Watch
 from ...stores.store import PLAIN, Options, Store, Terms, check_options, check_value
+from .protecting import check_restore, encode_values
+
+if TYPE_CHECKING:
+    from .. import ChainedOperations
 
 
-def write(store: Store, terms: Terms, ref: Ref, value: Secret, options: Options, strict: bool | None) -> Flow[None]:
+def write(
+    store: Store, terms: Terms, ref: Ref, value: Secret, options: Options, operations: ChainedOperations
+) -> Flow[None]:
     """Store ``value``.  An empty one deletes the entry, as in Bun, and a missing entry is not an error then."""
     check_options(store, options)
     if value.empty:
@@ -21,8 +28,9 @@ def write(store: Store, terms: Terms, ref: Ref, value: Secret, options: Options,
         check_value(store, value)
         from ..best_practices import advise
 
-        advise(ref, value, strict)
-        yield from store.set(ref, value, terms, options)
+        advise(ref, value, operations.strict)
+        stored = yield from encode_values(operations, terms, ref.service, {ref.name: value})
+        yield from store.set(ref, stored[ref.name], terms, options)
 
 
 def delete(store: Store, terms: Terms, ref: Ref) -> Flow[bool]:
@@ -61,15 +69,21 @@ def watch(store: Store, terms: Terms, service: str | None) -> Flow[Watch]:
 
 
 def write_many(
-    store: Store, terms: Terms, service: str, values: Mapping[str, Secret], options: Options, strict: bool | None
+    store: Store,
+    terms: Terms,
+    service: str,
+    values: Mapping[str, Secret],
+    options: Options,
+    operations: ChainedOperations,
 ) -> Flow[None]:
     from ..best_practices import advise
 
     check_options(store, options)
-    full = {name: value for name, value in values.items() if not value.empty}
+    full: Mapping[str, Secret] = {name: value for name, value in values.items() if not value.empty}
     for name, value in full.items():
         check_value(store, value)
-        advise(Ref(service, name), value, strict)
+        advise(Ref(service, name), value, operations.strict)
+    full = yield from encode_values(operations, terms, service, full)
     if isinstance(store, ability.WritesMany):
         yield from store.set_many(service, full, terms, options)
     else:
@@ -85,7 +99,7 @@ def write_many(
 
 
 def create_many(
-    store: Store, terms: Terms, service: str, values: Mapping[str, Secret], strict: bool | None
+    store: Store, terms: Terms, service: str, values: Mapping[str, Secret], operations: ChainedOperations
 ) -> Flow[Sequence[str]]:
     from ..best_practices import advise
 
@@ -93,7 +107,8 @@ def create_many(
         raise ArgumentValueError(f"the {store.name} store cannot create several secrets atomically")
     for name, value in values.items():
         check_value(store, value)
-        advise(Ref(service, name), value, strict)
+        advise(Ref(service, name), value, operations.strict)
+    values = yield from encode_values(operations, terms, service, values)
     return (yield from store.create_many(service, values, terms, PLAIN))
 
 
@@ -149,7 +164,8 @@ def get_version(store: Store, terms: Terms, ref: Ref, number: int) -> Flow[Secre
     return (yield from _with_versions(store).get_version(ref, number, terms))
 
 
-def restore(store: Store, terms: Terms, ref: Ref, number: int) -> Flow[None]:
+def restore(store: Store, terms: Terms, ref: Ref, number: int, operations: ChainedOperations) -> Flow[None]:
+    yield from check_restore(operations, store, terms, ref, number)
     yield from _with_versions(store).restore(ref, number, terms)
 
 

@@ -24,12 +24,13 @@ from ...stores.store import PLAIN, Store, Terms, check_value
 
 if TYPE_CHECKING:
     from ...transports.files.lock import FileLock
+    from .. import ChainedOperations
 
 _TRIES: Final = 5  # to create an entry that others delete in the same moment
 
 
 def get_or_create(
-    store: Store, terms: Terms, ref: Ref, make: Callable[[], Secret | Request[Secret]], strict: bool | None
+    store: Store, terms: Terms, ref: Ref, make: Callable[[], Secret | Request[Secret]], operations: ChainedOperations
 ) -> Flow[Secret]:
     """
     Args:
@@ -48,7 +49,7 @@ def get_or_create(
                     continue
                 found = yield from store.get(ref, terms)
             if found is None:
-                found = yield from _made(store, terms, ref, make, strict)
+                found = yield from _made(store, terms, ref, make, operations)
             if taken:
                 del _turns[place]
             return found
@@ -58,7 +59,7 @@ def get_or_create(
 
 
 def _made(
-    store: Store, terms: Terms, ref: Ref, make: Callable[[], Secret | Request[Secret]], strict: bool | None
+    store: Store, terms: Terms, ref: Ref, make: Callable[[], Secret | Request[Secret]], operations: ChainedOperations
 ) -> Flow[Secret]:
     """Make the value, store it unless there is one by now, and return what is stored."""
     given = make()
@@ -70,13 +71,15 @@ def _made(
             raise ArgumentValueError("Expected 'make' to return a value that is not empty")
         check_value(store, value)
         from ..best_practices import advise
+        from .protecting import encode_values
 
-        advise(ref, value, strict)
+        advise(ref, value, operations.strict)
+        encoded = (yield from encode_values(operations, terms, ref.service, {ref.name: value}))[ref.name]
         for _ in range(_TRIES):
             if isinstance(store, Creates):
-                yield from store.create(ref, value, terms, PLAIN)
+                yield from store.create(ref, encoded, terms, PLAIN)
             else:
-                yield from _create(store, terms, ref, value)
+                yield from _create(store, terms, ref, encoded)
             stored = yield from store.get(ref, terms)
             if stored is not None:
                 return stored
