@@ -12,11 +12,13 @@ from typing import Final, Literal, NamedTuple, TypeAlias
 Protection: TypeAlias = Literal["none", "passphrase", "hardware"]
 
 LONGEST_KEY: Final = 14_000  # bytes; a 16,384-bit RSA key has 12,700
+_FRAGMENT: Final = 256  # bytes that count as the key if it has no footer
 
 _HEADER: Final = re.compile(rb"-----BEGIN ((?:[A-Z0-9]{2,10} ){0,2})PRIVATE KEY(?: BLOCK)?-----|PuTTY-User-Key-File-")
 _FOOTER: Final = re.compile(rb"-----END |-----BEGIN |Private-MAC:")
 _NOT_BASE64: Final = re.compile(rb"\\+[rn]|[^A-Za-z0-9+/]")  # a key in source code has escapes and quotes
-_OPENSSH: Final = re.compile(rb"openssh-key-v1\0\0\0\0(?:\x04none\0\0\0\x04none\0{7}\x01.{8}(sk-)?|(.))", re.DOTALL)
+# No cipher and the type of a security key, or a cipher whose name is not `none`.
+_OPENSSH: Final = re.compile(rb"(?s)openssh-key-v1\0{4}(?:\x04none\0{3}\x04none\0{7}\x01.{8}(?P<device>sk-)|[^\x04])")
 _PUTTY_CIPHER: Final = re.compile(rb"Encryption: aes")
 
 
@@ -24,11 +26,14 @@ class PrivateKey(NamedTuple):
     """A key in a text.
 
     Attributes:
-        end: the offset at which its body ends.
+        body: its base64 without line breaks or quotes, which is the same in every copy.
     """
 
-    end: int
+    body: bytes
     protection: Protection
+
+    def __repr__(self) -> str:
+        return f"PrivateKey({self.protection!r})"
 
 
 def inspect_key(data: bytes, begin: int) -> PrivateKey | None:
@@ -36,10 +41,10 @@ def inspect_key(data: bytes, begin: int) -> PrivateKey | None:
     header = _HEADER.match(data, begin)
     if header is None:
         return None
-    limit = min(len(data), begin + LONGEST_KEY)
-    footer = _FOOTER.search(data, header.end(), limit)
-    end = limit if footer is None else footer.start()
-    return PrivateKey(end, _find_protection(header[1], data[header.end() : end]))
+    footer = _FOOTER.search(data, header.end(), begin + LONGEST_KEY)
+    text = data[header.end() : header.end() + _FRAGMENT if footer is None else footer.start()]
+    body = _NOT_BASE64.sub(b"", text)
+    return PrivateKey(body, _find_protection(header[1], text, body))
 
 
 def list_keys(data: bytes) -> list[PrivateKey]:
@@ -47,15 +52,12 @@ def list_keys(data: bytes) -> list[PrivateKey]:
     return [key for header in _HEADER.finditer(data) if (key := inspect_key(data, header.start())) is not None]
 
 
-def _find_protection(label: bytes | None, body: bytes) -> Protection:
+def _find_protection(label: bytes | None, text: bytes, body: bytes) -> Protection:
     if label is None:
-        return "passphrase" if _PUTTY_CIPHER.search(body) else "none"
+        return "passphrase" if _PUTTY_CIPHER.search(text) else "none"
     if label == b"TSS2 ":  # wrapped by a TPM
         return "hardware"
-    if label == b"ENCRYPTED " or b"Proc-Type: 4,ENCRYPTED" in body[:200]:
+    if label == b"ENCRYPTED " or b"Proc-Type: 4,ENCRYPTED" in text[:200]:
         return "passphrase"
-    text = _NOT_BASE64.sub(b"", body[:1000])[:96]
-    start = _OPENSSH.match(a2b_base64(text[: len(text) // 4 * 4]))
-    if start is None or not start.lastindex:
-        return "none"
-    return "hardware" if start[1] else "passphrase" if start[2] != b"\x04" else "none"
+    start = _OPENSSH.match(a2b_base64(body[: min(len(body), 96) // 4 * 4]))
+    return "none" if start is None else "hardware" if start["device"] else "passphrase"

@@ -193,6 +193,10 @@ class Findings:
         """
         self._known.add(identity)
 
+    def is_accepted(self, identity: str) -> bool:
+        """Whether the baseline holds this identity."""
+        return identity in self._known
+
     def count(self, identity: str, times: int = 1) -> int:
         """Note more findings, and return how many there are of this identity; 0 if the baseline holds it."""
         if identity in self._known:

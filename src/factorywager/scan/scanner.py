@@ -20,6 +20,7 @@ from .locator import FileLocator, Locator, Window
 from .places import place_of
 
 if TYPE_CHECKING:
+    from ..detection.private_keys import PrivateKey
     from ..ledger.fingerprints import Fingerprints
     from ..model import Ref
     from .earlier_baseline import EarlierFindings
@@ -32,6 +33,8 @@ _SIZE: Final = 4 << 20  # bytes of the buffer, besides what is kept from one fil
 _MOST_ALIKE: Final = 2 * MOST_LISTED  # copies of a value in one target that are looked at one by one
 _MOST_OVERLAPPING: Final = 16  # stored values in one place that are compared with a suspicion
 _NEXT_LINE: Final = 256  # bytes; with less between them, two lines of a key belong to one copy
+_PROTECTIONS: Final = {"none": "", "passphrase": " with a passphrase", "hardware": " backed by hardware"}
+_REVOKE_PROTECTED: Final = "This file alone is not enough to use the key. If it was published, replace the key pair."
 _MOST_REMEMBERED: Final = 10_000  # identities; a file has few, and each may have thousands of findings
 
 # Fills the buffer from its beginning, as `io.RawIOBase.readinto` does, and returns the number of bytes: 0 at the end,
@@ -193,6 +196,7 @@ class Scanner:
         target = location.target
         if target.place == "file":
             target = target._replace(place=place_of(target.path))
+        key = self._inspect_key(hit)
         if hit.is_unknown:
             with self._view[hit.begin : hit.end] as value:
                 fingerprint, revoke = self._fingerprint("value", value), hit.revoke
@@ -203,11 +207,19 @@ class Scanner:
             refs, is_replaced = self._values[hit.stored].refs, self._values[hit.stored].is_replaced
         where = target.blob if target.place == "git" and target.blob else self._identities.of(target)
         identity = self._identity(fingerprint, hit.kind, where, None if hit.is_unknown else hit.stored)
+        kind = hit.kind
+        if key is not None:  # the hit is only its header, which is all that older baselines know of it
+            is_accepted = self.findings.is_accepted(identity)
+            kind, fingerprint = kind + _PROTECTIONS[key.protection], self._fingerprint("value", key.body)
+            revoke = revoke if key.protection == "none" else _REVOKE_PROTECTED
+            identity = self._identity(fingerprint, kind, where, None)
+            if is_accepted:
+                self.findings.accept(identity)
         if self._earlier is not None and self._was_accepted(self._earlier, hit, where):
             self.findings.accept(identity)
         return Finding(
             target,
-            hit.kind,
+            kind,
             location.line,
             location.offset,
             refs,
@@ -216,6 +228,13 @@ class Scanner:
             revoke=revoke,
             is_replaced=is_replaced,
         )
+
+    def _inspect_key(self, hit: Hit) -> PrivateKey | None:
+        if not hit.is_unknown or hit.kind not in ("private key", "PuTTY private key"):
+            return None
+        from ..detection.private_keys import LONGEST_KEY, inspect_key
+
+        return inspect_key(self._view[hit.begin : min(hit.begin + LONGEST_KEY, self.window.filled)].tobytes(), 0)
 
     def _was_accepted(self, earlier: EarlierFindings, hit: Hit, where: str) -> bool:
         if hit.is_unknown:
@@ -232,9 +251,7 @@ class Scanner:
             stored = next(each for each in numbers if self._known_value(each)[0] == finding.fingerprint)
         _, mark, member = finding.target.path.partition("!")
         identity = self._identity(finding.fingerprint, finding.kind, f"{path}{mark}{member}", stored)
-        is_accepted = not self.findings.count(identity)
-        self.findings.count(identity, -1)  # this was only a question
-        return is_accepted
+        return self.findings.is_accepted(identity)
 
     def _identity(self, fingerprint: str, kind: str, where: str, stored: int | None) -> str:
         if stored is not None and not self._has_key:

@@ -1,0 +1,55 @@
+"""`scan --unknown` tells private keys apart, and says which have a passphrase.  The keys come from real programs."""
+
+from __future__ import annotations
+
+import json
+import struct
+import subprocess
+from base64 import encodebytes
+from pathlib import Path
+
+import pytest
+
+from factorywager.detection.private_keys import list_keys
+from harness.command_line import CommandLine
+
+pytestmark = pytest.mark.external
+
+
+def _generate_key(path: Path, passphrase: str = "", form: str = "RFC4716") -> bytes:
+    line = ["ssh-keygen", "-q", "-a", "1", "-t", "ecdsa", "-m", form, "-N", passphrase, "-f", str(path)]
+    subprocess.run(line, check=True)
+    return path.read_bytes()
+
+
+@pytest.mark.parametrize("form", ["RFC4716", "PEM", "PKCS8"])
+@pytest.mark.parametrize(("passphrase", "protection"), [("", "none"), ("made up", "passphrase")])
+def test_a_passphrase_is_recognized(form: str, passphrase: str, protection: str, tmp_path: Path) -> None:
+    key = _generate_key(tmp_path / "key", passphrase, form)
+    for text in (key, key.replace(b"\n", b"\r\n"), json.dumps(key.decode()).encode()):
+        assert [each.protection for each in list_keys(text)] == [protection]
+
+
+def test_a_security_keys_handle_is_hardware_backed() -> None:
+    """ssh-keygen needs a device for these, so the file follows PROTOCOL.key."""
+
+    def pack(*strings: bytes) -> bytes:
+        return b"".join(struct.pack(">I", len(each)) + each for each in strings)
+
+    public = pack(b"sk-ssh-ed25519@openssh.com", bytes(32), b"ssh:")
+    body = b"openssh-key-v1\0" + pack(b"none", b"none", b"") + struct.pack(">I", 1) + pack(public, bytes(64))
+    key = b"-----BEGIN OPENSSH " + b"PRIVATE KEY-----\n" + encodebytes(body)
+    assert [each.protection for each in list_keys(key)] == ["hardware"]
+
+
+@pytest.mark.long
+def test_keys_have_their_own_kinds_and_fingerprints(command: CommandLine) -> None:
+    folder = command.directory / "keys"
+    folder.mkdir()
+    (folder / "copy").write_bytes(_generate_key(folder / "one"))
+    _generate_key(folder / "two")
+    _generate_key(folder / "locked", "made up")
+    done = command("scan", "--unknown", "--places", "none", "--json", "keys")
+    found = {Path(each["path"]).name: each for each in json.loads(done.out)["found"]}
+    assert found["one"]["fingerprint"] == found["copy"]["fingerprint"] != found["two"]["fingerprint"]
+    assert (found["one"]["kind"], found["locked"]["kind"]) == ("private key", "private key with a passphrase")
