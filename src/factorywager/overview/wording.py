@@ -41,6 +41,8 @@ def notes(overview: Overview, *, verbose: bool = False) -> list[str]:
     else:
         failed = [each for each in overview.unknown if not each.startswith(UNUSED_NOT_CHECKED)]
         lines = [*_list_unscanned(overview), *failed, *_summarize_unchecked(overview)]
+    if overview.is_everywhere:
+        lines.append(f"This covers only the store. Run `fw checkup{overview.option}` to find plaintext credentials.")
     return [*_list_absent(overview), *_unsaved(overview), *lines]
 
 

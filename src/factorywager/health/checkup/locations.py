@@ -83,7 +83,8 @@ codex       json      $CODEX_HOME/auth.json .codex/auth.json
 sh          shell     .profile .bashrc .bash_profile .bash_login .bash_aliases .bash_exports .kshrc $BASH_ENV
 sh          shell     .zshrc .zshenv .zprofile .zlogin .zshrc.local .bashrc.local .bashrc.d/* .oh-my-zsh/custom/*.zsh
 sh          shell     $ZDOTDIR/.zshrc $ZDOTDIR/.zshenv $ZDOTDIR/.zprofile $ZDOTDIR/.zlogin $CONFIG/zsh/.zshrc
-fish        script    $CONFIG/fish/config.fish $CONFIG/fish/conf.d/*.fish $CONFIG/fish/fish_variables
+fish        fish      $CONFIG/fish/config.fish $CONFIG/fish/conf.d/*.fish
+fish        script    $CONFIG/fish/fish_variables
 powershell  script    $CONFIG/powershell/*rofile.ps1 Documents/*PowerShell/*rofile.ps1
 powershell  script    $OneDrive/Documents/*PowerShell/*rofile.ps1
 mcp         mcp       $CLAUDE_CONFIG_DIR/.claude.json .claude.json $CODEX_HOME/config.toml .codex/config.toml

@@ -31,25 +31,29 @@ _ENCRYPTED: Final = (
     b"-----BEGIN PGP MESS",
     b"$ANSIBLE_VAULT",
 )
+_KINDS: Final[Mapping[str, Kind]] = {"dotenv": "dotenv", "shell": "shell", "fish": "shell", "script": "shell"}
 _VALUE: Final = r"""(?P<value>"[^"\n]*"|'[^'\n]*'|[^\s;#]+)"""
 _ASSIGNMENTS: Final = tuple(
     re.compile(rf"(?im)^[^#\n]{{0,200}}?{start}{_VALUE}")
     for start in (
-        r"\b(?:set|setenv|setx)[ \t]+(?:-[\w-]+[ \t]+)*(?P<name>\w+)[ \t]+",  # fish
-        r"\bexport[ \t]+(?P<name>\w+)=",
+        r"\b(?:setx|Set-Item(?: -Path)?)[ \t]+(?:env:\\?)?(?P<name>\w+)[ \t]+(?:-Value[ \t]+)?",
         r"\bSETUVAR (?:--\w+ )*(?P<name>\w+):",  # fish_variables
         r"\$\{?(?:\w+:)?(?P<name>\w+)\}?[ \t]*=[ \t]*",  # PowerShell
         r"""SetEnvironmentVariable\(\s*["'](?P<name>\w+)["']\s*,\s*""",
     )
 )
 _COMPUTED: Final = re.compile(r"""[($\[@&]|"[^"]*\$[\w({]|[A-Z][a-z]+-[A-Z][A-Za-z]+\Z""")
+_SIGNING_KEY: Final = re.compile(rb"(?im)^[ \t]*signingkey[ \t]*=.*")  # git's is the ID of a public key
+# Variables of desktops, terminals and prompts that only identify a session.
+_SESSION_VARIABLES: Final = ("XDG_", "STARSHIP_", "ITERM_", "WARP_", "KITTY_", "ATUIN_SESSION", "SECURITYSESSIONID")
 _IN_DATABASE: Final = re.compile(rb'"(refresh_token|private_key)": ?"[^"]')  # gcloud keeps JSON in SQLite
 
 
 def examine_file(source: Source, raw: bytes) -> Iterator[Exposure | Gap]:
     """The exposures in a file.  One that cannot be parsed is searched as text, and is a gap if that finds nothing."""
     if source.form == "unknown":  # a file that the user has specified
-        form = "mcp" if is_mcp_file(source.path) else "key" if list_keys(raw) else "text"
+        known = registry.recognize(source.path)
+        form = "mcp" if is_mcp_file(source.path) else known.name if known else "key" if list_keys(raw) else "text"
         source = source._replace(form=form)
     if source.form == "key":
         if any(key.protection == "none" for key in list_keys(raw)):
@@ -80,7 +84,7 @@ def describe_names(names: Sequence[str]) -> str:
 
 
 def _is_exported_secret(name: str, value: str) -> bool:
-    suspicion = suspect(name, value)  # desktops and terminals export many random session IDs
+    suspicion = None if name.startswith(_SESSION_VARIABLES) else suspect(name, value)
     return suspicion is not None and suspicion.reason != "random" and not has_op_reference(value)
 
 
@@ -96,10 +100,10 @@ def _examine_mcp(source: Source, raw: bytes) -> Iterator[Exposure]:
 
 
 def _examine_values(source: Source, raw: bytes) -> Iterator[Exposure]:
-    kind: Kind = "dotenv" if source.form == "dotenv" else "shell" if source.form in ("shell", "script") else "login"
+    kind = _KINDS.get(source.form, "login")
     founds: list[Found] = []
     if source.form == "text":
-        names = _find_lines(raw)
+        names = _find_lines(_SIGNING_KEY.sub(b"", raw))
     elif source.form == "token":
         names = ["token"] if is_value("token", text_of(raw)) else []
     elif source.form == "database":
@@ -124,7 +128,7 @@ def _is_secret(found: Found, kind: Kind) -> bool:
 
 
 def _read_script(raw: bytes) -> Iterator[Found]:
-    """The literal values that a fish or PowerShell profile assigns."""
+    """The literal values of a PowerShell profile, or of fish's universal variables."""
     text = text_of(raw)
     for match in (match for pattern in _ASSIGNMENTS for match in pattern.finditer(text)):
         if not _COMPUTED.match(match["value"]):
@@ -144,7 +148,7 @@ def _find_lines(raw: bytes, judged_already: Iterable[Found] = ()) -> list[str]:
 def _describe(source: Source, kind: Kind, names: Sequence[str]) -> Exposure:
     what = describe_names(names)
     if kind == "login":
-        what = f"{source.tool.partition('-')[0]} credentials"
+        what = f"{source.tool.partition('-')[0]} credentials".removeprefix("other ")
     elif kind == "text":
         what = f"secret on {names[0]}" if len(names) == 1 else f"secrets on {len(names)} lines"
     project = _find_project(os.path.dirname(source.path)) if kind == "dotenv" else None

@@ -2,15 +2,23 @@
 
 from __future__ import annotations
 
+from ...chain.verbs.protecting import can_protect
 from ...flow import Flow
-from ...model.ref import is_reserved
+from ...model.ref import Ref, is_reserved
 from ...model.reference import Reference
 from ...operations import Operations
 from .findings import Exposure
 
 
 def examine_store(operations: Operations) -> Flow[list[Exposure]]:
-    """One row for all unprotected secrets, if there are any."""
-    refs = [info.ref for info in (yield from operations.list()) if not is_reserved(info.service)]
+    """One row for all unprotected secrets, if there are any.  A store that cannot protect secrets is not asked."""
+    yield from operations.serving(operations.terms())
+    if not can_protect(operations.name):
+        return []
+    refs = [Ref(info.service, info.name) for info in (yield from operations.list()) if not is_reserved(info.service)]
+    protected: set[Ref] = set()
+    for service in dict.fromkeys(ref.service for ref in refs):
+        protected.update(Ref(service, name) for name in (yield from operations.find_protected(service)))
+    refs = [ref for ref in refs if ref not in protected]
     names = tuple(str(Reference(ref)) for ref in refs)
     return [Exposure("store", f"{len(refs):,} unprotected secret{'s' * (len(refs) > 1)}", names=names)] if refs else []

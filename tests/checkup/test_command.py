@@ -1,0 +1,81 @@
+"""`fw checkup` as a user runs it."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from factorywager.stores.vault.store import VaultStore
+from harness.command_line import CommandLine
+from harness.protection import protect
+
+pytestmark = pytest.mark.long
+
+VALUE = "q7Zk2Lm9Xw4Rt8Bv1Nc6Hy3Jd5Fs0PgA"
+
+
+@pytest.fixture
+def laptop(command: CommandLine) -> Path:
+    """The home directory, with none of the test runner's own variables in the environment."""
+    kept = ("HOME", "PATH", "LANG", "FACTORYWAGER_", "XDG_", "PYTHON")
+    command.env = {name: value for name, value in command.env.items() if name.startswith(kept)}
+    return Path(command.env["HOME"])
+
+
+def _take_snapshot(folder: Path) -> dict[Path, bytes | None]:
+    return {path: path.read_bytes() if path.is_file() else None for path in folder.rglob("*")}
+
+
+def test_it_changes_nothing_and_prints_no_value(command: CommandLine, laptop: Path) -> None:
+    assert command("checkup").status == 0
+    assert not Path(command.env["FACTORYWAGER_HOME"]).exists()
+    (laptop / ".npmrc").write_text(f"//npm.internal/:_authToken={VALUE}\n")
+    assert command("set", "one", stdin=VALUE.encode()).status == 0
+    before = _take_snapshot(laptop)
+    for options in ([], ["--json"]):
+        done = command("checkup", *options, env={"API_TOKEN": VALUE})
+        assert (done.status, VALUE in done.out.decode() + done.err) == (20, False)
+    assert [each["kind"] for each in json.loads(done.out)["findings"]] == ["login", "environment", "store"]
+    assert _take_snapshot(laptop) == before
+
+
+def test_only_unprotected_secrets_are_counted(command: CommandLine, laptop: Path) -> None:
+    assert command("set", "open", "--service", "a", stdin=b"made-up").status == 0
+    vault = VaultStore(command.env["FACTORYWAGER_HOME"])
+    protect(vault, "a", "safe", "made-up")
+    vault.close()
+    done = command("checkup", "--json")
+    assert (done.status, [each["names"] for each in json.loads(done.out)["findings"]]) == (0, [["fw://a/open"]])
+
+
+def test_a_locked_store_is_reported(command: CommandLine, laptop: Path) -> None:
+    phrase = command.directory / "phrase"
+    phrase.touch(0o600)
+    phrase.write_text("made up\n")
+    unlocked = {"FACTORYWAGER_VAULT_PASSPHRASE_FILE": str(phrase)}
+    assert command("vault", "init", "--mode", "passphrase", env=unlocked).status == 0
+    assert command("set", "one", stdin=b"made-up", env=unlocked).status == 0
+    done = command("checkup")
+    assert (done.status, "Not checked: the vault" in done.err) == (21, True), done.err
+
+
+@pytest.mark.parametrize("name", ["it's $a (b) é", "new\nline\x1b"])
+def test_the_command_in_the_table_works_for_odd_paths(name: str, command: CommandLine, laptop: Path) -> None:
+    (laptop / name).mkdir()
+    (laptop / name / ".env").write_text(f"API_TOKEN={VALUE}\n")
+    fix = json.loads(command("checkup", "--json").out)["findings"][0]["command"]
+    assert fix in command("checkup").out.decode()
+    script = f'fw() {{ printf %s "$PWD"; }}; {fix}'
+    assert subprocess.check_output(["bash", "-c", script], env=command.env, text=True) == str(laptop / name)
+
+
+def test_a_missing_path_is_an_error(command: CommandLine) -> None:
+    done = command("checkup", "nowhere")
+    assert (done.status, done.out) == (3, b"")
+
+
+def test_status_of_everything_points_to_it(command: CommandLine) -> None:
+    assert "fw checkup" in command("status", "--all").err

@@ -1,0 +1,187 @@
+"""What `fw checkup` finds in a home directory, what it ignores, and how it survives odd files."""
+
+from __future__ import annotations
+
+import os
+import threading
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from factorywager.flow.progress import ignore
+from factorywager.health.checkup import search
+from factorywager.health.checkup.reading import examine_environment
+from factorywager.health.checkup.search import Searched, search_files
+
+VALUE = "q7Zk2Lm9Xw4Rt8Bv1Nc6Hy3Jd5Fs0PgA"
+TOKEN = "ghp" + "_" + VALUE + "u8Ke"
+
+EXPOSED = {
+    "shop/.env": ("dotenv", "PORT=1\nSESSION_SECRET=@"),
+    "shop/.env.bak": ("dotenv", "SESSION_SECRET=@"),
+    "shop/.npmrc": ("login", "//npm.internal/:_authToken=@"),
+    "shop/.envrc": ("shell", "export API_TOKEN=@"),
+    "shop/.git/config": ("login", '[remote "o"]\n\turl = https://u:@@git.internal/a.git'),
+    "shop/.mcp.json": ("mcp", '{"mcpServers":{"a":{"command":"a","env":{"API_TOKEN":"@"}}}}'),
+    "old/.env": ("text", f"PORT=1\n# GITHUB_TOKEN={TOKEN}"),
+    ".cursor/mcp.json": ("mcp", '{"mcpServers":{"a":{"url":"https://a.internal","headers":{"X-Api-Key":"@"}}}}'),
+    ".aws/credentials": ("login", "[default]\naws_secret_access_key = @"),
+    ".bashrc": ("text", f"alias me='curl -H \"Authorization: token {TOKEN}\" api.internal'"),
+    ".zshrc": ("shell", "export OPENAI_API_KEY=@"),
+    ".config/fish/config.fish": ("shell", "set -gx API_TOKEN @"),
+    ".config/fish/fish_variables": ("shell", "SETUVAR --export API_TOKEN:@"),
+    "Documents/PowerShell/Microsoft.PowerShell_profile.ps1": ("shell", '$env:API_TOKEN = "@"'),
+    "AppData/Roaming/GitHub CLI/hosts.yml": ("login", "github.com:\n  oauth_token: @"),
+    "Library/Application Support/pip/pip.conf": ("login", "[global]\nindex-url = https://u:@@pypi.internal/simple"),
+    ".kube/config": ("login", "kind: Config\nusers:\n- name: a\n  user:\n    token: @"),
+    ".terraformrc": ("login", 'credentials "app.terraform.io" {\n  token = "@"\n}'),
+    ".terraform.d/credentials.tfrc.json": ("login", '{"credentials":{"app.terraform.io":{"token":"@"}}}'),
+    ".config/gcloud/legacy_credentials/me/adc.json": ("login", '{"refresh_token":"@"}'),
+    ".config/gcloud/credentials.db": ("login", 'SQLite format 3\0{"refresh_token": "@"}'),
+    ".pgpass": ("login", "db:5432:*:me:@"),
+    ".my.cnf": ("login", "[client]\npassword=@"),
+    ".vault-token": ("login", "@"),
+    ".m2/settings.xml": ("login", "<server><id>a</id><password>@</password></server>"),
+    ".gradle/gradle.properties": ("login", "nexusPassword=@"),
+    ".gem/credentials": ("login", "---\n:rubygems_api_key: @"),
+}
+HARMLESS = {
+    "a/.env.example": "API_TOKEN=@",
+    "a/node_modules/b/.env": "API_TOKEN=@",
+    "a/.env": "PORT=3000\nAPI_TOKEN=fw://a/api-token\n# OLD_TOKEN=fw://a/old\nKEY_SECRET=op://a/b/c\nDB_PASSWORD=",
+    "a/.env.production": 'DOTENV_PUBLIC_KEY="03' + "5f1c" * 16 + '"\nAPI_TOKEN="encrypted:B@a@b@c@d@=="',
+    "b/.env": "API_TOKEN=ENC[AES256_GCM,data:@,iv:@,tag:@,type:str]\nsops_version=3.9.0\n"
+    "sops_mac=ENC[AES256_GCM,data:@,iv:@,tag:@,type:str]",
+    "c/.env": "\0GITCRYPT\0@",
+    ".npmrc": "//npm.internal/:_authToken=${NPM_TOKEN}",
+    ".zshrc": 'export A_TOKEN="$(fw get a)"\nexport B_TOKEN=$A_TOKEN\nexport PASSWORD_STORE_DIR=~/.pass',
+    ".config/fish/config.fish": "set -gx API_TOKEN (fw get a)",
+    ".config/powershell/profile.ps1": "$env:API_TOKEN = (factorywager get a)\n$env:B_TOKEN = Get-Secret b",
+    ".docker/config.json": '{"auths":{"r.internal":{}},"credsStore":"factorywager"}',
+    ".aws/config": "[default]\nregion = eu-west-1\ncredential_process = fw helper aws",
+    ".gitconfig": "[user]\n\tsigningkey = 3AA5C34371567BD2\n[credential]\n\thelper = factorywager",
+    ".config/gh/hosts.yml": "github.com:\n  user: me\n  git_protocol: https",
+}
+
+
+@pytest.fixture
+def laptop() -> Path:
+    return Path(os.environ["HOME"])
+
+
+def _write_files(home: Path, files: Mapping[str, str]) -> None:
+    for name, text in files.items():
+        (home / name).parent.mkdir(parents=True, exist_ok=True)
+        (home / name).write_text(text.replace("@@", "@\1").replace("@", VALUE).replace("\1", "@") + "\n")
+
+
+def _search(folder: Path, seconds: float = 30, **environment: str) -> Searched:
+    return search_files([str(folder)], environment, seconds, ignore)
+
+
+def _list_kinds(found: Searched, home: Path) -> dict[str, str]:
+    return {Path(file).relative_to(home).as_posix(): each.kind for each in found.exposures for file in each.files}
+
+
+def test_every_kind_is_found_without_its_value(laptop: Path) -> None:
+    _write_files(laptop, {name: text for name, (_, text) in EXPOSED.items()})
+    found = _search(laptop)
+    assert _list_kinds(found, laptop) == {name: kind for name, (kind, _) in EXPOSED.items()}
+    assert (len(found.exposures), found.gaps) == (len(EXPOSED), [])
+    assert VALUE not in repr(found)
+
+
+def test_references_examples_and_ciphertext_are_no_findings(laptop: Path) -> None:
+    _write_files(laptop, HARMLESS)
+    assert _search(laptop)[:2] == ([], [])
+
+
+def test_a_monorepo_is_one_row(laptop: Path) -> None:
+    files = ("mono/.env", "mono/apps/api/.env.production", "mono/apps/web/.env.local")
+    _write_files(laptop, {"mono/package.json": "{}", **dict.fromkeys(files, "API_TOKEN=@")})
+    (row,) = _search(laptop).exposures
+    assert (row.project, row.files) == (str(laptop / "mono"), tuple(str(laptop / file) for file in files))
+
+
+def test_the_tools_own_variables_are_followed(laptop: Path, tmp_path_factory: pytest.TempPathFactory) -> None:
+    away = tmp_path_factory.mktemp("away")
+    kube = EXPOSED[".kube/config"][1]
+    _write_files(away, {"one": kube, "two": kube, "c[1]/credentials.toml": '[registry]\ntoken = "@"'})
+    found = _search(laptop, KUBECONFIG=f"{away / 'one'}{os.pathsep}{away / 'two'}", CARGO_HOME=str(away / "c[1]"))
+    assert [each.tool for each in found.exposures] == ["cargo", "kubectl", "kubectl"]
+
+
+def test_a_path_limits_the_search(laptop: Path) -> None:
+    _write_files(laptop, {"a/.env": "API_TOKEN=@", "b/.env": "API_TOKEN=@", ".vault-token": "@"})
+    assert list(_list_kinds(_search(laptop / "a"), laptop)) == ["a/.env"]
+    assert list(_list_kinds(_search(laptop / ".vault-token"), laptop)) == [".vault-token"]
+
+
+def test_pipes_and_link_loops_do_not_hang(laptop: Path) -> None:
+    _write_files(laptop, {"dotfiles/.npmrc": "//npm.internal/:_authToken=@"})
+    os.mkfifo(laptop / ".env")
+    os.mkfifo(laptop / ".netrc")
+    links = {
+        ".npmrc": "dotfiles/.npmrc",
+        "up": "..",
+        "here": ".",
+        "self": "self",
+        "dotfiles/back": "..",
+        ".pgpass": ".pgpass",
+    }
+    for name, target in links.items():
+        (laptop / name).symlink_to(target)
+    found = _search(laptop)
+    assert _list_kinds(found, laptop) == {".npmrc": "login"}
+    assert [gap.where for gap in found.gaps] == [str(laptop / ".pgpass")]
+
+
+def test_a_broken_file_is_searched_as_text_or_reported(laptop: Path) -> None:
+    _write_files(laptop, {".docker/config.json": "{", ".zshrc": "export API_TOKEN=@\necho 'open"})
+    found = _search(laptop)
+    assert _list_kinds(found, laptop) == {".zshrc": "text"}
+    assert [gap.where for gap in found.gaps] == [str(laptop / ".docker/config.json")]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("stall", "seconds", "why"), [(1, 30, "no response"), (30, 1, "timed out")])
+def test_a_dead_mount_is_reported(
+    stall: float, seconds: float, why: str, laptop: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The mount is a mock: a listing that does not return."""
+    _write_files(laptop, {"nfs/a": "", "z/deep/.env": "API_TOKEN=@"})
+    released, scandir = threading.Event(), os.scandir
+
+    def hang(path: Any) -> Any:
+        if path == str(laptop / "nfs"):
+            released.wait()
+        return scandir(path)
+
+    monkeypatch.setattr(os, "scandir", hang)
+    monkeypatch.setattr(search, "_STALL_SECONDS", stall)
+    try:
+        found = _search(laptop, seconds)
+    finally:
+        released.set()
+    assert [(gap.where, gap.why.startswith(why)) for gap in found.gaps] == [(str(laptop / "nfs"), True)]
+    assert len(found.exposures) == (why == "no response")
+
+
+def test_a_desktops_own_variables_are_no_secrets() -> None:
+    usual = {
+        "PWD": "/home/me",
+        "OLDPWD": "/home/me/Shop2",
+        "SSH_AUTH_SOCK": "/tmp/ssh-XXq7Zk2L/agent.12",
+        "XAUTHORITY": "/run/user/1000/.mutter-Xwaylandauth.Q7ZK2L",
+        "DBUS_SESSION_BUS_ADDRESS": "unix:path=/run/user/1000/bus,guid=" + "5f1c9e07" * 4,
+        "INVOCATION_ID": "5f1c9e07a3b24d68" * 2,
+        "STARSHIP_SESSION_KEY": "2193812873112345",
+        "TERM_SESSION_ID": "w0t0p0:5F1C9E07-A3B2-4D68-9C01-7E5A3B2D4C6F",
+        "XDG_ACTIVATION_TOKEN": "5f1c9e07-a3b2-4d68-9c01-7e5a3b2d4c6f_TIME12",
+        "FACTORYWAGER_VAULT_PASSPHRASE_FILE": "/home/me/.phrase",
+        "A_TOKEN": "fw://a/b",
+    }
+    (row,) = examine_environment({**usual, "NPM_TOKEN": VALUE, "OTHER": TOKEN})
+    assert row.names == ("NPM_TOKEN", "OTHER")
