@@ -72,7 +72,7 @@ def test_identity_files_that_age_rejects(command: CommandLine) -> None:
         (ssh, 2, "key, line 1: expected a private key, found a public key"),
         (f"{text}hunter2\n", 2, "key, line 4: expected an age or SSH private key"),
         (f"{other}{mistype(line)}\n", 2, "key, line 4: invalid age private key"),
-        ("AGE-PLUGIN-MADEUP-1QQQQQQQQ\n", 2, "key, line 1: age plugin keys and post-quantum keys are not supported"),
+        ("AGE-PLUGIN-MADEUP-1QQQQQQQQ\n", 2, "key, line 1: invalid age plugin identity"),
         ("PuTTY-User-Key-File-3: ssh-ed25519\n", 2, "puttygen"),
         ("\n".join(private[:-2]), 7, "the SSH key in key is damaged"),
         ("\n".join(private[:2] + private[-1:]), 7, "the SSH key in key is damaged"),
@@ -184,7 +184,8 @@ def test_recipients_that_age_rejects(command: CommandLine) -> None:
         (f"{ssh}\n{mistype(public)}\n", "line 2: invalid age public key"),
         (f"{public} bob", "invalid age public key"),
         (f"age1{'q' * 52}5cu47z", "invalid age public key"),  # the point zero
-        (f"age1madeup1{'q' * 60}", "age plugin keys and post-quantum keys are not supported"),
+        (f"age1madeup1{'q' * 60}", "invalid age public key"),
+        (f"age1pq1{'q' * 60}", "post-quantum keys are not supported"),
         (text, "line 3: expected a public key, found a private key"),
         ((command.directory / "id").read_text(), "line 1: expected a public key, found a private key"),
     ):

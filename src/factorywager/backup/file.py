@@ -19,7 +19,7 @@ from ..errors import (
 )
 from ..formats.age.armor import remove_armor
 from ..formats.age.file import LONGEST_HEADER, Sealing, contents, key_of, stanzas
-from ..formats.age.keys import Identity, Recipient, Stanza
+from ..formats.age.keys import DeviceIdentity, Identity, Recipient, Stanza
 from ..transports.files.descriptor import Failures, read_at
 from ..transports.files.private import write_all
 from ..transports.files.reading import FileKind, open_named
@@ -126,7 +126,9 @@ class Backup:
 
 
 @contextmanager
-def opened(path: str, identities: Callable[[Sequence[Stanza]], Sequence[Identity]]) -> Iterator[Backup]:
+def opened(
+    path: str, identities: Callable[[Sequence[Stanza]], Sequence[Identity | DeviceIdentity]]
+) -> Iterator[Backup]:
     """A backup, open for reading.
 
     Args:

@@ -11,6 +11,7 @@ from ..transports.files.reading import FileKind, named, read_named, text_of
 
 if TYPE_CHECKING:
     from ..formats.age.keys import PublicKey, RsaPublicKey
+    from ..formats.age.plugins import PluginRecipient
     from .session import Session
 
 _KIND: Final = FileKind("a list of public keys", 1 << 20)
@@ -19,7 +20,7 @@ _NOT_A_PATH: Final = re.compile(r"^\s*$|\n|^age1\w*$|^ssh-(?:ed25519|rsa)(?: |$)
 
 def read_public_keys(
     session: Session, argument: str, label: str, most_rsa_bits: int = MOST_RSA_BITS
-) -> list[PublicKey | RsaPublicKey]:
+) -> list[PublicKey | RsaPublicKey | PluginRecipient]:
     """Return the keys, with a warning for each SSH key in a list that age cannot use.
 
     Args:

@@ -156,7 +156,12 @@ class Session:
 
             return ask_key_passphrase(self, file)
 
-        KeyPrompt.ask = ask_key_passphrase
+        def connect_plugin(key: Any) -> Any:
+            from .age_plugins import connect_plugin
+
+            return connect_plugin(self, key, "the team file's key")
+
+        KeyPrompt.ask, KeyPrompt.connect_plugin = ask_key_passphrase, connect_plugin
         KeyPrompt.ask_code = lambda serial: self.prompts.secret(f"MFA code for {serial}")
         return PROVIDERS.replacing("vault", self.make_vault)
 
@@ -416,7 +421,7 @@ class Session:
             if "providers" in self.__dict__:
                 from ..stores.provider import KeyPrompt
 
-                KeyPrompt.ask = KeyPrompt.ask_code = None
+                KeyPrompt.ask = KeyPrompt.ask_code = KeyPrompt.connect_plugin = None
 
     def _follow_changes(self) -> None:
         changed, self.changes.entries = self.changes.entries, {}

@@ -64,15 +64,21 @@ class Person:
         self._is_announced = not purpose
         self._messages: list[str] = []  # for the next dialog
         self._notice: Pinentry | None = None
-        self._pause = pause_deadlines()
+        self._pauses: list[pause_deadlines] = []
 
     def __enter__(self) -> Person:
-        self._pause.__enter__()
+        self._pauses.append(pause_deadlines())
+        self._pauses[-1].__enter__()
         return self
 
     def __exit__(self, *exception: object) -> None:
-        self._pause.__exit__()
+        self._pauses.pop().__exit__()
         self._close_notice()
+
+    @property
+    def is_present(self) -> bool:
+        """Whether there is a way to ask."""
+        return self._terminal is not None or (self._allowed and has_display() and bool(list_pinentries(self._recorded)))
 
     def require_presence(self) -> None:
         """Raise `LockedError` if nobody can be asked."""
@@ -141,7 +147,14 @@ class Person:
     def show_notice(self, text: str) -> None:
         """Show a line such as "Touch your key" now. Its dialog needs no answer, and stays until the next one."""
         self.show_message(text)
-        if self._terminal is None and self._allowed and has_display():
+        self.announce()
+
+    def announce(self) -> None:
+        """Show the purpose now, because the user may have to act without being asked a question."""
+        if self._terminal is not None:
+            with self._use_terminal(self._terminal):
+                return
+        if self._allowed and has_display():
             self._close_notice()
             for path in list_pinentries(self._recorded)[:1]:
                 with suppress(PlatformError):

@@ -9,8 +9,10 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, Protocol
 
 if TYPE_CHECKING:
+    from ..formats.age.plugins import PluginIdentity, PluginRecipient
     from ..model import Secret
     from ..model.settings import Settings
+    from ..transports.age_plugin import AgePlugin
     from .aws.parameters import ParameterStore
     from .azure.store import AzureStore
     from .conjur.store import ConjurStore
@@ -127,10 +129,12 @@ class KeyPrompt:
     Attributes:
         ask: takes the file's name; ``None`` if there is nobody to ask.
         ask_code: the same, for the serial number of an MFA device.
+        connect_plugin: returns the age plugin for a key of a team file, with a way to ask for its PIN.
     """
 
     ask: Callable[[str], Secret] | None = None
     ask_code: Callable[[str], Secret] | None = None
+    connect_plugin: Callable[[PluginRecipient | PluginIdentity], AgePlugin] | None = None
 
 
 def works_here(provider: Provider) -> bool:

@@ -23,6 +23,7 @@ from ...cli.public_keys import read_public_keys
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ArgumentValueError, CorruptError, NotFoundError, StoreError
+from ...formats.age.plugins import PluginRecipient
 from ...model.home import default_home
 from ...stores.provider import is_alone
 from ...transports.timers import AUTO, KINDS, Timer, digest
@@ -167,7 +168,8 @@ def _document(
 def _recipients(session: Session, options: Options) -> tuple[list[Recipient], list[Sheet]]:
     """The backup's recipients; the sheets are shown before anything is encrypted to them."""
     if options.to:
-        return [key for each in options.to for key in read_public_keys(session, each, "--to")], []
+        keys = [key for each in options.to for key in read_public_keys(session, each, "--to")]
+        return [_connect(session, options, key) if isinstance(key, PluginRecipient) else key for key in keys], []
     wants_sheet = options.sheet or options.split is not None
     if options.install_timer is not None and not wants_sheet:
         raise ArgumentValueError(
@@ -184,6 +186,18 @@ def _recipients(session: Session, options: Options) -> tuple[list[Recipient], li
         )
         return [key.public], sheets
     return [new_passphrase(session)], []
+
+
+def _connect(session: Session, options: Options, key: PluginRecipient) -> Recipient:
+    """Return the plugin for a key; a dry run and a schedule also fail if it is not installed."""
+    from ...cli.age_plugins import connect_plugin
+    from ...transports.trusted_programs import find_recorded
+
+    plugin = connect_plugin(session, key, "to encrypt a backup")
+    path = plugin.find_program()
+    if options.install_timer is not None and find_recorded(plugin.name, None) is None:
+        session.output.warning(f"scheduled backups may not find {path}; link it into /usr/local/bin")
+    return plugin
 
 
 def _timed(session: Session, options: Options, kind: str) -> Result[BackupMade]:

@@ -6,11 +6,13 @@ import os
 from functools import cache
 from typing import TYPE_CHECKING, Final
 
+from ...cli.age_plugins import connect_plugin
 from ...cli.terminal.secret_input import read_stdin
 from ...errors import ArgumentValueError, AuthenticationError, InteractionNotAllowedError
 from ...flow import Deadline
 from ...formats.age.identities import is_encrypted, read_identities
 from ...formats.age.keys import Passphrase
+from ...formats.age.plugins import PluginIdentity
 from ...formats.age.recipients import has_private_key, is_public_key, list_key_lines
 from ...stores.vault.passphrase_file import reveal_forms
 from ...transports.files.reading import FileKind, named, read_named, text_of
@@ -22,7 +24,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ...cli.session import Session
-    from ...formats.age.keys import Identity, Stanza
+    from ...formats.age.keys import DeviceIdentity, Identity, Stanza
     from ...model import Secret
 
 _KIND: Final = FileKind("a key file", 1 << 18)
@@ -36,7 +38,9 @@ def new_passphrase(session: Session) -> Passphrase:
         return Passphrase(bytes(view))
 
 
-def identities(session: Session, path: str, key: str | None, stanzas: Sequence[Stanza]) -> Sequence[Identity]:
+def identities(
+    session: Session, path: str, key: str | None, stanzas: Sequence[Stanza]
+) -> Sequence[Identity | DeviceIdentity]:
     """The identities that may open a backup.
 
     Args:
@@ -55,16 +59,21 @@ def identities(session: Session, path: str, key: str | None, stanzas: Sequence[S
     if "X25519" in kinds and session.at_terminal:
         return [prompt_for_sheets(session)]
     what = "a recovery sheet or an age key" if "X25519" in kinds else "an SSH key"
+    if not kinds & {"X25519", "ssh-ed25519", "ssh-rsa"}:
+        what = "the key of an age plugin"
     raise ArgumentValueError(f"{path} is encrypted to {what}", hint=_USE_FILE)
 
 
-def _in_file(session: Session, path: str) -> Sequence[Identity]:
+def _in_file(session: Session, path: str) -> Sequence[Identity | DeviceIdentity]:
     if not os.path.lexists(path) and (has_private_key(path) or is_public_key(path) or has_sheet(path)):
         raise ArgumentValueError("--key expects a file name, not the key itself", hint=_USE_FILE)
     raw, where = read_named(path, _KIND, Deadline(session.options.timeout)).raw, named(path)
     if not is_encrypted(raw) and _is_sheet(text_of(raw)):
         return read_sheet_file(session, text_of(raw), where)
-    return read_identities(raw, where, cache(lambda: _ask_key_passphrase(session, where)), session.output.warning)
+    keys = read_identities(raw, where, cache(lambda: _ask_key_passphrase(session, where)), session.output.warning)
+    return [
+        connect_plugin(session, key, "to decrypt a backup") if isinstance(key, PluginIdentity) else key for key in keys
+    ]
 
 
 def _is_sheet(text: str) -> bool:

@@ -9,8 +9,8 @@ import re
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
-from ...errors import ArgumentValueError, AuthenticationError, CorruptError
-from .keys import KEY_BYTES, Identity, Recipient, Stanza, decoded, derived, encoded
+from ...errors import ArgumentValueError, AuthenticationError, CorruptError, LockedError, UnavailableError
+from .keys import KEY_BYTES, DeviceIdentity, Identity, Recipient, Stanza, decoded, derived, encoded
 
 LONGEST_HEADER: Final = 1 << 20  # bytes; a recipient takes 100, or 400 to 2,800 if it is an RSA key
 FIRST_LINE: Final = "age-encryption.org/v1"
@@ -33,7 +33,9 @@ class Sealing:
     def __init__(self, recipients: Sequence[Recipient]) -> None:
         self.key = os.urandom(KEY_BYTES)
         nonce = os.urandom(_NONCE_BYTES)
-        self.header = _encoded([each.wrap(self.key) for each in recipients], self.key) + nonce
+        wrapped = [each.wrap(self.key) for each in recipients]
+        found = [stanza for each in wrapped for stanza in (each if isinstance(each, list) else [each])]
+        self.header = _encoded(found, self.key) + nonce
         if len(self.header) > LONGEST_HEADER:
             raise ArgumentValueError(f"too many recipients: {len(recipients):,}", hint="encrypt to fewer keys")
         self._chunks = _Chunks(self.key, nonce)
@@ -91,7 +93,7 @@ def stanzas(data: bytes) -> tuple[list[Stanza], int]:
     return found, at + 48
 
 
-def key_of(data: bytes, identities: Sequence[Identity]) -> bytes:
+def key_of(data: bytes, identities: Sequence[Identity | DeviceIdentity]) -> bytes:
     """The file's key.
 
     Args:
@@ -100,19 +102,33 @@ def key_of(data: bytes, identities: Sequence[Identity]) -> bytes:
     Raises:
         AuthenticationError: none of these opens the file.
         CorruptError: the header is damaged.
+        UnavailableError, LockedError: none opens it, and a plugin could not be tried.
     """
     found, end = stanzas(data)
-    for identity in identities:
-        for stanza in found:
-            key = identity.unwrap(stanza)
-            if key is not None:
-                if _encoded(found, key) != data[:end]:
-                    raise CorruptError("the header is damaged")
-                return key
-    raise AuthenticationError("the file is encrypted to a different key")
+    failures: list[Exception] = []
+    for identity in sorted(identities, key=lambda each: isinstance(each, DeviceIdentity)):
+        if isinstance(identity, DeviceIdentity):
+            try:
+                key = identity.unwrap_any(found)
+            except (UnavailableError, LockedError) as error:  # another device may be at hand
+                failures.append(error)
+                continue
+        else:
+            key = next(filter(None, map(identity.unwrap, found)), None)
+        if key is not None:
+            if _encoded(found, key) != data[:end]:
+                raise CorruptError("the header is damaged")
+            return key
+    raise next(iter(failures), AuthenticationError("the file is encrypted to a different key"))
 
 
-def decrypt(data: bytes, identities: Sequence[Identity]) -> bytes:
+def encrypt(data: bytes, recipients: Sequence[Recipient]) -> bytes:
+    """Return a small file with these contents."""
+    sealing = Sealing(recipients)
+    return b"".join([sealing.header, *sealing.add(data), sealing.end()])
+
+
+def decrypt(data: bytes, identities: Sequence[Identity | DeviceIdentity]) -> bytes:
     """Return the contents of a small file; raises what `key_of` and `contents` do."""
     return b"".join(contents(io.BytesIO(data[stanzas(data)[1] :]).read, key_of(data, identities)))
 
@@ -168,11 +184,13 @@ class _Chunks:
         return number.to_bytes(11) + bytes([last])
 
 
+def encode_stanza(stanza: Stanza) -> str:
+    """Return the lines of a stanza, as in a header or a message to a plugin."""
+    body = encoded(stanza.body)
+    lines = [body[at : at + _COLUMNS] for at in range(0, len(body) + 1, _COLUMNS)]
+    return "\n".join([" ".join(("->", *stanza.arguments)), *lines, ""])
+
+
 def _encoded(found: Sequence[Stanza], key: bytes) -> bytes:
-    lines = [FIRST_LINE]
-    for stanza in found:
-        body = encoded(stanza.body)
-        lines.append(" ".join(("->", *stanza.arguments)))
-        lines += [body[at : at + _COLUMNS] for at in range(0, len(body) + 1, _COLUMNS)]
-    text = "\n".join([*lines, "---"]).encode()
+    text = f"{FIRST_LINE}\n{''.join(map(encode_stanza, found))}---".encode()
     return text + b" " + encoded(hmac.digest(derived(key, b"", b"header"), text, "sha256")).encode() + b"\n"

@@ -27,6 +27,7 @@ from .keys import (
     split_ssh_fields,
     tag_ssh_key,
 )
+from .plugins import PluginIdentity, parse_plugin_identity
 from .recipients import is_public_key, list_key_lines
 
 if TYPE_CHECKING:
@@ -144,13 +145,13 @@ def is_encrypted(raw: bytes) -> bool:
 
 def read_identities(
     raw: bytes, where: str, ask: Callable[[], Sequence[bytes]], warn: Callable[[str], None]
-) -> Sequence[PrivateKey | SshIdentity]:
+) -> Sequence[PrivateKey | SshIdentity | PluginIdentity]:
     """Return the private keys in an identity file; there is at least one.
 
     Args:
         where: the file's name in messages.
         ask: returns the file's passphrase, in each Unicode form that should be tried.
-        warn: is told about each plugin or post-quantum key, which is skipped if there are other keys.
+        warn: is told about each post-quantum key and invalid plugin identity, which is skipped if there are other keys.
 
     Raises:
         ArgumentValueError: the file has no usable key, or has a line that is not a key.
@@ -166,11 +167,16 @@ def read_identities(
         lines = [(number, line) for number, line in lines if line.upper().startswith(SECRET_PREFIX)]
     elif any("PRIVATE KEY-----" in line for _, line in lines):
         raise _damaged(where)
-    found: list[PrivateKey | SshIdentity] = [*ssh]
+    found: list[PrivateKey | SshIdentity | PluginIdentity] = [*ssh]
     unsupported = []
     for number, line in lines:
-        if line.startswith(("AGE-PLUGIN-", f"{SECRET_PREFIX}PQ-")):
-            unsupported.append(f"{where}, line {number}: age plugin keys and post-quantum keys are not supported")
+        if line.startswith(f"{SECRET_PREFIX}PQ-"):
+            unsupported.append(f"{where}, line {number}: post-quantum keys are not supported")
+        elif line.startswith("AGE-PLUGIN-"):
+            if plugin := parse_plugin_identity(line, text.splitlines()[: number - 1]):
+                found.append(plugin)
+            else:
+                unsupported.append(f"{where}, line {number}: invalid age plugin identity")
         elif not line.startswith("Public key: age1"):  # what `age-keygen` prints to stderr
             found.append(_parse_age_key(line, f"{where}, line {number}"))
     if not found:

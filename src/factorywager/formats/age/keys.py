@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import os
 from base64 import b64decode, b64encode
-from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
+from typing import TYPE_CHECKING, Final, NamedTuple, Protocol, runtime_checkable
 
 from ...errors import CorruptError
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from cryptography.hazmat.primitives.asymmetric.padding import AsymmetricPadding
     from cryptography.hazmat.primitives.asymmetric.rsa import RSAPrivateKey
 
@@ -36,8 +38,8 @@ class Stanza(NamedTuple):
 class Recipient(Protocol):
     """A key or passphrase that a file can be encrypted to."""
 
-    def wrap(self, key: bytes) -> Stanza:
-        """The file's key, encrypted."""
+    def wrap(self, key: bytes) -> Stanza | list[Stanza]:
+        """The file's key, encrypted. A plugin may return several stanzas."""
 
 
 class Identity(Protocol):
@@ -49,6 +51,14 @@ class Identity(Protocol):
         Raises:
             CorruptError: the stanza is damaged.
         """
+
+
+@runtime_checkable
+class DeviceIdentity(Protocol):
+    """A plugin's key. It gets all stanzas at once, because each attempt may need a PIN or a touch."""
+
+    def unwrap_any(self, stanzas: Sequence[Stanza]) -> bytes | None:
+        """Return the file's key, or ``None`` if no stanza is for this key."""
 
 
 class Passphrase:
@@ -239,6 +249,12 @@ def decode_age_key(kind: str, text: str) -> bytes:
     if _bech32(kind, raw) != text.lower():
         raise ValueError("bech32")
     return raw
+
+
+def is_bech32(text: str) -> bool:
+    """Return whether lower-case text of any length has a valid checksum."""
+    kind, _, data = text.rpartition("1")
+    return {*data} <= {*_SIGNS} and _polymod([*_expanded(kind), *map(_SIGNS.index, data)]) == 1
 
 
 def _expanded(kind: str) -> list[int]:

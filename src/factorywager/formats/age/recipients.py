@@ -11,13 +11,17 @@ from collections.abc import Callable
 from typing import Final
 
 from ...errors import ArgumentValueError
-from .keys import KEY_BYTES, PublicKey, RsaPublicKey, convert_ed25519, decode_age_key, split_ssh_fields
+from .keys import KEY_BYTES, PublicKey, RsaPublicKey, convert_ed25519, decode_age_key, is_bech32, split_ssh_fields
+from .plugins import PluginRecipient, name_plugin
 
 _FEWEST_RSA_BITS: Final = 2048
 MOST_RSA_BITS: Final = 16384  # OpenSSH's limit
 
 _SSH_TYPE: Final = r"(?:ssh|ecdsa|sk)-[a-z0-9@.-]{1,60}"
-_PUBLIC: Final = re.compile(rf"age1[a-z0-9]{{20}}|{_SSH_TYPE}\s+AAAA|-{{4,5}} ?BEGIN [A-Z0-9 ]*PUBLIC KEY", re.I)
+_PUBLIC: Final = re.compile(
+    rf"age1[a-z0-9]{{20}}|age1[a-z0-9._+-]+1[a-z0-9]{{20}}|{_SSH_TYPE}\s+AAAA|-{{4,5}} ?BEGIN [A-Z0-9 ]*PUBLIC KEY",
+    re.I,
+)
 _PRIVATE: Final = re.compile(r"AGE-SECRET-KEY-|AGE-PLUGIN-|PRIVATE KEY-----|PuTTY-User-Key-File", re.I)
 
 _EXPECTED: Final = "expected an age public key (age1…) or an SSH public key (ssh-ed25519 …, ssh-rsa …)"
@@ -42,7 +46,7 @@ def list_key_lines(text: str) -> list[tuple[int, str]]:
 
 def read_recipients(
     text: str, where: str, warn: Callable[[str], None] | None = None, most_rsa_bits: int = MOST_RSA_BITS
-) -> list[PublicKey | RsaPublicKey]:
+) -> list[PublicKey | RsaPublicKey | PluginRecipient]:
     """Return the different public keys in a list that has one on each line.
 
     Args:
@@ -67,7 +71,7 @@ def read_recipients(
     return list(dict.fromkeys(found))
 
 
-def parse_recipient(line: str, most_rsa_bits: int = MOST_RSA_BITS) -> PublicKey | RsaPublicKey:
+def parse_recipient(line: str, most_rsa_bits: int = MOST_RSA_BITS) -> PublicKey | RsaPublicKey | PluginRecipient:
     """Return the key in a line: ``age1…``, or ``ssh-ed25519 …`` or ``ssh-rsa …`` with an optional comment.
 
     Raises:
@@ -84,8 +88,11 @@ def parse_recipient(line: str, most_rsa_bits: int = MOST_RSA_BITS) -> PublicKey 
         raise ArgumentValueError(_EXPECTED, hint="convert the key with `ssh-keygen -i -f FILE` (PEM: add `-m PKCS8`)")
     if not line.lower().startswith("age1"):
         raise ArgumentValueError(_EXPECTED, hint=_CREATE)
-    if re.fullmatch(r"age1[a-z][a-z0-9-]{0,20}1[a-z0-9]{50,}", line) and len(line) != len(str(PublicKey(bytes(32)))):
-        raise ArgumentValueError("age plugin keys and post-quantum keys are not supported", hint=_CREATE)
+    plugin = name_plugin(line)
+    if plugin in ("pq", "tagpq"):
+        raise ArgumentValueError("post-quantum keys are not supported", hint=_CREATE)
+    if plugin is not None and is_bech32(line):
+        return PluginRecipient(plugin, line)
     try:
         key = PublicKey(decode_age_key("age", line.strip()))
         key.wrap(bytes(KEY_BYTES))  # fails for a point of low order

@@ -12,7 +12,9 @@ from ...errors import (
     BestPracticeWarning,
     ConflictError,
     CorruptError,
+    LockedError,
     NotFoundError,
+    UnavailableError,
     warn,
 )
 from ...flow import Flow, Lock, Work, forks
@@ -33,7 +35,7 @@ from .file import (
     names_in,
     unenclosed,
 )
-from .identity import IDENTITY, TeamIdentity, read_team_identities
+from .identity import IDENTITY, TeamIdentity, needs_plugin, read_team_identities
 from .opened import OpenTeam, enveloped
 
 if TYPE_CHECKING:
@@ -128,7 +130,10 @@ class TeamAccess:
             book, result = change(opened)
             if book is not opened.book:
                 if len(book.envelopes) > 1:  # two branches have each added a member
-                    book = enveloped(book, opened.keys.values(), opened.members().values())
+                    members = opened.members().values()
+                    # Only a change of members may run the plugins that the file names.
+                    if not any(needs_plugin(key) for line in members for key in line.publics):
+                        book = enveloped(book, opened.keys.values(), members)
                 yield Work(lambda: place.replace(path, opened.raw, encode(book)), terms.deadline)
         finally:
             once_ended(held.close)
@@ -321,13 +326,14 @@ def _as_far_as_read(raw: bytes) -> Book:
 
 def _keys(book: Book, identities: Sequence[TeamIdentity]) -> tuple[Mapping[str, LockedBuffer], str]:
     """The team's keys, by name, the present one first; and the public key of the identity that opens them."""
-    texts, error = [], None
+    texts = []
+    error: CorruptError | LockedError | UnavailableError | None = None
     for envelope in book.envelopes:
-        for identity in identities:
+        for identity in sorted(identities, key=lambda each: each.is_plugin):
             try:
                 text = identity.open(envelope)
-            except CorruptError as damaged:
-                error = damaged
+            except (CorruptError, LockedError, UnavailableError) as failure:  # the last two are a plugin's
+                error = failure
                 continue
             if text is not None:
                 texts.append((text, identity.public))
@@ -338,8 +344,9 @@ def _keys(book: Book, identities: Sequence[TeamIdentity]) -> tuple[Mapping[str, 
             error = error or damage(where)
         if error is not None:
             raise error
+        device = ", or your key's device is not connected" if any(each.is_plugin for each in identities) else ""
         raise AccessDeniedError(
-            "you are not a member of this team",
+            f"you are not a member of this team{device}",
             hint="run `fw team key` to print your public key, then ask a member to add you with `fw team add`",
             store=STORE,
         )

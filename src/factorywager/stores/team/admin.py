@@ -69,11 +69,18 @@ class TeamAdmin:
             ``None`` if a dry run would have made one.
         """
         try:
-            return (yield from self._access.identities(terms, None if self._rehearses else new))[0].public
+            public = (yield from self._access.identities(terms, None if self._rehearses else new))[0].public
         except NotFoundError:
             if self._rehearses:
                 return None
             raise
+        if not public:
+            raise ArgumentValueError(
+                "your identity file does not contain its public key",
+                hint="add a line `# Recipient: age1…` above the identity; its plugin can print the key",
+                store=STORE,
+            )
+        return public
 
     def init(self, name: str, terms: Terms) -> Flow[None]:
         """Make the file of a team whose only member is this user.

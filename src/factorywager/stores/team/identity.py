@@ -1,18 +1,20 @@
-"""`TeamIdentity`: a key that opens a team's file for one person: an age key, or an SSH key.
+"""`TeamIdentity`: a key that opens a team's file for one person: an age key, an SSH key, or a plugin's key.
 
 `formats.age` reads the keys, as it does for backups.  The extra `team` brings the implementation of age that encrypts
-and decrypts the team's keys (`pyrage`, which is rage, in Rust).
+and decrypts the team's keys (`pyrage`, which is rage, in Rust). It cannot stop a plugin, so `formats.age` takes
+over whenever a plugin's key is involved.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from ...errors import (
     ArgumentValueError,
     AuthenticationError,
+    CorruptError,
     InteractionNotAllowedError,
     UnavailableError,
     UnreadableWarning,
@@ -24,6 +26,10 @@ from ...model.ref import TEAM
 from ..provider import KeyPrompt
 from .file import FILE, STORE, damage
 
+if TYPE_CHECKING:
+    from ...formats.age.plugins import PluginIdentity, PluginRecipient
+    from ...transports.age_plugin import AgePlugin
+
 IDENTITY: Final = Ref(TEAM, "identity")  # where the user's own store keeps it
 MOST_RSA_BITS: Final = 4096  # rage's limit
 
@@ -33,10 +39,12 @@ class TeamIdentity(NamedTuple):
 
     Attributes:
         load: returns pyrage's form of the private key; it may ask for a passphrase.
+        is_plugin: whether ``load`` returns an `AgePlugin` instead. ``public`` may then be empty.
     """
 
     public: str
     load: Callable[[], Any]
+    is_plugin: bool = False
 
     def open(self, envelope: bytes) -> bytes | None:
         """The contents of an envelope; ``None`` if it is not for this key.
@@ -44,6 +52,8 @@ class TeamIdentity(NamedTuple):
         Raises:
             CorruptError: it is damaged.
         """
+        if self.is_plugin:
+            return _open_with_plugin(envelope, self.load())
         age = _age()
         try:
             opened: bytes = age.decrypt(envelope, [self.load()])
@@ -77,6 +87,7 @@ def read_team_identities(key: Secret, where: str, *, may_prompt: bool) -> Sequen
         return [TeamIdentity(str(private.to_public()), lambda: private)]
     from ...formats.age.identities import SshIdentity, read_identities
     from ...formats.age.keys import PrivateKey
+    from ...formats.age.plugins import PluginIdentity
 
     def ask() -> Sequence[bytes]:
         from ..vault.passphrase_file import reveal_forms
@@ -90,7 +101,9 @@ def read_team_identities(key: Secret, where: str, *, may_prompt: bool) -> Sequen
             store=STORE,
         )
 
-    def convert(found: PrivateKey | SshIdentity) -> TeamIdentity:
+    def convert(found: PrivateKey | SshIdentity | PluginIdentity) -> TeamIdentity:
+        if isinstance(found, PluginIdentity):
+            return TeamIdentity(found.public, lambda: _connect_plugin(found, may_prompt=may_prompt), is_plugin=True)
         if isinstance(found, PrivateKey):
             return TeamIdentity(str(found.public), lambda: age.x25519.Identity.from_str(str(found)))
         public = check_public_keys(found.public, where)
@@ -113,10 +126,62 @@ def check_public_keys(text: str, where: str = "the member's key") -> str:
     return "\n".join(map(str, read_recipients(text, where, most_rsa_bits=MOST_RSA_BITS)))
 
 
-def enclose(text: bytes, publics: list[str]) -> bytes:
-    """Encrypt to these public keys."""
-    sealed: bytes = _age().encrypt(text, [_recipient(public) for public in publics])
-    return sealed
+def needs_plugin(public: str) -> bool:
+    """Return whether encrypting to a member's key runs an age plugin."""
+    return public.startswith("age1") and "1" in public[4:]  # the rest of a native key has no such digit
+
+
+def enclose(text: bytes, publics: Mapping[str, str]) -> bytes:
+    """Encrypt to these public keys, each given with the name of its member.
+
+    Raises:
+        UnavailableError: a key's plugin is not installed, or fails.
+    """
+    if not any(map(needs_plugin, publics)):
+        sealed: bytes = _age().encrypt(text, [_recipient(public) for public in publics])
+        return sealed
+    from ...formats.age.file import encrypt
+    from ...formats.age.keys import Recipient
+    from ...formats.age.plugins import PluginRecipient
+    from ...formats.age.recipients import parse_recipient
+
+    recipients: list[Recipient] = []
+    for public, member in publics.items():
+        key = parse_recipient(public, MOST_RSA_BITS)
+        if not isinstance(key, PluginRecipient):
+            recipients.append(key)
+            continue
+        plugin = _connect_plugin(key, may_prompt=True)
+        try:
+            plugin.find_program()
+        except UnavailableError as error:
+            raise UnavailableError(
+                f"cannot encrypt to {member}'s key: {error.message}",
+                hint=f"{error.hint}, or ask a member who has it to make this change",
+                store=STORE,
+            ) from None
+        recipients.append(plugin)
+    return encrypt(text, recipients)
+
+
+def _connect_plugin(key: PluginRecipient | PluginIdentity, *, may_prompt: bool) -> AgePlugin:
+    from ...transports.age_plugin import AgePlugin
+
+    connect = KeyPrompt.connect_plugin if may_prompt else None
+    return AgePlugin(key, None) if connect is None else connect(key)
+
+
+def _open_with_plugin(envelope: bytes, plugin: AgePlugin) -> bytes | None:
+    from ...formats.age.file import decrypt
+
+    try:
+        return decrypt(envelope, [plugin])
+    except CorruptError:
+        raise damage(f"the keys in {FILE} are damaged") from None
+    except AuthenticationError as error:
+        if error.hint is not None:  # a wrong PIN, as opposed to another member's key
+            raise
+        return None
 
 
 def _recipient(public: str) -> Any:

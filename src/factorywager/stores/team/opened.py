@@ -130,7 +130,8 @@ class OpenTeam(NamedTuple):
 
 def enveloped(book: Book, keys: Iterable[LockedBuffer], members: Iterable[TeamLine]) -> Book:
     """The same, with the team's keys encrypted to these members."""
-    return book._replace(envelopes=(enclose(enclosed(keys), [key for line in members for key in line.publics]),))
+    publics = {key: line.names[0] for line in members for key in line.publics}
+    return book._replace(envelopes=(enclose(enclosed(keys), publics),))
 
 
 def value_of(opened: OpenTeam, line: TeamLine) -> Secret:

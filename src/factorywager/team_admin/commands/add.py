@@ -3,6 +3,8 @@
 KEY is the output of `fw team key` on the new member's machine. Any other age public key, or an Ed25519 or RSA
 SSH public key, also works. If KEY is a file with several keys, such as GitHub's USER.keys, the member can use any of
 them. SSH keys that age does not support are skipped with a warning.
+
+The key of an age plugin, such as age1yubikey1..., needs that plugin on every machine that adds or removes a member.
 """
 
 from __future__ import annotations
