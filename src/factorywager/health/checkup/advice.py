@@ -1,44 +1,179 @@
-"""`advise`: the fix for each kind of exposure."""
+"""`list_fixes`: the fix for each exposure.
+
+A row gets a command only if a rehearsal shows that the command moves its secrets, and the tool can still log in
+afterwards.  Every other row gets manual steps.  No command depends on the current directory or on an earlier one.
+"""
 
 from __future__ import annotations
 
 import os
+import re
 import sys
+import warnings
+from collections.abc import Sequence
 from typing import Final
 
+from ...errors import DeadlineError, FactoryWagerError
+from ...flow import Deadline, Flow, blocking
+from ...formats import registry
 from ...migration.importing.finding import USUAL
 from ...model.shell import quote_argument
 from .findings import Exposure, Fix, shorten_path
+from .rehearsals import Prospect, rehearse_import, rehearse_integration, rehearse_migration
 
-_INTEGRATED: Final = frozenset({"npm", "aws", "git", "docker", "cargo", "kubectl", "terraform", "pip"})
+_SECONDS: Final = 5.0  # for the rehearsals of imports; later projects get their command without one
+_INTEGRATED: Final = frozenset({"npm", "aws", "git", "docker", "cargo", "kubectl", "terraform", "pip", "uv"})
+
+_RUN_NPM: Final = "Then use `fw run npm …` whenever npm needs the token."
+_RUN_SHELL: Final = "Then open a new shell, and start programs that need these variables with `fw run -- COMMAND`."
+_AS_VARIABLE: Final = (
+    "Run `fw set --service logins {0}`, remove the secret here, and use `{1}=fw://logins/{0} fw run -- {2}`."
+)
+_IN_GENERAL: Final = "Store each secret with `fw set NAME` and remove it from the file. Pass it with `fw run`."
+_IN_PROFILE: Final = (
+    "Run `fw set --service shell NAME`, change the value to fw://shell/NAME, and use `fw run -- COMMAND`."
+)
+# For the tools that accept their secret in a variable: that variable and the program.
+_VARIABLES: Final = {
+    "twine": ("TWINE_PASSWORD", "twine …"),
+    "postgresql": ("PGPASSWORD", "psql …"),
+    "mysql": ("MYSQL_PWD", "mysql …"),
+    "glab": ("GITLAB_TOKEN", "glab …"),
+    "vault": ("VAULT_TOKEN", "vault …"),
+    "huggingface": ("HF_TOKEN", "COMMAND"),
+}
+_BY_KIND: Final = {
+    "environment": "Stop exporting them, open a new shell, and pass them with `fw run` instead.",
+    "store": "Run `fw protect NAME{}` for the secrets that would do the most harm.",
+    "text": "Delete the secret from this file. To keep it, run `fw set NAME` first.",
+}
+_BY_TOOL: Final = {
+    "gh": "Run `gh auth logout`, then `gh auth login` while your keyring is unlocked. `gh auth token` still prints it.",
+    "netrc": (
+        "Tools read .netrc directly. Store each password with `fw set NAME` and remove its entry. "
+        'For curl, use `-u "USER:$(fw get NAME)"`; for git and pip, see `fw integrate`.'
+    ),
+    "npm": "Replace the token with ${NPM_TOKEN}, run `fw add NPM_TOKEN` and `fw set NPM_TOKEN`, then `fw run npm …`.",
+    "git-config": "Remove the credentials from the URL or header, run `fw integrate git`, and log in when git asks.",
+    "aws-cache": "These credentials expire. Delete the file to remove them now.",
+}
 
 
-def advise(exposure: Exposure, store_option: str = "") -> Fix:  # noqa: PLR0911 - one for each kind
-    """The fix for one row.
+def list_fixes(exposures: Sequence[Exposure], store_option: str = "") -> list[Fix]:
+    """The fixes for these rows, in their order.
 
     Args:
         store_option: `` --store NAME`` if the user has selected a store on the command line.
     """
-    file = quote_path(exposure.files[0]) if exposure.files else ""
-    match exposure.kind:
-        case "dotenv" if exposure.is_in_use:
-            return Fix(_format_import(exposure) + store_option)
-        case "dotenv":
-            return Fix(None, ("Delete this old copy if you no longer need it.",))
-        case "mcp":
-            return Fix(None, (exposure.obstacle,)) if exposure.obstacle else Fix(f"fw import {file}{store_option}")
-        case "login" if exposure.is_in_use and exposure.tool in _INTEGRATED:
-            return Fix(f"fw integrate {exposure.tool}{store_option}")
-        case "shell" if exposure.tool == "sh":
-            return Fix(f"fw migrate --replace --secrets {file}{store_option}")
-        case "ssh-key":
-            return Fix(f"ssh-keygen -p -f {file}")
-        case "environment":
-            return Fix(None, ("Stop exporting them, open a new shell, and pass them with `fw run` instead.",))
-        case "store":
-            return Fix(None, (f"Run `fw protect NAME{store_option}` for the secrets that would do the most harm.",))
-        case _:
-            return Fix(None, ("Store each secret with `fw set NAME`, then remove it from the file.",))
+    adviser = _Adviser(store_option)
+    with warnings.catch_warnings(action="ignore"):  # those of rehearsals
+        # A tool's own file has the first claim to an entry.
+        fixes = {each: adviser.choose_fix(each) for each in sorted(exposures, key=lambda each: not each.is_in_use)}
+    return [fixes[each] for each in exposures]
+
+
+class _Adviser:
+    def __init__(self, store_option: str) -> None:
+        self._store = store_option
+        self._deadline = Deadline(_SECONDS)
+        self._claimed: dict[object, str] = {}
+
+    def choose_fix(self, exposure: Exposure) -> Fix:
+        if exposure.kind == "ssh-key":
+            return _fix_key(exposure.files[0])
+        if (steps := self._find_steps(exposure)) is not None:
+            return _make_manual(steps)
+        if exposure.kind == "mcp":
+            return Fix(f"fw import {quote_path(exposure.files[0])}{self._store}", ("Then restart your agent.",))
+        if exposure.kind == "login":
+            return self._fix_login(exposure)
+        # A manifest in the home directory would give its secrets to everything below it.
+        is_project = exposure.kind == "dotenv" and shorten_path(exposure.project or "") != "~"
+        return self._fix_project(exposure) if is_project else self._fix_profile(exposure)
+
+    def _find_steps(self, exposure: Exposure) -> str | None:
+        """The manual steps, if it takes no rehearsal to know that there is no command."""
+        if exposure.kind in _BY_KIND:
+            return _BY_KIND[exposure.kind].format(self._store)
+        if exposure.kind == "dotenv" and not exposure.is_in_use:
+            return "Delete this old copy if you no longer need it."
+        if not all(os.access(file, os.W_OK) for file in exposure.files):
+            return "Make the file writable, then run `fw checkup` again."
+        return exposure.obstacle
+
+    def _fix_project(self, exposure: Exposure) -> Fix:
+        folder = exposure.project or os.path.dirname(exposure.files[0])
+        files = [os.path.relpath(file, folder) for file in exposure.files]
+        named = [] if set(files) <= set(USUAL) else map(quote_path, files)
+        command = " ".join([f"cd {quote_path(folder)} && fw import", *named]) + self._store
+        if self._deadline.passed:
+            return Fix(command)
+        return _check_fix(
+            Fix(command),
+            rehearse_import(exposure, folder, self._deadline),
+            "Resolve this, then run `fw checkup` again.",
+        )
+
+    def _fix_profile(self, exposure: Exposure) -> Fix:
+        """Each file gets its own service, since two profiles may give one variable different values."""
+        form = "dotenv" if exposure.kind == "dotenv" else "fish" if exposure.tool == "fish" else "shell"
+        if exposure.tool == "powershell" or exposure.files[0].endswith("fish_variables"):
+            return _make_manual(_IN_PROFILE)
+        commands = []
+        for path in exposure.files:
+            recognized = registry.recognize(path)
+            option = "" if recognized is not None and recognized.name == form else f" --format {form}"
+            name = re.sub(r"[^a-z0-9]+", "-", shorten_path(path).lower())[-60:].strip("-")
+            commands.append(f"fw migrate --replace --secrets --service shell.{name}{option} {quote_path(path)}")
+        step = "Then load the file with `fw run --env-file FILE -- COMMAND`." if form == "dotenv" else _RUN_SHELL
+        if exposure.tool == "direnv":
+            step = "Then run `direnv allow`, and start programs that need these variables with `fw run -- COMMAND`."
+        fix = Fix(" && ".join(each + self._store for each in commands), (step,))
+        return _check_fix(fix, rehearse_migration(exposure, form, Deadline(_SECONDS)), _IN_PROFILE)
+
+    def _fix_login(self, exposure: Exposure) -> Fix:
+        tool, path = exposure.tool or "", exposure.files[0]
+        by_hand = _BY_TOOL.get(tool, _IN_GENERAL)
+        if tool in _VARIABLES:
+            by_hand = _AS_VARIABLE.format(tool, *_VARIABLES[tool])
+        command, environment = f"fw integrate {tool}{self._store}", dict(os.environ)
+        if tool == "npm" and not exposure.is_in_use and sys.platform != "win32":  # a project's .npmrc
+            command = f"NPM_CONFIG_USERCONFIG={quote_path(path)} {command}"
+            environment["NPM_CONFIG_USERCONFIG"] = path
+        elif tool not in _INTEGRATED or not exposure.is_in_use:
+            return _make_manual(by_hand)
+        fix = Fix(command, (_RUN_NPM,) if tool == "npm" else ())
+        return _check_fix(fix, rehearse_integration(exposure, environment, self._claimed, Deadline(_SECONDS)), by_hand)
+
+
+def _check_fix(fix: Fix, rehearsal: Flow[Prospect], by_hand: str) -> Fix:
+    """The fix if its command would work, or else the reason and the manual steps."""
+    try:
+        prospect = blocking.run(rehearsal)
+    except DeadlineError:
+        return fix
+    except FactoryWagerError as error:
+        return _make_manual(f"{error.message}; {error.hint}." if error.hint else f"{error.message}.")
+    if prospect.moves:
+        return Fix(fix.command, (*fix.steps, *prospect.notes))
+    return _make_manual(*prospect.notes, by_hand)
+
+
+def _make_manual(first: str, *more: str) -> Fix:
+    return Fix(None, (f"No automatic fix: {first}", *more))
+
+
+def _fix_key(path: str) -> Fix:
+    file = quote_path(path)
+    if path.lower().endswith(".ppk"):
+        return _make_manual("Set a passphrase with PuTTYgen.")
+    try:
+        is_accepted = sys.platform == "win32" or os.stat(path).st_mode & 0o277 == 0o200
+    except OSError:
+        is_accepted = True
+    # ssh-keygen rejects a key that others can read, and cannot rewrite a read-only one.
+    command = f"ssh-keygen -p -f {file}" if is_accepted else f"chmod 600 {file} && ssh-keygen -p -f {file}"
+    return Fix(command, ("Then `ssh-add` keeps the key unlocked for your session.",))
 
 
 def quote_path(path: str) -> str:
@@ -57,10 +192,3 @@ def _quote_word(word: str) -> str:
         return quote_argument(word)
     escaped = (chr(byte) if 32 <= byte < 127 and byte not in b"'\\" else f"\\{byte:03o}" for byte in os.fsencode(word))
     return f"$'{''.join(escaped)}'"
-
-
-def _format_import(exposure: Exposure) -> str:
-    folder = exposure.project or os.path.dirname(exposure.files[0])
-    files = [os.path.relpath(file, folder) for file in exposure.files]
-    named = [] if set(files) <= set(USUAL) else map(quote_path, files)
-    return " ".join([f"cd {quote_path(folder)} && fw import", *named])

@@ -27,7 +27,7 @@ from ...cli.terminal.width import columns, width, wrapped
 from ...errors import ArgumentValueError, FactoryWagerError, NotFoundError
 from ...model.home import user_home
 from ...model.ref import describe_store
-from ..checkup.advice import advise
+from ..checkup.advice import list_fixes
 from ..checkup.findings import Exposure, Fix, Gap, shorten_path
 from ..checkup.reading import examine_environment
 from ..checkup.search import covers_home, search_files
@@ -58,7 +58,8 @@ def run(session: Session, options: Options) -> Result[Checkup]:
             gaps.append(Gap(describe_store(session.store), error.message))
         store = describe_store(session.store)
     places = {"environment": "environment", "store": store}
-    rows = [(each.files or (places[each.kind],), each, advise(each, session.store_option)) for each in exposures]
+    fixes = list_fixes(exposures, session.store_option)
+    rows = [(each.files or (places[each.kind],), each, fix) for each, fix in zip(exposures, fixes, strict=True)]
     plaintext = sum(each.kind != "store" for each in exposures)
     notes = [f"Not checked: {shorten_path(gap.where)}: {gap.why}" for gap in gaps[:_MOST_GAPS]]
     if len(gaps) > _MOST_GAPS:

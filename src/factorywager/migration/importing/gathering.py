@@ -37,14 +37,16 @@ class Gathered(NamedTuple):
         return [file for _, files in self.folders for file in files if file.takes]
 
 
-def gather(named: Sequence[ValueFile], services: Services, deadline: Deadline) -> Flow[Gathered]:
-    """Gather the named files, or without any, the usual ones.
+def gather(
+    named: Sequence[ValueFile], services: Services, deadline: Deadline, start: str = os.curdir
+) -> Flow[Gathered]:
+    """Gather the named files, or without any, the usual ones, for an import that runs in the folder ``start``.
 
     Raises:
         NotFoundError, CorruptError, AccessDeniedError: there is no file, or one cannot be read.
         ArgumentValueError: a manifest is not valid.
     """
-    here = os.path.realpath(os.curdir)
+    here = os.path.realpath(start)
     project = load_project(here)
     survey = Survey(find_top(here) or (here if project is None else project.root))
     sources = {locate_file(source.given or ""): source for source in named}
