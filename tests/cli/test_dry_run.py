@@ -47,6 +47,7 @@ LINES: dict[str, tuple[str, ...]] = {
     "history": ("token",),
     "diff": ("token",),
     "restore": ("token", "1"),
+    "protect": ("token", "--passphrase-file", "key"),
     "purge": ("token",),
     "vault unlock": ("--for", "5m"),
     "run": ("--env-file", ".env", "true"),  # without anything to give it notes that it has said so

@@ -148,6 +148,7 @@ COMMANDS: dict[str, tuple[list[str], Callable[[Heard], bool]]] = {
     "restore": (["token", "1"], _exactly(("restore", OWN, ("token",)))),
     "status": ([], _exactly(("list", None, ()))),
     "ui": ([], _exactly()),  # there is no terminal
+    "protect": ([], _exactly(("list", None, ()), ("exists", OWN, ()))),
     "purge": (
         ["token"],
         _exactly(*((verb, OWN, ("token",)) for verb in ("versions", "get_version", "delete", "versions"))),

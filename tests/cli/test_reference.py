@@ -126,6 +126,7 @@ _EXAMPLES: dict[str, list[tuple[str, ...]]] = {
     "diff": [("set", "x", '{"a": 1}'), ("set", "x", '{"a": 1, "b": 2}'), ("diff", "x")],
     "restore": [("set", "x", "one"), ("set", "x", "two"), ("restore", "x", "1")],
     "status": [("set", "x", "one"), ("status", ".")],
+    "protect": [("set", "x", "one"), ("protect", "x", "--dry-run"), ("protect",)],
     "purge": [("set", "x", "one"), ("purge", "x")],
     "import": [("import", "--all")],
     "init": [("init",)],

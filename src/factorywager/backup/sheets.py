@@ -237,14 +237,18 @@ def printed(key: PrivateKey, sheets: Sequence[Sheet]) -> str:
     return "\n\n\n".join(_printed(key, sheet, len(sheets)) for sheet in sheets)
 
 
+def format_words(sheet: Sheet) -> list[str]:
+    """Return the rows of a sheet's numbered words."""
+    words = [f"{number:2} {word:<10}" for number, word in enumerate(sheet.words, 1)]
+    return ["   ".join(words[at : at + COLUMNS]).rstrip() for at in range(0, len(words), COLUMNS)]
+
+
 def _printed(key: PrivateKey, sheet: Sheet, count: int) -> str:
     title = f"FactoryWager recovery sheet, {date.today():%Y-%m-%d}"
     if count > 1:
         title += f" ({sheet.number + 1} of {count}; you need any {sheet.needed} of them)"
-    words = [f"{number:2} {word:<10}" for number, word in enumerate(sheet.words, 1)]
-    rows = ["   ".join(words[at : at + COLUMNS]).rstrip() for at in range(0, len(words), COLUMNS)]
     end = ["These words decrypt backups made with this public key:", str(key.public)]
     end += ["", "To restore a backup, run: fw vault restore FILE"]
     if count == 1:
         end += ["Without FactoryWager, save the line below as KEY and run: age --decrypt --identity KEY FILE", str(key)]
-    return "\n".join([title, "", *rows, "", *end])
+    return "\n".join([title, "", *format_words(sheet), "", *end])

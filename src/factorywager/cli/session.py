@@ -18,7 +18,7 @@ from ..errors import (
 )
 from ..flow import Deadline, blocking
 from ..model import Ref, Secret
-from ..model.ref import VAULT, checked_name, describe_store, is_reserved
+from ..model.ref import PROTECTION, VAULT, checked_name, describe_store, is_reserved
 from ..model.settings import SERVICE, Settings
 from .options import CommonOptions, ConfirmedOptions, InternalOptions, ProjectOptions, ReadingOptions, RehearsedOptions
 from .output import shown
@@ -44,6 +44,8 @@ T = TypeVar("T")
 
 # commands that only show their user what they read, or pass it to the user's programs
 _READ_OFFLINE: Final = ("get", "get-db", "get-token", "run", "mcp", "export", "env-file", "inject", "check", "explain")
+
+_KEYS: Final = {VAULT: "an encrypted vault", PROTECTION: "your protected secrets"}  # what the keys in a service open
 
 
 class Session:
@@ -287,21 +289,22 @@ class Session:
         """
         if isinstance(self.options, ConfirmedOptions) and self.options.yes:
             return
-        key = "This may be the only key to an encrypted vault. " if ref.service == VAULT else ""
+        opened = _KEYS.get(ref.service)
+        key = f"This may be the only key to {opened}. " if opened else ""
         if self.at_terminal:
             if not self.dry_run and not self.prompts.confirm(f"{key}{question}"):
                 raise self.operations.error(CanceledError, "nothing was changed", ref)
         elif key:
             raise self.operations.error(
                 ArgumentValueError,
-                "this secret may be the only key to an encrypted vault",
+                f"this secret may be the only key to {opened}",
                 ref,
                 hint="add --yes to change it anyway",
             )
 
     def may_confirm(self, ref: Ref) -> bool:
         """Whether `confirm` would do anything."""
-        return self.at_terminal or ref.service == VAULT
+        return self.at_terminal or ref.service in _KEYS
 
     def confirm_replacing(self, values: Mapping[Ref, Secret]) -> None:
         """Ask once, as `confirm` does, if any of these entries has a different value now."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Mapping, Sequence
+from contextlib import closing
 from typing import Any, Final, NamedTuple
 
 from ..errors import ArgumentValueError, ConflictError, PlatformError
@@ -87,6 +88,7 @@ def purge(operations: Operations, ref: Ref, *, rehearsing: bool = False) -> Flow
 
     .. versionadded:: 1.4
     """
+    operations = operations.stored()
     values = yield from _values(operations, ref)
     rooms = [_Kept(operations, room) for room in ROOMS]
     try:
@@ -106,13 +108,41 @@ def purge(operations: Operations, ref: Ref, *, rehearsing: bool = False) -> Flow
                 raise operations.error(
                     PlatformError, "some previous versions could not be removed", ref, hint="try again"
                 )
-            yield from _renew_history(operations)
+            yield from renew_history(operations)
     finally:
         for value in values:
             value.wipe()
         for each in rooms:
             each.close()
     return Purged(len(values), {each.room.name: len(each.journals) for each in rooms if each.journals})
+
+
+def find_runs(operations: Operations, ref: Ref, values: Sequence[Secret]) -> Flow[dict[str, list[str]]]:
+    """Return the IDs of the runs that `forget_runs` would drop, by room."""
+    return _visit_runs(operations, ref, values, rehearsing=True)
+
+
+def forget_runs(operations: Operations, ref: Ref, values: Sequence[Secret]) -> Flow[dict[str, list[str]]]:
+    """Drop the undo records that are about an entry or contain one of these values.
+
+    Raises:
+        ConflictError, DeadlineError: as `purge`.
+    """
+    return _visit_runs(operations, ref, values, rehearsing=False)
+
+
+def _visit_runs(
+    operations: Operations, ref: Ref, values: Sequence[Secret], *, rehearsing: bool
+) -> Flow[dict[str, list[str]]]:
+    found = {}
+    for room in ROOMS:
+        with closing(_Kept(operations, room)) as kept:
+            yield from _find(operations, kept, ref, values, rehearsing=rehearsing)
+            if kept.journals:
+                found[room.name] = [journal.identity for journal in kept.journals]
+                if kept.ledger is not None:
+                    yield from kept.ledger.forget(kept.journals)
+    return found
 
 
 def runs_about(operations: Operations, ref: Ref) -> Flow[dict[str, int]]:
@@ -202,16 +232,17 @@ def _has_kept(records: Records[Any], journal: Journal[Any], values: Sequence[Sec
     found = False
     for kept in (yield from records.all_kept(journal)):
         with kept.lease() as held:
-            found = found or any(_stands_in(value, bytes(held)) for value in values)
+            found = found or any(contains_value(value, bytes(held)) for value in values)
     return found
 
 
-def _stands_in(value: Secret, held: bytes) -> bool:
+def contains_value(value: Secret, held: bytes) -> bool:
+    """Return whether a value that is long enough to be recognized occurs in ``held``."""
     with value.bytes as view:
         return len(view) >= _SHORTEST and bytes(view) in held
 
 
-def _renew_history(operations: Operations) -> Flow[None]:
+def renew_history(operations: Operations) -> Flow[None]:
     """A new key for the former values of other entries, if there are any."""
     sealed = SealedVault(
         records_home(ROOM, operations.name), KeyStore(operations), "previous versions", "they are lost"

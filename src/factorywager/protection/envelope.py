@@ -8,13 +8,12 @@ from __future__ import annotations
 
 import json
 from base64 import b64decode, b64encode
-from collections.abc import Sequence
 from hashlib import sha256
 from typing import Final, NamedTuple
 
 from ..errors import AuthenticationError, CorruptError
-from ..formats.age.file import Sealing, decrypt, stanzas
-from ..formats.age.keys import PrivateKey, PublicKey, Recipient, Stanza
+from ..formats.age.file import decrypt, encrypt, stanzas
+from ..formats.age.keys import PrivateKey, PublicKey, Stanza
 from ..model import Ref, Secret
 from ..model.secret import PROTECTED_PREFIX
 from ..model.stored_format import StoredFormat
@@ -30,12 +29,6 @@ def identify_key(public: PublicKey) -> str:
     return sha256(public.point).hexdigest()[:12]
 
 
-def encrypt_bytes(data: bytes, recipients: Sequence[Recipient]) -> bytes:
-    """Return a small age file."""
-    sealing = Sealing(recipients)
-    return b"".join((sealing.header, *sealing.add(data), sealing.end()))
-
-
 class _KeyLabel(NamedTuple):
     key_id: str
 
@@ -47,7 +40,7 @@ def encrypt_value(public: PublicKey, ref: Ref, value: Secret) -> Secret:
     """Return the stored form of a value."""
     with value.bytes as view:
         data = json.dumps([*ref]).encode() + b"\n" + view
-    file = encrypt_bytes(data, [public, _KeyLabel(identify_key(public))])
+    file = encrypt(data, [public, _KeyLabel(identify_key(public))])
     return Secret(b"%s%d:%s" % (PROTECTED_PREFIX, FORMAT.number, b64encode(file)))
 
 

@@ -13,12 +13,12 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple, cast
 
 from ..errors import ArgumentValueError, AuthenticationError, CorruptError
-from ..formats.age.file import decrypt
+from ..formats.age.file import decrypt, encrypt
 from ..formats.age.keys import SECRET_PREFIX, Identity, PrivateKey, PublicKey, Recipient, decode_age_key
 from ..model import Ref, Secret
 from ..model.ref import PROTECTION
 from ..model.stored_format import StoredFormat
-from .envelope import encrypt_bytes, identify_key
+from .envelope import identify_key
 
 if TYPE_CHECKING:
     from ..flow import Flow
@@ -50,7 +50,7 @@ class Way(NamedTuple):
 
     @classmethod
     def create(cls, kind: str, key: PrivateKey, recipient: Recipient, **details: str) -> Way:
-        return cls(kind, encrypt_bytes(f"{key}\n".encode(), [recipient]), details)
+        return cls(kind, encrypt(f"{key}\n".encode(), [recipient]), details)
 
 
 class KeyRecord(NamedTuple):
@@ -73,7 +73,7 @@ class KeyRecord(NamedTuple):
     def create(
         cls, key: PrivateKey, ways: Sequence[Way], retired: Sequence[PrivateKey] = (), pinentry: str | None = None
     ) -> KeyRecord:
-        files = {identify_key(old.public): encrypt_bytes(f"{old}\n".encode(), [key.public]) for old in retired}
+        files = {identify_key(old.public): encrypt(f"{old}\n".encode(), [key.public]) for old in retired}
         return cls(key.public, int(time.time()), ways, files, pinentry)
 
     @property

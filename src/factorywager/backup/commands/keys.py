@@ -17,8 +17,8 @@ from ...formats.age.recipients import has_private_key, is_public_key, list_key_l
 from ...stores.vault.passphrase_file import reveal_forms
 from ...transports.files.reading import FileKind, named, read_named, text_of
 from ...vault_admin.commands.passphrases import weighed
+from ..sheet_input import prompt_for_sheets, read_sheet_file
 from ..sheet_text import has_sheet
-from .sheets import prompt_for_sheets, read_sheet_file
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -6,13 +6,13 @@ import re
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from ...errors import ArgumentValueError, AuthenticationError, CanceledError
-from ...formats.age.keys import SECRET_PREFIX, PrivateKey, decode_age_key
-from ..sheet_text import Draft, correct_draft, find_sheets
-from ..sheets import LENGTH, Sheet, key_of
+from ..errors import ArgumentValueError, AuthenticationError, CanceledError
+from ..formats.age.keys import SECRET_PREFIX, PrivateKey, decode_age_key
+from .sheet_text import Draft, correct_draft, find_sheets
+from .sheets import LENGTH, Sheet, key_of
 
 if TYPE_CHECKING:
-    from ...cli.session import Session
+    from ..cli.session import Session
 
 _TRIES: Final = 3  # for each sheet
 _MOST_EMPTY: Final = 3  # answers in a row; two empty lines separate printed sheets

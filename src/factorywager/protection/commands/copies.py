@@ -1,0 +1,61 @@
+"""Name the readable copies of a secret that `protect` cannot remove."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from glob import escape, glob
+from typing import TYPE_CHECKING, Final
+
+from ...backup.backups import latest
+from ...entries.labels import find_manifest, label_secret
+from ...entries.purging import contains_value
+from ...errors import FactoryWagerError
+from ...model import Ref
+from ...project import current
+
+if TYPE_CHECKING:
+    from ...cli.session import Session
+    from ...entries.protecting import Plan
+
+_LARGEST: Final = 1 << 20  # bytes of a dotenv file
+
+
+def list_unreached(session: Session, plans: Sequence[Plan]) -> list[str]:
+    """Return a line for each place that may still have a readable copy."""
+    if not plans:
+        return []
+    found = [*_find_in_entries(session, plans), *_find_in_dotenv_files(session, plans)]
+    if (manifest := find_manifest(session)) is not None:
+        found += ["the team file, if the secret is shared through it"] * manifest.reads_team
+        found += [f"the remote {name}, if it was synced" for name in manifest.sync]
+    made = latest(session.store)
+    return [*found, "older backups" + (f" (the last one was made on {made:%Y-%m-%d})" if made else " of this computer")]
+
+
+def _find_in_entries(session: Session, plans: Sequence[Plan]) -> Iterator[str]:
+    operations = session.operations.locked().internally("searched for copies")
+    operations.interactive = False
+    own = {plan.ref for plan in plans}
+    for service in sorted({info.service for info in session.run(session.operations.list())}):
+        with suppress(FactoryWagerError):  # a keychain item that another program owns
+            for name, value in session.run(operations.get_readable(service)).items():
+                ref = Ref(service, name)
+                with value.lease() as view:
+                    held = b"" if ref in own else bytes(view)
+                for label in _name_contained(session, plans, held):
+                    yield f"the secret {label_secret(session, ref)} contains {label}"
+
+
+def _find_in_dotenv_files(session: Session, plans: Sequence[Plan]) -> Iterator[str]:
+    directories = {os.curdir} if find_manifest(session) is None else {os.curdir, current.project(session).root}
+    paths = {os.path.relpath(path) for each in directories for path in glob(os.path.join(escape(each), ".env*"))}
+    for path in sorted(filter(os.path.isfile, paths)):  # not the pipe of `fw env-file`
+        with suppress(OSError), open(path, "rb") as file:
+            for label in _name_contained(session, plans, file.read(_LARGEST)):
+                yield f"the file {path} contains {label}"
+
+
+def _name_contained(session: Session, plans: Sequence[Plan], held: bytes) -> list[str]:
+    return [label_secret(session, plan.ref) for plan in plans if contains_value(plan.readable[-1], held)]

@@ -1,0 +1,302 @@
+"""Encrypt secrets so that reading them needs your passphrase or a hardware key.
+
+A program that reads your files or your keyring, or that runs `fw`, cannot get a protected value without you. Commands
+such as `fw get` and `fw run` prompt once. `fw set` needs no prompt, and the secret stays protected.
+
+The first use asks for a new passphrase and shows a recovery sheet. Protecting a secret deletes its readable previous
+versions and undo data; at a terminal you are asked to confirm, unless you pass `--yes`. If the command is interrupted,
+run it again. Without arguments, it lists the protected secrets.
+
+`--rekey` replaces the key, the passphrase and the recovery sheet, and removes all added keys. Use it to change the
+passphrase, or with the recovery sheet if you have lost it.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Sequence
+from contextlib import closing
+from typing import TYPE_CHECKING, Final, Literal
+
+from ...chain.verbs.protecting import can_protect, mark_store
+from ...cli.options import ConfirmedOptions, ProjectOptions, flag, option, remaining, repeated
+from ...cli.output import shown
+from ...cli.results import Result, Table
+from ...cli.session import Session
+from ...entries.labels import label_secret
+from ...entries.protecting import Plan, is_reference, plan_protection, protect_entry, rewrite_entry
+from ...entries.purging import ROOMS
+from ...errors import AccessDeniedError, ArgumentValueError, CorruptError, NotFoundError
+from ...formats.age.keys import PrivateKey
+from ...model import Ref, Secret
+from ...model.home import default_home
+from ...model.ref import describe_store, is_reserved
+from ...model.secret import is_protected
+from ...model.settings import BROKER, BROKER_ENV
+from ...operations.limits import PlannedEntry, require_fit
+from ...project import current
+from ...project.naming import to_change, words
+from ...transports.files import lock
+from ...transports.files.private import make_directory
+from ..envelope import Envelope, encrypt_value
+from ..keys import KeyRecords
+from .copies import list_unreached
+from .key_setup import add_key_files, create_key, load_records, open_key, require_new_passphrase
+
+if TYPE_CHECKING:
+    from .documents import ProtectedSecret, Protection
+
+_SINGULAR: Final = {room.name: room.one for room in ROOMS}
+
+
+class Options(ConfirmedOptions, ProjectOptions):
+    names: tuple[str, ...] = remaining("NAME", "names of the secrets")
+    project: bool = flag("--project", help="select all of this project's secrets")
+    undo: bool = flag("--undo", help="remove the protection of the selected secrets")
+    add_key: tuple[str, ...] = repeated(
+        "--add-key", "IDENTITY_FILE", "also unlock with this age identity, such as a hardware key's"
+    )
+    rekey: bool = flag("--rekey", help="set a new passphrase and recovery sheet, and remove all added keys")
+    passphrase_file: str | None = option(
+        "--passphrase-file", "FILE", "read the new passphrase from FILE, on first use or with --rekey"
+    )
+    sheet: str | None = option("--sheet", "FILE", "unlock --rekey or --add-key with the recovery sheet in FILE")
+
+    EXCLUSIVE = (("names", "project", "rekey"), ("undo", "rekey"), ("undo", "add_key"), ("undo", "passphrase_file"))
+
+
+def run(session: Session, options: Options) -> Result[Protection]:
+    selects = bool(options.names or options.project)
+    _check_options(options, selects)
+    store = session.run(session.operations.serving(session.operations.terms())).name
+    if not can_protect(store):
+        raise ArgumentValueError(
+            f"secrets in the {store} store cannot be protected",
+            hint="protection works in the keyring and in the vault; use `fw copy` to copy the secret there",
+        )
+    if not (selects or options.add_key or options.rekey):
+        return _list_protected(session, options)
+    if os.environ.get(BROKER) or os.environ.get(BROKER_ENV):
+        raise AccessDeniedError(
+            "protection cannot be changed behind the broker",
+            hint="run this command in your own terminal; if you are an agent, ask the user to do so",
+        )
+    refs = _select_entries(session, options)
+    if options.dry_run:
+        return _change(session, options, refs)
+    make_directory(default_home())
+    busy, hint = "another `fw protect` did not finish", "answer its prompt, or stop it"
+    path = os.path.join(default_home(), "protect.lock")
+    with closing(session.run(lock.acquire(path, session.start_deadline(), busy=busy, hint=hint))):
+        mark_store(store)
+        try:
+            return _change(session, options, refs)
+        finally:
+            session.changes.entries.clear()  # no value has changed, so there is nothing to sync or share
+
+
+def _check_options(options: Options, selects: bool) -> None:
+    if options.undo and not selects:
+        raise ArgumentValueError("--undo needs the name of a secret, or --project")
+    if options.sheet is not None and not (options.rekey or options.add_key):
+        raise ArgumentValueError("--sheet needs --rekey or --add-key")
+    if options.passphrase_file is not None and not (selects or options.rekey or options.add_key):
+        raise ArgumentValueError("--passphrase-file needs the name of a secret, --project, --add-key or --rekey")
+    for path in options.add_key:
+        if not os.path.isfile(path):  # without the argument, which may be a private key
+            raise NotFoundError("--add-key: no such file", hint="pass the path of an age identity file")
+
+
+def _change(session: Session, options: Options, refs: Sequence[Ref]) -> Result[Protection]:
+    if options.undo:
+        return _unprotect(session, options, refs)
+    return _rekey(session, options) if options.rekey else _protect(session, options, refs)
+
+
+def _select_entries(session: Session, options: Options) -> list[Ref]:
+    if not options.project:
+        refs = list(dict.fromkeys(to_change(session, name) for name in options.names))
+        for ref in refs:
+            if is_reserved(ref.service):
+                raise session.operations.error(
+                    ArgumentValueError, "FactoryWager's own entries cannot be protected", ref
+                )
+        return refs
+    if session.has_named_service:
+        raise ArgumentValueError("--project cannot be used with --service or FACTORYWAGER_SERVICE")
+    manifest, refs = current.project(session).manifest, []
+    settings = [each for each in manifest.declarations.values() if not each.secret]
+    for service in dict.fromkeys(map(manifest.select_service, manifest.services)):
+        found = session.run(session.operations.stored().get_many(service))
+        for name, value in sorted(found.items()):
+            if is_reference(value):
+                session.output.warning(f"skipped {label_secret(session, Ref(service, name))}, which is a reference")
+            elif not any(manifest.is_entry_of(each, name) for each in settings):
+                refs.append(Ref(service, name))
+            value.wipe()
+    if not refs:
+        raise NotFoundError(
+            f"this project has no secrets in {describe_store(session.store)}", hint="run `fw import` or `fw set NAME`"
+        )
+    return refs
+
+
+def _find_all_protected(session: Session) -> list[Ref]:
+    services = sorted({info.service for info in session.run(session.operations.list())})
+    return [Ref(each, name) for each in services for name in session.run(session.operations.find_protected(each))]
+
+
+def _list_protected(session: Session, options: Options) -> Result[Protection]:
+    refs = [ref for ref in _find_all_protected(session) if not session.has_named_service or ref.service in session.own]
+    return Result(
+        lambda: _describe(session, options, "list", [_describe_secret(ref, changed=False) for ref in refs]),
+        table=Table(("SERVICE", "NAME"), refs) if refs else None,
+        note=() if refs else "No protected secrets. Run `fw protect NAME` to protect one.",
+    )
+
+
+def _protect(session: Session, options: Options, refs: Sequence[Ref]) -> Result[Protection]:
+    plans = [session.run(plan_protection(session.operations, ref)) for ref in refs]
+    records, stand_in = load_records(session), PrivateKey(os.urandom(32)).public
+    fitting = []
+    for ref, value, *_ in plans:
+        if is_protected(value):
+            records.find(Envelope.parse(value).key_id)
+        else:
+            fitting.append(PlannedEntry(label_secret(session, ref), ref, encrypt_value(stand_in, ref, value)))
+    hint = "encryption makes a value larger; keep this secret in the vault (FACTORYWAGER_STORE=vault)"
+    session.run(require_fit(session.operations, fitting, lambda *_: hint))
+    _prepare_key(session, options, records)
+    changed = [plan for plan in plans if plan.readable]
+    unreached = list_unreached(session, changed)
+    if losses := _describe_losses(changed):
+        session.confirm(changed[0].ref, f"This deletes {losses}. Continue?")
+    if not options.dry_run:
+        for plan in plans:
+            session.run(protect_entry(session.operations, plan))
+    secrets = [_describe_secret(plan.ref, bool(plan.readable), plan) for plan in plans]
+    notes = [f"{options.done('added', 'add').capitalize()} the key {path}." for path in options.add_key]
+    if already := [plan.ref for plan in plans if not plan.readable]:
+        notes.append(f"Already protected: {_list_labels(session, already)}.")
+    if changed:
+        deleted = f", and {'delete' if options.dry_run else 'deleted'} {losses}" if losses else ""
+        labels = _list_labels(session, [plan.ref for plan in changed])
+        name = words(session, changed[0].ref) if len(changed) == 1 else "NAME"
+        notes.append(f"{options.done('protected', 'protect').capitalize()} {labels}{deleted}.")
+        notes += [f"Not removed: {each}" for each in unreached]
+        notes.append(f"To make those copies useless, run `fw rotate {name}`.")
+    for plan in changed:
+        if plan.is_leaked:
+            label = label_secret(session, plan.ref)
+            session.output.warning(f"{label} has leaked, and protecting it does not undo that; rotate it now")
+    action: Literal["protect", "add-key"] = "protect" if refs else "add-key"
+    return Result(lambda: _describe(session, options, action, secrets, unreached), note=notes)
+
+
+def _prepare_key(session: Session, options: Options, records: KeyRecords) -> None:
+    """Create the store's key if it has none, and add the key files."""
+    if not records.active:
+        if orphans := _find_all_protected(session):
+            raise CorruptError(
+                f"the key for protected secrets is {'damaged' if records.damaged else 'missing'}, and these need it: "
+                f"{_list_labels(session, orphans)}",
+                hint="restore it with `fw vault restore FILE`, or delete these secrets and store new values",
+            )
+        require_new_passphrase(session, options.passphrase_file)
+        if not options.dry_run:
+            create_key(session, options.passphrase_file, options.add_key)
+        return
+    if options.passphrase_file is not None:
+        session.output.warning("--passphrase-file has no effect: a passphrase is already set (--rekey changes it)")
+    for record in records.active if options.add_key and not options.dry_run else ():
+        add_key_files(session, record, open_key(session, record, options.sheet), options.add_key)
+
+
+def _describe_losses(plans: Sequence[Plan]) -> str:
+    counts = [(sum(plan.versions for plan in plans), "", "previous version")]
+    for room, one in _SINGULAR.items():
+        counts.append((len({each for plan in plans for each in plan.runs.get(room, ())}), "the undo data of ", one))
+    counts.append((sum(plan.is_leaked for plan in plans), "", "leak record"))
+    text = " and ".join(f"{before}{count} {noun}{'s' * (count > 1)}" for count, before, noun in counts if count)
+    return re.sub(r"migration(s?)", r"import\1 or \g<0>", text)
+
+
+def _unprotect(session: Session, options: Options, refs: Sequence[Ref]) -> Result[Protection]:
+    stored = {ref: session.run(session.operations.stored().require(ref)) for ref in refs}
+    changed = [ref for ref in refs if is_protected(stored[ref])]
+    if not options.dry_run:
+        session.allow_protected(changed, program=("fw", "protect", "--undo"))
+        values = {ref: session.run(session.operations.decrypt(ref, stored[ref])) for ref in changed}
+        for ref, value in values.items():
+            session.run(rewrite_entry(session.operations, ref, stored[ref], value))
+            value.wipe()
+    note = f"{options.done('removed', 'remove').capitalize()} the protection of {_list_labels(session, changed)}."
+    return Result(
+        lambda: _describe(session, options, "undo", [_describe_secret(ref, ref in changed) for ref in refs]),
+        note=note if changed else f"Not protected: {_list_labels(session, refs)}.",
+    )
+
+
+def _rekey(session: Session, options: Options) -> Result[Protection]:
+    """The new record contains the old keys, so every value opens wherever this is interrupted."""
+    records, refs = load_records(session), _find_all_protected(session)
+    if not records.active:
+        for ref in refs:
+            records.find(Envelope.parse(session.run(session.operations.stored().require(ref))).key_id)
+        records.find()
+    require_new_passphrase(session, options.passphrase_file)
+    if not options.dry_run:
+        keys: dict[str, PrivateKey] = {}
+        for old in records.active:
+            keys |= old.list_keys(open_key(session, old, options.sheet))
+        public = create_key(session, options.passphrase_file, options.add_key, list(keys.values())).public
+        for old in (*records.active, *records.replaced):
+            session.run(session.operations.internally("protect").delete(old.ref))
+        session.unlocker.keys |= keys
+        for ref in list(refs):
+            stored: Secret = session.run(session.operations.stored().require(ref))
+            try:
+                if Envelope.parse(stored).key_id not in keys:
+                    raise CorruptError("its key is missing")
+                value = session.run(session.operations.decrypt(ref, stored))
+            except CorruptError as error:
+                session.output.warning(f"skipped {label_secret(session, ref)}: {error.message}")
+                refs.remove(ref)
+                continue
+            session.run(rewrite_entry(session.operations, ref, stored, encrypt_value(public, ref, value)))
+            value.wipe()
+    count = f"{len(refs)} protected secret{'' if len(refs) == 1 else 's'}"
+    notes = [f"{options.done('replaced', 'replace').capitalize()} the key, passphrase and recovery sheet of {count}."]
+    added = {way.details["path"] for old in records.active for way in old.ways if "path" in way.details}
+    for path in sorted(added - set(map(os.path.abspath, options.add_key))):
+        notes.append(f"{options.done('removed', 'remove').capitalize()} the key {path}; `--add-key` adds it again.")
+    secrets = [_describe_secret(ref, changed=True) for ref in refs]
+    return Result(lambda: _describe(session, options, "rekey", secrets), note=notes)
+
+
+def _list_labels(session: Session, refs: Sequence[Ref]) -> str:
+    return shown(", ".join(label_secret(session, ref) for ref in refs))
+
+
+def _describe_secret(ref: Ref, changed: bool, plan: Plan | None = None) -> ProtectedSecret:
+    versions, runs = (0, {}) if plan is None else (plan.versions, {room: len(ids) for room, ids in plan.runs.items()})
+    return {"service": ref.service, "name": ref.name, "changed": changed, "versions": versions, "runs": runs}
+
+
+def _describe(
+    session: Session,
+    options: Options,
+    action: Literal["list", "protect", "undo", "add-key", "rekey"],
+    secrets: list[ProtectedSecret],
+    unreached: Sequence[str] = (),
+) -> Protection:
+    ways = [way for record in load_records(session).active for way in record.ways]
+    return {
+        "action": action,
+        "store": session.store,
+        "secrets": secrets,
+        "methods": [{"kind": way.kind, "path": way.details.get("path")} for way in ways],
+        "unreached": list(unreached),
+        "dry_run": options.dry_run,
+    }
