@@ -159,6 +159,9 @@ def test_a_graphical_pinentry_is_answered_or_times_out(monkeypatch: pytest.Monke
         answer = pool.submit(person.ask_secret, "Passphrase")
         press("Escape")
         assert isinstance(answer.exception(PATIENCE), CanceledError)
-        monkeypatch.setattr(pinentry, "PATIENCE", 0.2)
+        monkeypatch.setattr(prompts, "list_pinentries", lambda _: [*require("pinentry-curses"), program])
+        person.show_notice("Touch your key")  # the first program fails without a terminal
+        press("shift")
+        monkeypatch.setattr(pinentry, "PATIENCE", 1.0)
         with pytest.raises(DeadlineError, match="the dialog was not answered"):
             person.ask_secret("Passphrase")

@@ -18,6 +18,7 @@ from ..transports.trusted_programs import find_installed, find_recorded, list_tr
 
 PATIENCE = 120.0  # seconds until a dialog that nobody answers is closed
 _START: Final = 10.0  # seconds for an answer that needs no person
+_FAILING: Final = 0.3  # seconds
 
 _LONGEST_LINE: Final = 1000  # bytes, with the newline
 _LONGEST_REPLY: Final = 1 << 16
@@ -77,14 +78,14 @@ class Pinentry:
                 self._read_reply(Deadline(_START))
                 self._is_greeted = True
             for command, text in texts.items():
-                self.send_command(command, text)
+                self._send_command(command, text)
                 self._read_reply(Deadline(_START))
         except DeadlineError:
             raise PlatformError(f"{self._child.name} does not respond") from None
 
     def ask_secret(self) -> Secret:
         """Show the dialog, and return what was typed."""
-        self.send_command("GETPIN")
+        self._send_command("GETPIN")
         typed = self._read_reply(Deadline(PATIENCE))
         if not typed:
             raise CanceledError("no value was entered")
@@ -92,14 +93,20 @@ class Pinentry:
 
     def confirm(self) -> bool:
         """Show the dialog, and return whether its first button was pressed."""
-        self.send_command("CONFIRM")
+        self._send_command("CONFIRM")
         try:
             self._read_reply(Deadline(PATIENCE))
         except CanceledError:
             return False
         return True
 
-    def send_command(self, command: str, text: str = "") -> None:
+    def show_message(self) -> None:
+        """Show the dialog and leave it open. Wait only long enough to learn that it cannot be shown."""
+        self._send_command("MESSAGE")
+        with suppress(DeadlineError, CanceledError):
+            self._read_reply(Deadline(_FAILING))
+
+    def _send_command(self, command: str, text: str = "") -> None:
         """Send a command without waiting for its reply."""
         with suppress(OSError):  # it has exited, which reading the reply reports
             self._child.write(_encode_line(command, text))
@@ -118,7 +125,7 @@ class Pinentry:
             if kind == b"D":
                 data += rest
             elif kind == b"INQUIRE":
-                self.send_command("END")
+                self._send_command("END")
             elif kind != b"S" and kind[:1] not in (b"#", b""):
                 break
         raise PlatformError(f"{self._child.name} sent an invalid reply")

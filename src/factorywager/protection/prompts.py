@@ -155,12 +155,13 @@ class Person:
             with self._use_terminal(self._terminal):
                 return
         if self._allowed and has_display():
-            self._close_notice()
-            for path in list_pinentries(self._recorded)[:1]:
+            for path in list_pinentries(self._recorded):
+                self._close_notice()
                 with suppress(PlatformError):
                     self._notice = Pinentry(path)
                     self._notice.set_texts(self._describe_dialog())
-                    self._notice.send_command("MESSAGE")
+                    self._notice.show_message()
+                    return
 
     @contextmanager
     def _use_terminal(self, terminal: Prompts) -> Iterator[Prompts]:

@@ -87,7 +87,7 @@ class AgePlugin:
         path = find_installed(self.name) if self._recorded is None else find_recorded(self.name, self._recorded)
         if path is None:
             where = os.path.dirname(self._recorded) if self._recorded else "a directory on PATH, outside the project"
-            raise UnavailableError(f"{self.name} is not installed", hint=f"install it in {where}")
+            raise UnavailableError.for_now(f"{self.name} is not installed", hint=f"install it in {where}")
         return path
 
     def wrap(self, key: bytes) -> list[Stanza]:
@@ -194,7 +194,7 @@ class _Connection:
         try:
             self._child = Child(command, given="pipe")
         except PlatformError as error:
-            raise UnavailableError(error.message, hint=f"reinstall {self._name}") from None
+            raise UnavailableError.for_now(error.message, hint=f"reinstall {self._name}") from None
         self._deadline = Deadline(patience)
         self._unread = b""
         self._size = 0

@@ -155,7 +155,7 @@ def enclose(text: bytes, publics: Mapping[str, str]) -> bytes:
         try:
             plugin.find_program()
         except UnavailableError as error:
-            raise UnavailableError(
+            raise UnavailableError.for_now(
                 f"cannot encrypt to {member}'s key: {error.message}",
                 hint=f"{error.hint}, or ask a member who has it to make this change",
                 store=STORE,
