@@ -113,6 +113,18 @@ def test_the_tools_own_variables_are_followed(laptop: Path, tmp_path_factory: py
     assert [each.tool for each in found.exposures] == ["cargo", "kubectl", "kubectl"]
 
 
+def test_files_that_settings_point_to_are_read(laptop: Path) -> None:
+    key = "-----BEGIN RSA " + "PRIVATE KEY-----\n@\n-----END RSA PRIVATE KEY-----"
+    pointed = {"my keys/work": key, "logins": "https://u:@@git.internal", ".secrets": "export API_TOKEN=@"}
+    settings = {
+        ".ssh/config": 'Host a\n  IdentityFile "~/my keys/work"',
+        ".gitconfig": "[credential]\n  helper = store --file ~/logins",
+        ".zshrc": '[ -f ~/.secrets ] && . "$HOME/.secrets"\nsource ~/.zshrc',
+    }
+    _write_files(laptop, {**pointed, **settings})
+    assert _list_kinds(_search(laptop), laptop) == {"my keys/work": "ssh-key", "logins": "login", ".secrets": "shell"}
+
+
 def test_a_path_limits_the_search(laptop: Path) -> None:
     _write_files(laptop, {"a/.env": "API_TOKEN=@", "b/.env": "API_TOKEN=@", ".vault-token": "@"})
     assert list(_list_kinds(_search(laptop / "a"), laptop)) == ["a/.env"]

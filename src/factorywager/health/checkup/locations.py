@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
@@ -91,7 +92,7 @@ mcp         mcp       $CLAUDE_CONFIG_DIR/.claude.json .claude.json $CODEX_HOME/c
 mcp         mcp       .cursor/mcp.json .gemini/settings.json .codeium/windsurf/mcp_config.json
 mcp         mcp       $CONFIG/Claude/claude_desktop_config.json $CONFIG/opencode/opencode.json*
 mcp         mcp       $CONFIG/Code*/User/mcp.json $CONFIG/Code*/User/settings.json
-ssh         key       .ssh/*
+ssh         key       .ssh/* .ssh/*/*
 """
 
 # Files that are recognized in any folder.
@@ -108,6 +109,15 @@ _BY_NAME: Final = {
     **dict.fromkeys(("id_rsa", "id_dsa", "id_ecdsa", "id_ed25519"), ("ssh", "key")),
 }
 _AGENT_FILES: Final = frozenset({(".codex", "config.toml"), (".gemini", "settings.json"), (".vscode", "settings.json")})
+
+# Settings that point to another file, by the tool whose file has them; and that file's tool and format.
+_PATH: Final = r"""(?P<quote>["'])?(?P<home>~|\$HOME|\$\{HOME\}|%d)?(?P<path>/(?(quote)[^"'\n\0]|[^\s"';&|\0])+)"""
+_POINTERS: Final = {
+    "ssh": (r"(?im)^[ \t]*IdentityFile[ \t=]+", "ssh", "key"),
+    "git-config": (r"(?m)^[ \t]*helper[ \t]*=[ \t\"]*store[ \t]+--file[ \t=]+", "git", "git-credentials"),
+    "sh": (r"(?m)^(?:[^#\n]{0,200}?[ \t;])?(?:source|\.)[ \t]+", "sh", "shell"),
+    "fish": (r"(?m)^(?:[^#\n]{0,200}?[ \t;])?source[ \t]+", "fish", "fish"),
+}
 
 
 def list_locations(home: str, environment: Mapping[str, str]) -> Iterator[tuple[str, Source]]:
@@ -140,3 +150,13 @@ def recognize_file(folder: str, name: str) -> Source | None:
     else:
         return None
     return Source(os.path.join(folder, name), tool, form, is_in_use=tool in ("mcp", "ssh", "direnv"))
+
+
+def list_referenced(source: Source, raw: bytes, home: str) -> Iterator[Source]:
+    """The files that a file points to: SSH identities, git's credential file, and sourced scripts in the home."""
+    if source.tool in _POINTERS:
+        start, tool, form = _POINTERS[source.tool]
+        for match in re.finditer(start + _PATH, raw.decode(errors="replace")):
+            path = os.path.normpath((home if match["home"] else "") + match["path"])
+            if tool in ("ssh", "git") or path.startswith(home + os.sep):
+                yield Source(path, tool, form, source.is_in_use)

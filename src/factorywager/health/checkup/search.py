@@ -16,12 +16,13 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Final, NamedTuple, get_args
 
+from ...errors import NotFoundError
 from ...flow.progress import OnProgress, Progress
 from ...model.home import user_home
 from ...project.dotenv.layout import is_within
 from ...transports.files.reading import read_found
 from .findings import Exposure, Gap, Kind
-from .locations import Source, list_locations, recognize_file
+from .locations import Source, list_locations, list_referenced, recognize_file
 from .reading import describe_names, examine_file
 
 _STALL_SECONDS: Final = 5.0
@@ -47,43 +48,49 @@ class _Task(NamedTuple):
 
 
 class Searched(NamedTuple):
+    """The result of a search.
+
+    Attributes:
+        files: the number of files that were read.
+        covers_home: whether the home directory is one of the paths, or below one.
+    """
+
     exposures: list[Exposure]
     gaps: list[Gap]
     files: int
-
-
-def covers_home(paths: Sequence[str]) -> bool:
-    """Whether the home directory is one of these paths or below one."""
-    home = user_home()
-    return home is not None and any(is_within(os.path.realpath(home), os.path.realpath(path)) for path in paths)
+    covers_home: bool
 
 
 def search_files(
     paths: Sequence[str], environment: Mapping[str, str], seconds: float, on_progress: OnProgress
 ) -> Searched:
-    """Search absolute paths for at most ``seconds``; with the home directory, also where the tools' variables point."""
-    search = _Search(paths)
-    home, is_whole = user_home(), covers_home(paths)
-    locations = [] if home is None else list(list_locations(home, environment))
-    for base, source in locations:
-        search.tasks.append(_Task(base, partial(search.expand, base, source, is_wanted=is_whole)))
-    for path in paths:
-        search.late.append(_Task(path, partial(search.start, path)))
+    """Search absolute paths for at most ``seconds``; with the home directory, also where the tools' variables point.
+
+    Raises:
+        NotFoundError: one of the paths does not exist.
+    """
+    home = user_home()
+    search = _Search(paths, home)
+    search.tasks.extend(_Task(path, partial(search.admit, path)) for path in paths)
+    for base, source in [] if home is None else list_locations(home, environment):
+        search.tasks.append(_Task(base, partial(search.expand, base, source)))
     search.finish(seconds, on_progress)
-    return Searched(_merge_projects(search.exposures), sorted(set(search.gaps)), len(search.files))
+    return Searched(_merge_projects(search.exposures), sorted(set(search.gaps)), len(search.files), search.covers_home)
 
 
 class _Search:
-    def __init__(self, paths: Sequence[str]) -> None:
+    def __init__(self, paths: Sequence[str], home: str | None) -> None:
         self.tasks: deque[_Task] = deque()
         self.late: deque[_Task] = deque()
         self.exposures: list[Exposure] = []
         self.gaps: list[Gap] = []
         self.files: set[str] = set()
+        self.covers_home = False
         self._paths = paths
+        self._home = home
         self._folders: set[str] = set()
-        homes = {home for each in filter(None, [user_home()]) for home in (each, os.path.realpath(each))}
-        self._skipped = {os.path.normpath(os.path.join(home, name)) for home in homes for name in _SKIPPED_IN_HOME}
+        homes = [] if home is None else [home, os.path.realpath(home)]
+        self._skipped = {os.path.normpath(os.path.join(each, name)) for each in homes for name in _SKIPPED_IN_HOME}
         self._lock = threading.Lock()
         self._worker: threading.Thread | None = None
         self._current = ("", 0.0)  # the worker's path, and when it began
@@ -145,22 +152,32 @@ class _Search:
                 self._failure = error
                 return
 
-    def expand(self, base: str, pattern: Source, *, is_wanted: bool) -> Iterator[_Task]:
-        """Read the files at a known location; unless ``is_wanted``, only those in the searched paths."""
-        whole = os.path.normpath(os.path.join(base, pattern.path))
-        if not is_wanted and not any(is_within(whole, path) or "*" in pattern.path for path in self._paths):
-            return
-        for name in sorted(glob.glob(pattern.path, root_dir=base)) if "*" in pattern.path else [pattern.path]:
-            path = os.path.normpath(os.path.join(base, name))
-            if is_wanted or any(is_within(path, each) for each in self._paths):
-                yield _Task(path, partial(self._read, pattern._replace(path=path)))
+    def admit(self, path: str) -> Iterator[_Task]:
+        """Check a path that the user has specified; it is searched after the known locations."""
+        try:
+            real = os.path.realpath(path, strict=True)
+        except (FileNotFoundError, NotADirectoryError):  # the argument is not repeated: it could be a secret
+            which = f"PATH number {self._paths.index(path) + 1}" if len(self._paths) > 1 else "the path to check"
+            raise NotFoundError(f"{which} does not exist", hint="specify a directory or a file") from None
+        self.covers_home |= self._home is not None and is_within(os.path.realpath(self._home), real)
+        yield _Task(path, partial(self._start, path), is_late=True)
 
-    def start(self, path: str) -> Iterator[_Task | Gap]:
-        """Search a path that the user has specified."""
+    def expand(self, base: str, pattern: Source) -> Iterator[_Task]:
+        """Read the files at a known location."""
+        for name in sorted(glob.glob(pattern.path, root_dir=base)) if "*" in pattern.path else [pattern.path]:
+            yield from self._select(pattern._replace(path=os.path.normpath(os.path.join(base, name))))
+
+    def _select(self, source: Source) -> Iterator[_Task]:
+        if self.covers_home or any(is_within(source.path, path) for path in self._paths):
+            yield _Task(source.path, partial(self._read, source))
+
+    def _start(self, path: str) -> Iterator[_Task | Gap]:
         status = os.stat(path)
         if stat.S_ISDIR(status.st_mode):
             yield from self._list(path, os.path.realpath(path), status.st_dev)
-        elif os.path.realpath(path) not in self.files:
+        elif not stat.S_ISREG(status.st_mode):
+            yield Gap(path, "not a regular file")
+        else:
             source = recognize_file(*os.path.split(path)) or Source(path, "other", "unknown", is_in_use=False)
             yield _Task(path, partial(self._read, source))
 
@@ -192,7 +209,7 @@ class _Search:
         if os.path.isdir(real) and not is_within(parent, real):
             yield from self._list(link, real, os.stat(real).st_dev)
 
-    def _read(self, source: Source) -> Iterator[Exposure | Gap]:
+    def _read(self, source: Source) -> Iterator[_Task | Exposure | Gap]:
         status = os.stat(source.path)
         real = os.path.realpath(source.path)
         # A pipe, such as that of `fw env-file`, has no contents at rest, and opening it would wake its writer.
@@ -201,8 +218,12 @@ class _Search:
         self.files.add(real)
         if status.st_size > _LONGEST:
             yield Gap(source.path, f"larger than {_LONGEST >> 20} MB")
-        else:
-            yield from examine_file(source, read_found(real, _LONGEST))
+            return
+        raw = read_found(real, _LONGEST)
+        yield from examine_file(source, raw)
+        for other in [] if self._home is None else list_referenced(source, raw, os.path.normpath(self._home)):
+            if not any(is_within(other.path, folder) for folder in self._skipped):  # such as nvm's own scripts
+                yield from self._select(other)
 
 
 def _merge_projects(exposures: Sequence[Exposure]) -> list[Exposure]:

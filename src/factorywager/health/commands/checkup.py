@@ -24,13 +24,13 @@ from ...cli.session import Session
 from ...cli.statuses import FOUND, UNSEARCHED
 from ...cli.terminal.progress import of_a_scan
 from ...cli.terminal.width import columns, width, wrapped
-from ...errors import ArgumentValueError, FactoryWagerError, NotFoundError
+from ...errors import ArgumentValueError, FactoryWagerError
 from ...model.home import user_home
 from ...model.ref import describe_store
 from ..checkup.advice import list_fixes
 from ..checkup.findings import Exposure, Fix, Gap, shorten_path
 from ..checkup.reading import examine_environment
-from ..checkup.search import covers_home, search_files
+from ..checkup.search import search_files
 from ..checkup.store import examine_store
 
 if TYPE_CHECKING:
@@ -46,9 +46,9 @@ class Options(CommonOptions):
 def run(session: Session, options: Options) -> Result[Checkup]:
     paths = _resolve_paths(options.paths)
     with of_a_scan(session.output) as progress:
-        exposures, gaps, files = search_files(paths, os.environ, options.timeout, progress)
+        exposures, gaps, files, covers_home = search_files(paths, os.environ, options.timeout, progress)
     store = ""
-    if covers_home(paths):
+    if covers_home:
         exposures += examine_environment(os.environ)
         session.stop_asking()
         try:
@@ -91,9 +91,6 @@ def run(session: Session, options: Options) -> Result[Checkup]:
 
 
 def _resolve_paths(given: Sequence[str]) -> list[str]:
-    for number, path in enumerate(given, 1):
-        if not os.path.exists(path):  # it is not repeated, because it could be a secret
-            raise NotFoundError(f"path {number} was not found", hint="specify directories or files that exist")
     paths = given or list(filter(None, [user_home()]))
     if not paths:
         raise ArgumentValueError("the current user has no home directory", hint="run `fw checkup PATH`")
@@ -113,7 +110,8 @@ def _format_table(rows: Sequence[tuple[Sequence[str], Exposure, Fix]]) -> Iterat
     cells.insert(0, (["WHERE"], "WHAT", Fix("FIX")))
     first = max(width(path) for where, _, _ in cells for path in where) + 2
     second = max(width(what) for _, what, _ in cells) + 2
-    room = columns() if os.isatty(STDOUT) else None
+    is_in_ui = "COLUMNS" in os.environ and os.isatty(2)  # `fw ui` reads stdout through a pipe
+    room = columns() if os.isatty(STDOUT) or is_in_ui else None
     longest = max(30, *(width(fix.command or "") for _, _, fix in cells))
     is_stacked = room is not None and first + second + longest > room
     if room is not None and first + second > room:
