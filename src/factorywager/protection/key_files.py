@@ -10,7 +10,14 @@ from collections.abc import Callable, Sequence
 from functools import cache
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ..errors import ArgumentValueError, AuthenticationError, NotFoundError, UnavailableError
+from ..errors import (
+    AccessDeniedError,
+    ArgumentValueError,
+    AuthenticationError,
+    NotFoundError,
+    PlatformError,
+    UnavailableError,
+)
 from ..flow import Deadline
 from ..formats.age.file import decrypt, encrypt
 from ..formats.age.identities import SshIdentity, read_identities
@@ -93,8 +100,8 @@ def unwrap_with_key_file(way: KeyFile, person: Person) -> bytes:
     """
     try:
         found = _read_key_file(way.path, person, person.show_message, [])
-    except (NotFoundError, ArgumentValueError) as error:
-        raise UnavailableError(error.message, hint="put the identity file back") from None
+    except (NotFoundError, AccessDeniedError, PlatformError, ArgumentValueError) as error:
+        raise UnavailableError.for_now(error.message, hint="put the identity file back") from None
     if any(isinstance(each, PluginIdentity) for each in found):
         person.require_presence()
         person.announce()  # a device may wait for a touch without any message

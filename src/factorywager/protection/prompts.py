@@ -115,7 +115,7 @@ class Person:
             if result is not None:
                 return result
             if left:
-                self.show_message("Incorrect. Try again.")
+                self.show_message("Incorrect passphrase. Try again.")
         raise AuthenticationError(f"incorrect passphrase ({ATTEMPTS} attempts)", hint="run the command again")
 
     def ask_text(self, label: str) -> str:

@@ -1,26 +1,68 @@
-"""Ask the user of a command to unlock a protection key."""
+"""Ask the user of a command to unlock a protection key: with its identity files first, then with its passphrase."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
+from contextlib import suppress
+from functools import partial
+from typing import TYPE_CHECKING, Final
 
-from ..errors import AuthenticationError
+from ..entries.labels import label_secret
+from ..errors import AuthenticationError, InteractionNotAllowedError, LockedError, StoreError, UnavailableError
 from ..formats.age.keys import Passphrase, PrivateKey
-from .keys import PASSPHRASE, KeyRecord
+from ..stores.vault.passphrase_file import reveal_forms
+from .keys import IDENTITY, PASSPHRASE, PLUGIN, KeyRecord, Way
+from .prompts import Person, describe_request
 
 if TYPE_CHECKING:
     from ..cli.session import Session
-    from ..model import Ref
+    from ..model import Ref, Secret
+
+_RECOVER: Final = "if it is lost, run `fw protect --rekey` and enter the words of your recovery sheet"
 
 
 def unlock_key(session: Session, program: Sequence[str] | None, record: KeyRecord, refs: Sequence[Ref]) -> PrivateKey:
-    """Prompt for a way to unlock the key, naming the secrets and the program that gets them."""
-    names = ", ".join(ref.name for ref in refs)
-    answer = session.prompts.secret(f"Passphrase for {names} ({' '.join(program or ('fw', session.command))})")
-    way = next(way for way in record.ways if way.kind == PASSPHRASE)
-    with answer.lease() as view:
+    """Prompt for a way to unlock the key, naming the secrets and the program that gets them.
+
+    Raises:
+        InteractionNotAllowedError: nobody can be asked.
+        AuthenticationError, UnavailableError: the last way failed.
+        CanceledError, DeadlineError: the user did not answer.
+    """
+    purpose = describe_request([label_secret(session, ref) for ref in refs], program or ("fw", session.command))
+    # Redirected streams do not rule out a prompt, as they do for `session.interactive`; only `stop_asking` does.
+    settings = session.settings
+    allowed = session.interactive or (settings.interactive is None and not settings.may_prompt)
+    try:
+        with Person(purpose, allowed=allowed, pinentry=record.pinentry) as person:
+            return _try_ways(person, record)
+    except LockedError as error:
+        raise InteractionNotAllowedError(error.message, hint=f"{error.message}; {error.hint}") from None
+    except (AuthenticationError, UnavailableError) as error:
+        error.hint = f"{error.hint}; {_RECOVER}"
+        raise
+
+
+def _try_ways(person: Person, record: KeyRecord) -> PrivateKey:
+    ways = [way for kind in (PLUGIN, IDENTITY, PASSPHRASE) for way in record.ways if way.kind == kind]
+    failure: StoreError = UnavailableError.for_now("this version cannot unlock the key", hint="upgrade FactoryWager")
+    for number, way in enumerate(ways):
+        if number and not isinstance(failure, LockedError):
+            following = "Use your passphrase instead" if way.kind == PASSPHRASE else "Trying the next key"
+            person.show_message(f"{failure.message.rstrip('.')}. {following}.")
         try:
-            return record.unlock(way, [Passphrase(bytes(view))])
-        except AuthenticationError:
-            raise AuthenticationError("incorrect passphrase for protected secrets") from None
+            if way.kind == PASSPHRASE:
+                return person.ask_until_correct("Passphrase", partial(_try_passphrase, record, way))
+            from .key_files import KeyFile, unwrap_with_key_file
+
+            file = KeyFile(way.details.get("path", ""), way.details.get("plugin", ""), way.file)
+            return record.check_key(unwrap_with_key_file(file, person))
+        except (AuthenticationError, LockedError, UnavailableError) as error:
+            failure = error
+    raise failure
+
+
+def _try_passphrase(record: KeyRecord, way: Way, answer: Secret) -> PrivateKey | None:
+    with suppress(AuthenticationError):
+        return record.unlock(way, [*map(Passphrase, reveal_forms(answer))])
+    return None

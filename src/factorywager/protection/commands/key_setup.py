@@ -12,7 +12,13 @@ from ...backup.sheet_input import prompt_for_sheets, read_sheet_file
 from ...backup.sheet_words import WORDS
 from ...backup.sheets import format_words, new_sheets
 from ...cli.output import say
-from ...errors import ArgumentValueError, AuthenticationError, CanceledError, InteractionNotAllowedError
+from ...errors import (
+    ArgumentValueError,
+    AuthenticationError,
+    CanceledError,
+    InteractionNotAllowedError,
+    UnavailableError,
+)
 from ...formats.age.keys import Passphrase, PrivateKey
 from ...model import Secret
 from ...operations.checked import overwrite
@@ -51,24 +57,29 @@ def require_new_passphrase(session: Session, path: str | None) -> None:
 
 
 def create_key(
-    session: Session, passphrase_file: str | None, key_files: Sequence[str], retired: Sequence[PrivateKey] = ()
+    session: Session,
+    passphrase_file: str | None,
+    key_files: Sequence[str],
+    retired: Sequence[PrivateKey] = (),
+    *,
+    has_passphrase: bool = True,
 ) -> KeyRecord:
-    """Store a new key with a new passphrase and recovery sheet, after checking that both unlock it."""
+    """Store a new key with a new recovery sheet, after checking that each way unlocks it."""
     key, (sheet_key, (sheet,)) = PrivateKey(os.urandom(32)), new_sheets(1, 1)
-    passphrase = _ask_new_passphrase(session, passphrase_file)
-    ways = [Way.create(PASSPHRASE, key, passphrase), Way.create(SHEET, key, sheet_key.public)]
+    passphrases = [_ask_new_passphrase(session, passphrase_file)] if has_passphrase else []
+    ways = [*(Way.create(PASSPHRASE, key, each) for each in passphrases), Way.create(SHEET, key, sheet_key.public)]
     ways += [_wrap_key(session, key, path) for path in key_files]
     record = KeyRecord.create(key, ways, retired, find_pinentry())
     checked = KeyRecord.decode(record.ref.name, record.encode())
-    checked.list_keys(checked.unlock(checked.ways[0], [passphrase]))
-    checked.unlock(checked.ways[1], [sheet_key])
+    for way in checked.ways[: len(passphrases) + 1]:
+        checked.list_keys(checked.unlock(way, [sheet_key, *passphrases]))
     lines = [
         f"Recovery sheet for protected secrets, {date.today():%Y-%m-%d}",
         "Write down these twenty words and keep them off this computer. They are not shown again.",
         "",
         *format_words(sheet),
         "",
-        "If you lose the passphrase, run `fw protect --rekey` and enter the words.",
+        f"If you lose the {'passphrase' if has_passphrase else 'key'}, run `fw protect --rekey` and enter the words.",
         f"For the age command, they stand for this key: {sheet_key}",
     ]
     say("\n".join(["", *lines, ""]))  # before the key is stored, and even with --quiet: it is shown only once
@@ -92,7 +103,7 @@ def open_key(session: Session, record: KeyRecord, sheet_file: str | None) -> Pri
     session.output.note("Unlock the current key, or press Enter to use the recovery sheet.")
     try:
         return unlock_key(session, None, record, ())
-    except AuthenticationError as error:
+    except (AuthenticationError, UnavailableError) as error:
         session.output.warning(error.message)
     except CanceledError:
         pass

@@ -5,7 +5,8 @@ such as `fw get` and `fw run` prompt once. `fw set` needs no prompt, and the sec
 
 The first use asks for a new passphrase and shows a recovery sheet. Protecting a secret deletes its readable previous
 versions and undo data; at a terminal you are asked to confirm, unless you pass `--yes`. If the command is interrupted,
-run it again. Without arguments, it lists the protected secrets.
+run it again. Without arguments, it lists the protected secrets. With `--add-key` on first use, that key replaces the
+passphrase.
 
 `--rekey` replaces the key, the passphrase and the recovery sheet, and removes all added keys. Use it to change the
 passphrase, or with the recovery sheet if you have lost it.
@@ -203,9 +204,11 @@ def _prepare_key(session: Session, options: Options, records: KeyRecords) -> Non
                 f"{_list_labels(session, orphans)}",
                 hint="restore it with `fw vault restore FILE`, or delete these secrets and store new values",
             )
-        require_new_passphrase(session, options.passphrase_file)
+        has_passphrase = options.passphrase_file is not None or not options.add_key
+        if has_passphrase:
+            require_new_passphrase(session, options.passphrase_file)
         if not options.dry_run:
-            create_key(session, options.passphrase_file, options.add_key)
+            create_key(session, options.passphrase_file, options.add_key, has_passphrase=has_passphrase)
         return
     if options.passphrase_file is not None:
         session.output.warning("--passphrase-file has no effect: a passphrase is already set (--rekey changes it)")
