@@ -68,6 +68,7 @@ nav:  # docs/site.py adds the pages that are not named here
       - Python library: guides/library.md
       - Python frameworks: guides/frameworks.md
       - Check your computer: guides/checkup.md
+      - Protect secrets: guides/protect.md
       - Scan for leaked secrets: guides/scan.md
       - Rotate and revoke: guides/rotate.md
       - Share with a team: guides/teams.md

@@ -47,7 +47,7 @@ LINES: dict[str, tuple[str, ...]] = {
     "history": ("token",),
     "diff": ("token",),
     "restore": ("token", "1"),
-    "protect": ("token", "--passphrase-file", "key"),
+    "protect": ("token", "--passphrase-file", "phrase"),
     "purge": ("token",),
     "vault unlock": ("--for", "5m"),
     "run": ("--env-file", ".env", "true"),  # without anything to give it notes that it has said so
@@ -158,6 +158,9 @@ def test_what_changes_anything_has_a_dry_run(name: str, command: CommandLine) ->
         assert command("schema", "--values").status == 0  # what is compiled is kept, which changes nothing for anybody
     if name == "edit":
         command.env["EDITOR"] = "sh -c 'echo changed > $0'"
+    if name == "protect":
+        (command.directory / "phrase").write_text("made-up passphrase")
+        (command.directory / "phrase").chmod(0o600)
     if name == "otp":
         assert command("set", "account", stdin=b"JBSWY3DPEHPK3PXP").status == 0
     if name == "get-db":

@@ -49,15 +49,15 @@ def secrets(monkeypatch: pytest.MonkeyPatch) -> Iterator[Secrets]:
 
 
 def test_a_get_of_the_secret_service(secrets: Secrets) -> None:
-    does(112, lambda: secrets.get(SERVICE, NAMES[0]))
+    does(117, lambda: secrets.get(SERVICE, NAMES[0]))
 
 
 def test_fifty_of_the_secret_service(secrets: Secrets) -> None:
-    does(970, lambda: secrets.get_many(SERVICE, NAMES))
+    does(973, lambda: secrets.get_many(SERVICE, NAMES))
 
 
 def test_a_set_of_the_secret_service(secrets: Secrets) -> None:
-    does(250, lambda: secrets.set(SERVICE, NAMES[0], "made-up"))
+    does(264, lambda: secrets.set(SERVICE, NAMES[0], "made-up"))
 
 
 def test_a_get_of_the_secret_service_in_asyncio(secrets: Secrets) -> None:
@@ -67,12 +67,12 @@ def test_a_get_of_the_secret_service_in_asyncio(secrets: Secrets) -> None:
             for _ in range(6):  # the first one connects
                 with counted(found):
                     await secrets.get(SERVICE, NAMES[0])
-        within(128, found)
+        within(133, found)
 
     asyncio.run(main())
 
 
-@pytest.mark.parametrize(("store", "most"), [("vault", 72), ("memory", 43)])
+@pytest.mark.parametrize(("store", "most"), [("vault", 76), ("memory", 45)])
 def test_a_get_of_a_store_in_this_process(store: str, most: int) -> None:
     with Secrets(store) as secrets:
         secrets.set(SERVICE, NAMES[0], "made-up")

@@ -1,0 +1,322 @@
+"""`fw protect`, run in this process where possible, with a cheap scrypt work factor."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shutil
+import subprocess
+from base64 import b64decode
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from datetime import UTC, datetime
+from pathlib import Path
+
+import pytest
+
+from factorywager.blocking import Secrets
+from factorywager.cli.main import main
+from factorywager.errors import LockedError
+from factorywager.flow.blocking import run
+from factorywager.formats.age.keys import Passphrase, PrivateKey
+from factorywager.ledger.sealed import directories, vault_of
+from factorywager.model import Ref, Secret
+from factorywager.model.ref import PROTECTION
+from factorywager.model.settings import Settings
+from factorywager.operations import Operations
+from factorywager.stores.registry import PROVIDERS
+from factorywager.stores.store import Options, Store
+from factorywager.stores.vault.store import VaultStore
+from factorywager.testing import FakeSecretService
+from harness.command_line import CommandLine
+from harness.protection import PASSPHRASE, create_key, read_stored, reveal
+from harness.terminal import at_terminal
+
+SERVICE = "local.shop"
+KEY = Ref(SERVICE, "stripe-key")
+OLD, VALUE = "sk_live_madeup0000000000000000old", "sk_live_madeup0000000000000000new"
+EXPIRES = datetime(2100, 1, 1, tzinfo=UTC)
+
+Fw = Callable[..., tuple[int, str, str]]
+
+
+@pytest.fixture
+def fw(own_environment: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture) -> Fw:
+    (tmp_path / "shop").mkdir()
+    monkeypatch.chdir(tmp_path / "shop")
+    monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
+    monkeypatch.setenv("FACTORYWAGER_INTERACTIVE", "0")
+    monkeypatch.setattr(Passphrase.__init__, "__defaults__", (2,))
+    Path("phrase").write_text(PASSPHRASE)
+    Path("phrase").chmod(0o600)
+
+    def call(*arguments: str) -> tuple[int, str, str]:
+        return main(list(arguments)), *capfd.readouterr()
+
+    return call
+
+
+@pytest.fixture
+def store(request: pytest.FixtureRequest, fw: Fw, monkeypatch: pytest.MonkeyPatch) -> Iterator[Store]:
+    """The vault, or a mock keyring with or without history."""
+    kind = getattr(request, "param", "vault")
+    if kind == "vault":
+        with closing(VaultStore()) as vault:
+            yield vault
+        return
+    with FakeSecretService() as fake:
+        monkeypatch.setenv("DBUS_SESSION_BUS_ADDRESS", fake.address)
+        monkeypatch.setenv("FACTORYWAGER_STORE", "secret-service")
+        monkeypatch.setenv("FACTORYWAGER_HISTORY", "0" if kind == "no-history" else "1")
+        with closing(PROVIDERS.choice(Settings.current())) as choice:
+            yield run(choice.choose(Operations(choice).terms()))
+
+
+def put(store: Store, ref: Ref, value: str | bytes, expires: datetime | None = None) -> None:
+    with closing(Operations(store, history=True, strict=None)) as operations:
+        run(operations.set(ref, Secret(value), Options(expires)))
+
+
+def import_project(fw: Fw, store: Store) -> None:
+    Path(".env").write_text(f"STRIPE_KEY={OLD}\nAUTH_SECRET=Zk3j4h5g6f7d8s9aQwErTy\n")
+    assert fw("import", "--yes", ".env")[0] == 0
+    put(store, KEY, VALUE, EXPIRES)
+
+
+def read_everything(store: Store) -> bytes:
+    """Every version of every entry and record, opened with the store's own key."""
+    found = []
+    for each in (store, *(vault_of(directory, store) for directory in directories())):
+        with closing(Operations(each).stored().internally("test")) as operations:
+            for info in run(operations.list()):
+                ref = Ref(info.service, info.name)
+                found += [run(operations.get_version(ref, version.number)) for version in run(operations.versions(ref))]
+    return b"\n".join(bytes(value.bytes) for value in found if value)
+
+
+def assert_protected(store: Store) -> None:
+    assert b"sk_live_" not in read_everything(store)
+    assert reveal(store, *KEY) == VALUE
+    with closing(Operations(store)) as operations:
+        assert {info.name: info.expires for info in run(operations.list(SERVICE))}[KEY.name] == EXPIRES
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("store", ["vault", "keyring"], indirect=True)
+def test_protect_leaves_no_readable_copy(fw: Fw, store: Store) -> None:
+    import_project(fw, store)
+    put(store, Ref("com.example.other", "url"), f"https://user:{VALUE}@example.com")
+    Path(".env.local").write_text(f"KEY={VALUE}\n")
+    assert OLD.encode() in read_everything(store)
+    before = {info.name: info.modified for info in run(Operations(store).list(SERVICE))}[KEY.name]
+    status, out, err = fw("protect", "STRIPE_KEY", "--passphrase-file", "phrase", "--json")
+    assert status == 0, err
+    document = json.loads(out)
+    assert [(each["versions"], each["runs"]) for each in document["secrets"]] == [(1, {"migrations": 1})]
+    assert document["unreached"][:2] == [
+        "the secret com.example.other/url contains STRIPE_KEY",
+        "the file .env.local contains STRIPE_KEY",
+    ]
+    assert fw("delete", "url", "--service", "com.example.other")[0] == 0
+    assert_protected(store)
+    after = {info.name: info.modified for info in run(Operations(store).list(SERVICE))}[KEY.name]
+    assert (after - before).total_seconds() <= 1
+    assert fw("protect")[1].split() == ["SERVICE", "NAME", *KEY]
+    with Secrets(store) as secrets:
+        secrets.set_many(SERVICE, {KEY.name: OLD})
+        with pytest.raises(LockedError):
+            secrets.get(*KEY)
+    assert reveal(store, *KEY) == OLD
+    assert fw("purge", "STRIPE_KEY")[0] == 0
+
+
+class Killed(BaseException):
+    pass
+
+
+def kill_at(monkeypatch: pytest.MonkeyPatch, store: Store, step: int) -> None:
+    """Make this write and all later ones fail, in the store and in every vault of records."""
+    from factorywager.stores.vault.access import VaultAccess
+
+    count = 0
+
+    def wrap(original):
+        def write(*arguments, **named):
+            nonlocal count
+            count += 1
+            if count > step:
+                raise Killed
+            return original(*arguments, **named)
+
+        return write
+
+    monkeypatch.setattr(VaultAccess, "write", wrap(VaultAccess.write))
+    if not isinstance(store, VaultStore):
+        for method in ("set", "delete"):
+            monkeypatch.setattr(type(store), method, wrap(getattr(type(store), method)))
+
+
+def run_until_killed(fw: Fw, store: Store, step: int, *arguments: str) -> bool:
+    with pytest.MonkeyPatch.context() as patch:
+        kill_at(patch, store, step)
+        try:
+            assert fw(*arguments)[0] == 0
+        except Killed:
+            return True
+    return False
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("store", ["vault", "no-history"], indirect=True)
+def test_interrupted_at_each_write_it_finishes_later(fw: Fw, store: Store) -> None:
+    arguments = ("protect", "STRIPE_KEY", "--passphrase-file", "phrase")
+    for step in range(40):
+        import_project(fw, store)
+        was_killed = run_until_killed(fw, store, step, *arguments)
+        assert reveal(store, *KEY) == VALUE
+        assert fw(*arguments)[0] == 0
+        assert_protected(store)
+        if not was_killed:
+            break
+        assert fw("purge", "STRIPE_KEY")[0] == 0
+    assert 3 < step < 39
+
+
+@pytest.mark.long
+def test_the_sheet_sets_a_new_passphrase_and_the_old_ways_end(fw: Fw, store: Store) -> None:
+    put(store, KEY, VALUE, EXPIRES)
+    Path("identity").write_text(f"{PrivateKey(os.urandom(32))}\n")
+    status, _, sheet = fw("protect", f"fw://{KEY}", "--passphrase-file", "phrase", "--add-key", "identity")
+    assert status == 0, sheet
+    Path("first").write_text(sheet.partition("For the age")[0])
+    stored, rekey = read_stored(store, *KEY), ("protect", "--rekey", "--passphrase-file", "phrase", "--sheet")
+    status, out, sheet = fw(*rekey, "first", "--json")
+    assert status == 0, sheet
+    assert [each["kind"] for each in json.loads(out)["methods"]] == ["passphrase", "sheet"]
+    assert "Removed the key" in sheet
+    assert_protected(store)
+    assert fw(*rekey, "first")[0] == 7
+    assert read_stored(store, *KEY) != stored
+    run(Operations(store).stored().set(KEY, Secret(stored)))  # as a backup or an undo record has it
+    assert reveal(store, *KEY) == VALUE
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("step", range(4))
+def test_an_interrupted_rekey_loses_nothing(fw: Fw, store: Store, step: int) -> None:
+    put(store, KEY, VALUE, EXPIRES)
+    Path("sheet").write_text(fw("protect", f"fw://{KEY}", "--passphrase-file", "phrase")[2])
+    assert run_until_killed(fw, store, step, "protect", "--rekey", "--passphrase-file", "phrase", "--sheet", "sheet")
+    assert_protected(store)
+
+
+def test_a_lost_key_is_not_replaced_silently(fw: Fw, store: Store) -> None:
+    put(store, KEY, VALUE)
+    put(store, Ref(SERVICE, "other"), OLD)
+    record = create_key(store)
+    assert fw("protect", f"fw://{KEY}")[0] == 0
+    delete = ("delete", record.ref.name, "--service", PROTECTION, "--internal")
+    assert "only key to your protected secrets" in fw(*delete)[2]
+    assert fw("purge", record.ref.name, "--service", PROTECTION, "--yes")[0] != 0
+    run(Operations(store).internally("test").set(record.ref, Secret("{}")))
+    assert "is damaged, and these need it" in fw("protect", f"fw://{SERVICE}/other", "--passphrase-file", "phrase")[2]
+    assert fw(*delete, "--yes")[0] == 0
+    assert "is missing, and these need it" in fw("protect", f"fw://{SERVICE}/other", "--passphrase-file", "phrase")[2]
+    assert read_stored(store, SERVICE, "other") == OLD
+
+
+def test_what_cannot_be_protected_is_rejected(fw: Fw, store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
+    put(store, KEY, VALUE)
+    put(store, Ref(SERVICE, "link"), f"fw://{KEY}")
+    name = f"fw://{KEY}"
+    for arguments, message in (
+        ((name,), "cannot ask for a new passphrase"),
+        ((name, f"fw://{SERVICE}/absent"), "no secret named absent"),
+        ((f"fw://{SERVICE}/link",), "is a reference"),
+        (("x", "--store", "memory"), "memory store"),
+        (("x", "--service", PROTECTION), "own entries"),
+        (("--undo",), "needs the name"),
+        (("--rekey",), "has no key"),
+    ):
+        status, _, err = fw("protect", *arguments)
+        assert status != 0
+        assert message in err
+    monkeypatch.setattr("factorywager.stores.vault.entries.LONGEST_VALUE", 100)
+    assert "encryption makes a value larger" in fw("protect", name, "--passphrase-file", "phrase")[2]
+    monkeypatch.setenv("FACTORYWAGER_BROKER", "1")
+    assert "behind the broker" in fw("protect", "--undo", name)[2]
+    assert read_stored(store, *KEY) == VALUE
+    assert run(Operations(store).list(PROTECTION)) == []
+
+
+@pytest.mark.long
+def test_project_selects_its_secrets(fw: Fw, store: Store) -> None:
+    import_project(fw, store)
+    put(store, Ref("com.example.other", "token"), "made-up")
+    create_key(store)
+    assert fw("protect", "--project")[0] == 0
+    assert [each["name"] for each in json.loads(fw("protect", "--json")[1])["secrets"]] == ["auth-secret", "stripe-key"]
+
+
+@pytest.mark.long
+def test_two_first_uses_at_once_share_one_key(fw: Fw, store: Store, command: CommandLine) -> None:
+    for name in "ab":
+        put(store, Ref(SERVICE, name), VALUE)
+    phrase = os.path.abspath("phrase")
+    with ThreadPoolExecutor() as pool:
+        done = list(
+            pool.map(lambda n: command.shell(f"fw protect fw://{SERVICE}/{n} --passphrase-file {phrase}"), "ab")
+        )
+    assert [each.status for each in done] == [0, 0]
+    assert sum("Recovery sheet" in each.err for each in done) == 1
+    assert len(run(Operations(store).list(PROTECTION))) == 1
+    assert run(Operations(store).find_protected(SERVICE)) == ["a", "b"]
+
+
+@pytest.mark.long
+def test_age_alone_recovers_a_value(fw: Fw, store: Store) -> None:
+    put(store, KEY, VALUE)
+    sheet = fw("protect", f"fw://{KEY}", "--passphrase-file", "phrase")[2]
+    (info,) = run(Operations(store).list(PROTECTION))
+    record = json.loads(read_stored(store, PROTECTION, info.name))
+    Path("sheet.key").write_text(re.findall(r"AGE-SECRET-KEY-\w+", sheet)[0])
+    Path("key.age").write_bytes(b64decode(record["ways"][1]["file"]))
+    Path("value.age").write_bytes(b64decode(read_stored(store, *KEY).split(":")[2]))
+    assert shutil.which("age")
+    line = "age -d -i sheet.key key.age | age -d -i - value.age | tail -n +2"
+    assert subprocess.run(["sh", "-c", line], capture_output=True, text=True, check=True).stdout == VALUE
+
+
+@pytest.mark.long
+def test_set_up_recovery_and_undo_at_a_terminal(command: CommandLine) -> None:
+    for value in (OLD, VALUE):
+        assert command("set", "token", stdin=value.encode()).status == 0
+
+    def choose(terminal, passphrase: str) -> None:
+        for question in ("New passphrase", "Type it again"):
+            terminal.expect(question)
+            terminal.type(f"{passphrase}\n")
+
+    terminal = at_terminal(command, "protect", "token")
+    choose(terminal, "the first passphrase")
+    terminal.expect("This deletes 1 previous version. Continue?")
+    terminal.type("y\n")
+    assert terminal.end() == 0
+    words = re.findall(r"\d+ ([a-z]+)", terminal.screen.partition("shown again.")[2].partition("If you")[0])
+    assert command("protect", "--undo", "token").status == 5
+
+    terminal = at_terminal(command, "protect", "--rekey")
+    terminal.expect("Passphrase")
+    terminal.type("\n")
+    terminal.expect("Recovery sheet words")
+    terminal.type(" ".join(words) + "\n")
+    choose(terminal, "the second passphrase")
+    assert terminal.end() == 0
+
+    terminal = at_terminal(command, "protect", "--undo", "token")
+    terminal.expect("Passphrase")
+    terminal.type("the second passphrase\n")
+    assert terminal.end() == 0
+    assert command("get", "token").out == f"{VALUE}\n".encode()
