@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import subprocess
 import sys
+import tomllib
 from base64 import b64encode
 from configparser import ConfigParser
 from pathlib import Path
@@ -16,7 +17,8 @@ from contrib.index import PACKAGE, Index
 from factorywager.errors import ConflictError
 from factorywager.model.reference import parse
 from factorywager.model.references import references
-from factorywager.tools.integrations import cargo, kubectl, npm
+from factorywager.tools.helpers.aws import keys_of
+from factorywager.tools.integrations import aws, cargo, kubectl, npm
 from factorywager.tools.integrations.difference import taken_back
 from harness.parts import require
 
@@ -283,3 +285,31 @@ def test_what_came_beside_a_change_stays_when_that_is_undone(before: str, after:
 def test_a_newer_login_is_not_overwritten_by_undo(before: str, after: str, present: str) -> None:
     with pytest.raises(ConflictError):
         taken_back(present.encode(), before.encode(), after.encode(), "f")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "lines",
+    [
+        "aws_access_key_id: AKIAMADEUP\naws_secret_access_key: made-up==\naws_session_token: a=\n",
+        "aws_access_key_id=AKIAMADEUP\naws_secret_access_key=made-up\naws_security_token=a\n",
+        "aws_access_key_id=AKIAMADEUP\naws_secret_access_key=made-up\naws_security_token=a\naws_session_token=b\n",
+    ],
+)
+def test_aws_moves_what_botocore_reads(lines: str, tmp_path: Path) -> None:
+    from botocore.credentials import SharedCredentialProvider
+
+    (file := tmp_path / "credentials").write_text(f"[work]\n{lines}")
+    read = SharedCredentialProvider(str(file), "work").load()
+    change = aws.change(["config", "credentials"], [None, file.read_text()], (), "factorywager")
+    assert change.texts[1] == "[work]\n"
+    expected = {"AccessKeyId": read.access_key, "SecretAccessKey": read.secret_key, "SessionToken": read.token}
+    assert keys_of(change.values["aws:work"]) == expected
+
+
+def test_cargo_adds_its_provider_to_the_default_one() -> None:
+    config = '[registry]\nglobal-credential-providers = ["cargo:token"]  # from the manual\n'
+    change = cargo.change(["config", "credentials"], [config, '[registry]\ntoken = "made-up"\n'], (), cargo.PROGRAM)
+    providers = tomllib.loads(change.texts[0] or "")["registry"]["global-credential-providers"]
+    assert providers == ["cargo:token", cargo.PROGRAM]
+    assert change.values == {"cargo:crates.io": "made-up"}

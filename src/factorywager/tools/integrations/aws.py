@@ -14,7 +14,8 @@ from .change import Exists, LoginCall, ToolChange, ToolLogin, appended, below, i
 
 PROGRAM: Final = "factorywager"
 
-_KEYS: Final = ("aws_access_key_id", "aws_secret_access_key", "aws_session_token")
+_TOKEN, _OLD_TOKEN = "aws_session_token", "aws_security_token"
+_KEYS: Final = ("aws_access_key_id", "aws_secret_access_key", _TOKEN, _OLD_TOKEN)
 _OTHERS: Final = (
     *("credential_process", "credential_source", "role_arn", "sso_session", "sso_start_url"),
     "web_identity_token_file",
@@ -60,7 +61,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
             config, found = _without_keys(config, section)
         name = entry_name("aws", profile)
         if found:
-            values[name] = "".join(f"{line.strip()}\n" for line in found)
+            values[name] = _join_keys(found)
         else:
             entry = name
         config = _with(config, section, process)
@@ -99,13 +100,21 @@ def _profiles(texts: Sequence[str | None]) -> Sequence[str]:
     return plain or asking or ("default",)
 
 
+def _join_keys(lines: Sequence[str]) -> str:
+    """A profile's lines as one value.  botocore prefers the token under its old name, which SAML tools still write."""
+    keys = {_key(line): line.strip() for line in lines}
+    if old := keys.pop(_OLD_TOKEN, None):
+        keys[_TOKEN] = _TOKEN + old[len(_OLD_TOKEN) :]
+    return "".join(f"{line}\n" for line in keys.values())
+
+
 def _quoted(word: str) -> str:
     """A word as botocore splits the command: like a shell, without variables."""
     return f'"{word}"' if " " in word else word
 
 
 def _key(line: str) -> str:
-    return line.partition("=")[0].strip().lower()
+    return re.split("[=:]", line)[0].strip().lower()
 
 
 def _walk(text: str | None) -> Iterator[tuple[str, str]]:

@@ -19,6 +19,7 @@ PROGRAM: Final = "cargo-credential-factorywager"
 
 _KEY: Final = "global-credential-providers"
 _PROVIDER: Final = "credential-provider"
+_DEFAULT: Final = re.compile(rf"""{_KEY}\s*=\s*\[\s*["']cargo:token["'],?\s*\]""")
 _PATH: Final = re.compile(rf"/[\w/.+@%:,-]*/{PROGRAM}")  # cargo takes what follows a space for an option
 
 
@@ -43,7 +44,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         for name, table in tables.items()
         if isinstance(table, dict) and _PROVIDER in table and PROGRAM not in str(table[_PROVIDER])
     ]
-    if providers is not None:
+    if providers is not None and providers != ["cargo:token"]:  # Cargo's manual has people write the default
         if any(PROGRAM in str(each) for each in providers):
             return ToolChange((texts[0], kept), values, warnings=warnings)
         raise taken(paths[0], f"{_KEY} is already set")
@@ -51,7 +52,9 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     provider = program if _PATH.fullmatch(program) else PROGRAM
     line = f'{_KEY} = ["cargo:token", "{provider}"]'
     after = appended(text, f"[registry]\n{line}\n")
-    if "registry" in before:
+    if providers is not None:
+        after = _DEFAULT.sub(lambda _: line, text)
+    elif "registry" in before:
         lines = text.splitlines()
         head = next((at for at, line in enumerate(lines) if line.split("#")[0].strip() == "[registry]"), None)
         if head is None:
