@@ -226,7 +226,8 @@ class Laptop:
     def _plant_cargo(self) -> None:
         page = {"dl": "https://crates.test", "api": "https://crates.test", "users": []}
         host = self._serve("crates.test", page, is_open=lambda request: b"/index/" in request)
-        self.write(".cargo/config.toml", f'[registries.corp]\nindex = "sparse+https://{host}/index/"\n')
+        providers = '[registry]\nglobal-credential-providers = ["cargo:token"]\n'
+        self.write(".cargo/config.toml", f'{providers}[registries.corp]\nindex = "sparse+https://{host}/index/"\n')
         public, token = self.make_secret("cio", 32), self.make_secret()
         self.write(
             ".cargo/credentials.toml", f'[registry]\ntoken = "{public}"\n\n[registries.corp]\ntoken = "{token}"\n'

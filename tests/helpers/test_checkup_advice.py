@@ -119,3 +119,26 @@ def test_a_dotenv_file_in_the_home_gets_references_and_no_manifest(machine: Isol
     assert not (machine.home / "factorywager.toml").exists()
     assert machine.check("fw", "run", "--env-file", ".env", "--", "printenv", "API_TOKEN") == f"{_TOKEN}a\n"
     assert machine.check("bash", "-c", ". .bashrc.d/work; fw run -- printenv API_TOKEN") == f"{_TOKEN}b\n"
+
+
+def test_files_that_disagree_on_a_variable_keep_their_own_values(machine: Isolated) -> None:
+    folders = ["one/shop", "two/shop", "two/shop/tests"]
+    write_files(machine, {f"{folder}/.env": f"API_TOKEN={_TOKEN}{at}\n" for at, folder in enumerate(folders)})
+    for clone in folders[:2]:
+        machine.check("git", "-C", clone, "init", "-q")
+        machine.check("git", "-C", clone, "remote", "add", "origin", "https://git.test/ada/shop.git")
+        servers = {
+            "local": {"command": "printenv", "args": ["API_TOKEN"], "env": {"API_TOKEN": _TOKEN + clone[:3]}},
+            "remote": {"url": "https://mcp.test/", "headers": {"Authorization": f"Bearer {_TOKEN}r"}},
+        }
+        write_files(machine, {f"{clone}/.mcp.json": json.dumps({"mcpServers": servers})})
+    write_files(machine, {".bashrc": f"export API_TOKEN={_TOKEN}s DATABASE_HOST=localhost\n"})
+    follow_advice(machine, list_findings(machine))
+    left = [(each["command"], each["names"]) for each in list_findings(machine)]
+    assert left == [(None, ["Authorization (remote)"])] * 2
+    assert "DATABASE_HOST=localhost" in (machine.home / ".bashrc").read_text()
+    for at, folder in enumerate(folders):
+        assert machine.check("bash", "-c", f"cd {folder} && fw run -- printenv API_TOKEN") == f"{_TOKEN}{at}\n"
+    for clone in folders[:2]:
+        server = json.loads((machine.home / clone / ".mcp.json").read_text())["mcpServers"]["local"]
+        assert machine.check(server["command"], *server["args"], env=server["env"]) == f"{_TOKEN}{clone[:3]}\n"

@@ -7,7 +7,6 @@ afterwards.  Every other row gets manual steps.  No command depends on the curre
 from __future__ import annotations
 
 import os
-import re
 import sys
 import warnings
 from collections.abc import Sequence
@@ -19,11 +18,12 @@ from ...formats import registry
 from ...migration.importing.finding import USUAL
 from ...model.shell import quote_argument
 from .findings import Exposure, Fix, shorten_path
-from .rehearsals import Prospect, rehearse_import, rehearse_integration, rehearse_migration
+from .rehearsals import Prospect, Rehearsals, spell_path
 
 _SECONDS: Final = 5.0  # for the rehearsals of imports; later projects get their command without one
 _INTEGRATED: Final = frozenset({"npm", "aws", "git", "docker", "cargo", "kubectl", "terraform", "pip", "uv"})
 
+_RETRY: Final = "Run `fw checkup` again after you have changed that."
 _RUN_NPM: Final = "Then use `fw run npm …` whenever npm needs the token."
 _RUN_SHELL: Final = "Then open a new shell, and start programs that need these variables with `fw run -- COMMAND`."
 _AS_VARIABLE: Final = (
@@ -41,11 +41,6 @@ _VARIABLES: Final = {
     "glab": ("GITLAB_TOKEN", "glab …"),
     "vault": ("VAULT_TOKEN", "vault …"),
     "huggingface": ("HF_TOKEN", "COMMAND"),
-}
-_BY_KIND: Final = {
-    "environment": "Stop exporting them, open a new shell, and pass them with `fw run` instead.",
-    "store": "Run `fw protect NAME{}` for the secrets that would do the most harm.",
-    "text": "Delete the secret from this file. To keep it, run `fw set NAME` first.",
 }
 _BY_TOOL: Final = {
     "gh": "Run `gh auth logout`, then `gh auth login` while your keyring is unlocked. `gh auth token` still prints it.",
@@ -65,7 +60,8 @@ def list_fixes(exposures: Sequence[Exposure], store_option: str = "") -> list[Fi
     Args:
         store_option: `` --store NAME`` if the user has selected a store on the command line.
     """
-    adviser = _Adviser(store_option)
+    stored = [name for each in exposures if each.kind == "store" for name in each.names]
+    adviser = _Adviser(store_option, Rehearsals(stored))
     with warnings.catch_warnings(action="ignore"):  # those of rehearsals
         # A tool's own file has the first claim to an entry.
         fixes = {each: adviser.choose_fix(each) for each in sorted(exposures, key=lambda each: not each.is_in_use)}
@@ -73,63 +69,75 @@ def list_fixes(exposures: Sequence[Exposure], store_option: str = "") -> list[Fi
 
 
 class _Adviser:
-    def __init__(self, store_option: str) -> None:
+    def __init__(self, store_option: str, rehearsals: Rehearsals) -> None:
         self._store = store_option
         self._deadline = Deadline(_SECONDS)
-        self._claimed: dict[object, str] = {}
+        self._rehearsals = rehearsals
 
     def choose_fix(self, exposure: Exposure) -> Fix:
         if exposure.kind == "ssh-key":
             return _fix_key(exposure.files[0])
-        if (steps := self._find_steps(exposure)) is not None:
+        if exposure.kind == "store":
+            return Fix(None, (f"Run `fw protect NAME{self._store}` for the secrets that would do the most harm.",))
+        if (steps := _find_steps(exposure)) is not None:
             return _make_manual(steps)
         if exposure.kind == "mcp":
-            return Fix(f"fw import {quote_path(exposure.files[0])}{self._store}", ("Then restart your agent.",))
-        if exposure.kind == "login":
+            return self._fix_mcp_file(exposure.files[0])
+        if exposure.kind in ("login", "text"):
             return self._fix_login(exposure)
         # A manifest in the home directory would give its secrets to everything below it.
         is_project = exposure.kind == "dotenv" and shorten_path(exposure.project or "") != "~"
         return self._fix_project(exposure) if is_project else self._fix_profile(exposure)
 
-    def _find_steps(self, exposure: Exposure) -> str | None:
-        """The manual steps, if it takes no rehearsal to know that there is no command."""
-        if exposure.kind in _BY_KIND:
-            return _BY_KIND[exposure.kind].format(self._store)
-        if exposure.kind == "dotenv" and not exposure.is_in_use:
-            return "Delete this old copy if you no longer need it."
-        if not all(os.access(file, os.W_OK) for file in exposure.files):
-            return "Make the file writable, then run `fw checkup` again."
-        return exposure.obstacle
+    def _format_options(self, prospect: Prospect) -> str:
+        return "".join(f" {_quote_word(word)}" for word in prospect.options) + self._store
+
+    def _fix_mcp_file(self, path: str) -> Fix:
+        prospect = _run_rehearsal(self._rehearsals.plan_mcp_import(path, Deadline(_SECONDS)))
+        command = f"fw import {quote_path(path)}{self._format_options(prospect)}"
+        return _settle_fix(Fix(command, ("Then restart your agent.",)), prospect, _RETRY)
 
     def _fix_project(self, exposure: Exposure) -> Fix:
         folder = exposure.project or os.path.dirname(exposure.files[0])
+        rehearsal = self._rehearsals.plan_import(exposure, folder, self._deadline)
+        prospect = Prospect(True) if self._deadline.passed else _run_rehearsal(rehearsal)
+        if prospect.clashing:
+            return self._split_project(exposure, folder, prospect.clashing)
         files = [os.path.relpath(file, folder) for file in exposure.files]
         named = [] if set(files) <= set(USUAL) else map(quote_path, files)
-        command = " ".join([f"cd {quote_path(folder)} && fw import", *named]) + self._store
-        if self._deadline.passed:
-            return Fix(command)
-        return _check_fix(
-            Fix(command),
-            rehearse_import(exposure, folder, self._deadline),
-            "Resolve this, then run `fw checkup` again.",
-        )
+        command = " ".join([f"cd {quote_path(folder)} && fw import", *named]) + self._format_options(prospect)
+        return _settle_fix(Fix(command), prospect, _RETRY)
+
+    def _split_project(self, exposure: Exposure, folder: str, clashing: Sequence[str]) -> Fix:
+        """Import each clashing file from its own folder, and then the others."""
+        fixes = []
+        for file in clashing:
+            if os.path.dirname(file) == folder:
+                name = os.path.basename(file)
+                fixes.append(_make_manual(f"{name} disagrees with another file. Rename it to .env.PROFILE. {_RETRY}"))
+            else:
+                fixes.append(self._fix_project(exposure._replace(files=(file,), project=os.path.dirname(file))))
+        if rest := tuple(file for file in exposure.files if file not in clashing):
+            fixes.append(self._fix_project(exposure._replace(files=rest)))
+        commands = dict.fromkeys(fix.command for fix in fixes if fix.command)
+        return Fix(" && ".join(commands) or None, tuple(step for fix in fixes for step in fix.steps))
 
     def _fix_profile(self, exposure: Exposure) -> Fix:
         """Each file gets its own service, since two profiles may give one variable different values."""
         form = "dotenv" if exposure.kind == "dotenv" else "fish" if exposure.tool == "fish" else "shell"
         if exposure.tool == "powershell" or exposure.files[0].endswith("fish_variables"):
             return _make_manual(_IN_PROFILE)
+        prospect = _run_rehearsal(self._rehearsals.plan_migration(exposure, form, Deadline(_SECONDS)))
         commands = []
         for path in exposure.files:
             recognized = registry.recognize(path)
-            option = "" if recognized is not None and recognized.name == form else f" --format {form}"
-            name = re.sub(r"[^a-z0-9]+", "-", shorten_path(path).lower())[-60:].strip("-")
-            commands.append(f"fw migrate --replace --secrets --service shell.{name}{option} {quote_path(path)}")
+            options = "" if recognized is not None and recognized.name == form else f" --format {form}"
+            options += f" --service shell.{spell_path(path)}{self._format_options(prospect)}"
+            commands.append(f"fw migrate {quote_path(path)} --replace --secrets{options}")
         step = "Then load the file with `fw run --env-file FILE -- COMMAND`." if form == "dotenv" else _RUN_SHELL
         if exposure.tool == "direnv":
             step = "Then run `direnv allow`, and start programs that need these variables with `fw run -- COMMAND`."
-        fix = Fix(" && ".join(each + self._store for each in commands), (step,))
-        return _check_fix(fix, rehearse_migration(exposure, form, Deadline(_SECONDS)), _IN_PROFILE)
+        return _settle_fix(Fix(" && ".join(commands), (step,)), prospect, _IN_PROFILE)
 
     def _fix_login(self, exposure: Exposure) -> Fix:
         tool, path = exposure.tool or "", exposure.files[0]
@@ -142,21 +150,39 @@ class _Adviser:
             environment["NPM_CONFIG_USERCONFIG"] = path
         elif tool not in _INTEGRATED or not exposure.is_in_use:
             return _make_manual(by_hand)
-        fix = Fix(command, (_RUN_NPM,) if tool == "npm" else ())
-        return _check_fix(fix, rehearse_integration(exposure, environment, self._claimed, Deadline(_SECONDS)), by_hand)
+        prospect = _run_rehearsal(self._rehearsals.plan_integration(exposure, environment, Deadline(_SECONDS)))
+        return _settle_fix(Fix(command, (_RUN_NPM,) if tool == "npm" else ()), prospect, by_hand)
 
 
-def _check_fix(fix: Fix, rehearsal: Flow[Prospect], by_hand: str) -> Fix:
-    """The fix if its command would work, or else the reason and the manual steps."""
+def _find_steps(exposure: Exposure) -> str | None:
+    """The manual steps, if it takes no rehearsal to know that there is no command."""
+    if exposure.kind == "environment":
+        return "Stop exporting them, open a new shell, and pass them with `fw run` instead."
+    if exposure.kind == "text" and exposure.tool not in _INTEGRATED:  # those may read a file that our parser rejects
+        return "Delete the secret from this file. To keep it, run `fw set NAME` first."
+    if exposure.kind == "dotenv" and not exposure.is_in_use:
+        return "Delete this old copy if you no longer need it."
+    if not all(os.access(file, os.W_OK) for file in exposure.files):
+        return "Make the file writable, then run `fw checkup` again."
+    return exposure.obstacle
+
+
+def _run_rehearsal(rehearsal: Flow[Prospect]) -> Prospect:
     try:
-        prospect = blocking.run(rehearsal)
+        return blocking.run(rehearsal)
     except DeadlineError:
-        return fix
+        return Prospect(True)
     except FactoryWagerError as error:
-        return _make_manual(f"{error.message}; {error.hint}." if error.hint else f"{error.message}.")
+        return Prospect(
+            False, (f"{error.message}; {error.hint}." if error.hint else f"{error.message}.",), has_steps=True
+        )
+
+
+def _settle_fix(fix: Fix, prospect: Prospect, by_hand: str) -> Fix:
+    """The fix if its command would work, or else the reason and the manual steps."""
     if prospect.moves:
         return Fix(fix.command, (*fix.steps, *prospect.notes))
-    return _make_manual(*prospect.notes, by_hand)
+    return _make_manual(*prospect.notes, *([] if prospect.has_steps else [by_hand]))
 
 
 def _make_manual(first: str, *more: str) -> Fix:

@@ -114,7 +114,8 @@ def _examine_values(source: Source, raw: bytes) -> Iterator[Exposure]:
         names = [found.key for found in founds if _is_secret(found, kind)]
     if names:
         yield _describe(source, kind, names)
-    if kind != "login" and (lines := _find_lines(raw, founds)):
+    settled = [found for found in founds if found.origin is None or found.key in names]  # not "https://u:TOKEN@$HOST"
+    if kind != "login" and (lines := _find_lines(raw, settled)):
         yield _describe(source, "text", lines)
 
 

@@ -4,18 +4,28 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import closing
 from typing import Final, NamedTuple
 
 from ...errors import ConflictError, PlatformError
 from ...flow import Deadline, Flow
 from ...migration.importing.batch import plan_batch
 from ...migration.importing.choosing import Wishes
+from ...migration.importing.finding import locate_file
 from ...migration.importing.gathering import gather
-from ...migration.importing.planning import Context
+from ...migration.importing.planning import Context, FolderPlan
 from ...migration.importing.targets import Services
+from ...migration.mcp.configs import parse_config
+from ...migration.mcp.planning import name_service, plan_import
+from ...migration.mcp.tokens import find_tokens
+from ...migration.mcp.wrapping import Launcher
+from ...migration.migrations import Job
 from ...migration.selection import Selection, select
+from ...model.ref import HELPERS, Ref
+from ...model.reference import Reference, written
 from ...model.settings import DEFAULT_SERVICE
+from ...model.standard_names import NAME_OF_VARIABLE
 from ...operations import Operations
 from ...project import value_files
 from ...stores.memory import MemoryStore
@@ -24,7 +34,7 @@ from ...tools.integrations import npm
 from ...tools.integrations.files import CONFIGURATION, plan_change, startable, tool_paths
 from ...transports.files.exchange import read_if_there
 from ...transports.processes import Command, Run, find
-from .findings import Exposure
+from .findings import Exposure, shorten_path
 from .locations import Source, list_locations
 from .reading import examine_file
 
@@ -37,77 +47,150 @@ class Prospect(NamedTuple):
     Attributes:
         moves: whether it would move any of its secrets.
         notes: sentences about those that it would leave.
+        options: arguments without which it would fail, or move too much.
+        clashing: dotenv files that cannot be imported with the others, because they disagree on a variable.
+        has_steps: whether the notes already say what to do.
     """
 
     moves: bool
     notes: tuple[str, ...] = ()
+    options: tuple[str, ...] = ()
+    clashing: tuple[str, ...] = ()
+    has_steps: bool = False
 
 
-def rehearse_import(exposure: Exposure, folder: str, deadline: Deadline) -> Flow[Prospect]:
-    """Plan `fw import` of an exposure's files in a folder."""
-    named = []
-    for file in exposure.files:
-        named.append((yield from value_files.read(file, "dotenv", deadline)))
-    gathered = yield from gather(named, Services(DEFAULT_SERVICE, False, ()), deadline, folder)
-    operations = Operations(MemoryStore())
-    context = Context(operations, Wishes(), gathered.survey.top, gathered.survey.files, None, None)
-    try:
-        batch = yield from plan_batch(context, gathered.root, gathered.folders, DEFAULT_SERVICE)
-    except ConflictError:
-        if any(target.file for target, _ in gathered.folders):  # it depends on what an earlier import has stored
-            return Prospect(True)
-        raise
-    finally:
-        operations.close()
-    moves = any(move.is_new and move.found.key in exposure.names for plan in batch.plans for move in plan.moves)
-    left = [each for plan in batch.plans for each in plan.left if each.name in exposure.names and each.reason]
-    return Prospect(moves, tuple(dict.fromkeys(f"`fw import` leaves {each.name}: {each.why}." for each in left)))
-
-
-def rehearse_migration(exposure: Exposure, form: str, deadline: Deadline) -> Flow[Prospect]:
-    """Plan `fw migrate --replace --secrets` of an exposure's files."""
-    moved = set[str]()
-    for file in exposure.files:
-        source = yield from value_files.read(file, form, deadline)
-        chosen = select([source], Selection(secrets=True), DEFAULT_SERVICE)
-        moved.update(each.found.key for each in chosen if each.found.places)
-    left = [name for name in exposure.names if name not in moved]
-    notes = (f"`fw migrate` leaves {', '.join(left)}, which the shell computes.",) if left else ()
-    return Prospect(len(left) < len(exposure.names), notes)
-
-
-def rehearse_integration(
-    exposure: Exposure, environment: Mapping[str, str], claimed: dict[object, str], deadline: Deadline
-) -> Flow[Prospect]:
-    """Plan `fw integrate` of an exposure's tool.
+class Rehearsals:
+    """Plans one command after another, and remembers the entries that each would store.
 
     Args:
-        claimed: the entries that other rows' commands store; this one's are added.
+        stored: references to the entries that the store has now.
     """
-    tool, path = exposure.tool or "", os.path.realpath(exposure.files[0])
-    paths = tool_paths(tool, environment)
-    if path not in paths:
-        return Prospect(False, (f"`fw integrate {tool}` does not read this file.",))
-    module = registry.integration(tool)
-    program = startable(module.PROGRAM, environment)
-    raws = [read_if_there(each, CONFIGURATION) for each in paths]
-    texts = [None if raw is None else raw.decode("utf-8", "surrogateescape") for raw in raws]
-    change = yield from plan_change(module, paths, texts, (), program, environment)
-    after = (change.texts[paths.index(path)] or "").encode("utf-8", "surrogateescape")
-    rows = examine_file(Source(path, tool, _find_form(exposure, environment)), after)
-    left = [name for row in rows if isinstance(row, Exposure) for name in row.names]
-    notes = (f"`fw integrate {tool}` leaves {', '.join(left)}.",) if left else ()
-    if len(left) >= len(exposure.names):
-        return Prospect(False, notes)
-    entries: dict[object, str] = dict([*change.values.items(), *change.passwords.items()])
-    if any(claimed.get(name, value) != value for name, value in entries.items()) or (
-        not exposure.is_in_use and _has_moved_registry(texts)
-    ):
-        return Prospect(False, ("Another file has different credentials for the same server.",))
-    if tool == "pip" and (yield from _is_pip_outdated(environment, deadline)):
-        raise PlatformError("pip before 23.1 cannot use the store", hint="update pip, then run `fw integrate pip`")
-    claimed.update(entries)
-    return Prospect(True, notes)
+
+    def __init__(self, stored: Iterable[str]) -> None:
+        self._stored = set(stored)
+        self._claimed: dict[Ref, int] = {}  # the hash of each value
+
+    def plan_import(self, exposure: Exposure, folder: str, deadline: Deadline) -> Flow[Prospect]:
+        """Plan `fw import` of an exposure's dotenv files in a folder."""
+        named = []
+        for file in exposure.files:
+            named.append((yield from value_files.read(file, "dotenv", deadline)))
+        gathered = yield from gather(named, Services(DEFAULT_SERVICE, False, ()), deadline, folder)
+        with closing(Operations(MemoryStore())) as operations:
+            context = Context(operations, Wishes(), gathered.survey.top, gathered.survey.files, None, None)
+            try:
+                batch = yield from plan_batch(context, gathered.root, gathered.folders, DEFAULT_SERVICE)
+            except ConflictError:
+                if any(target.file for target, _ in gathered.folders):  # it depends on what is stored
+                    return Prospect(True)
+                raise
+        paths = {path for plan in batch.plans for path in self._find_clashing(plan)}
+        if clashing := tuple(file for file in exposure.files if locate_file(file) in paths):
+            return Prospect(False, clashing=clashing)
+        options: tuple[str, ...] = ()
+        entries = _list_entries(batch.jobs)
+        if batch.root.file is not None and not self._claim_entries(entries):
+            return Prospect(False, ("Another checkout of this project has different values.",))
+        # `import` keeps local folders apart, but clones of one remote share a service.
+        if batch.root.file is None and not batch.root.service.startswith("local."):
+            options = self._choose_service(entries, batch.root.service, folder)
+        moves = any(move.is_new and move.found.key in exposure.names for plan in batch.plans for move in plan.moves)
+        left = [each for plan in batch.plans for each in plan.left if each.name in exposure.names and each.reason]
+        notes = dict.fromkeys(f"`fw import` leaves {each.name}: {each.why}." for each in left)
+        return Prospect(moves, tuple(notes), options)
+
+    def plan_mcp_import(self, path: str, deadline: Deadline) -> Flow[Prospect]:
+        """Plan `fw import` of an MCP file.  The servers that it cannot fix have a row of their own."""
+        raw = yield from value_files.raw(path, deadline)
+        config = parse_config(raw, path)
+        plan = plan_import(config, raw, find_tokens(config), name_service(config.project), Launcher("fw"), "", set())
+        options = self._choose_service(_list_entries([plan.job] if plan.job else []), plan.service, path)
+        others = {token.server for token in plan.left} - {"", *(token.server for token in plan.moved)}
+        return Prospect(bool(plan.moved), options=(*options, *_exclude_names(others)))
+
+    def plan_migration(self, exposure: Exposure, form: str, deadline: Deadline) -> Flow[Prospect]:
+        """Plan `fw migrate --replace --secrets` of an exposure's files."""
+        moved = set[str]()
+        for file in exposure.files:
+            source = yield from value_files.read(file, form, deadline)
+            chosen = select([source], Selection(secrets=True), DEFAULT_SERVICE)
+            moved.update(each.found.key for each in chosen if each.found.places)
+        left = [name for name in exposure.names if name not in moved]
+        notes = (f"`fw migrate` leaves {', '.join(left)}, which the shell computes.",) if left else ()
+        settings = moved.intersection(NAME_OF_VARIABLE).difference(exposure.names)  # such as DATABASE_HOST
+        return Prospect(len(left) < len(exposure.names), notes, _exclude_names(settings))
+
+    def plan_integration(
+        self, exposure: Exposure, environment: Mapping[str, str], deadline: Deadline
+    ) -> Flow[Prospect]:
+        """Plan `fw integrate` of an exposure's tool."""
+        tool, path = exposure.tool or "", os.path.realpath(exposure.files[0])
+        paths = tool_paths(tool, environment)
+        if path not in paths:
+            return Prospect(False, (f"`fw integrate {tool}` does not read this file.",))
+        module = registry.integration(tool)
+        program = startable(module.PROGRAM, environment)
+        raws = [read_if_there(each, CONFIGURATION) for each in paths]
+        texts = [None if raw is None else raw.decode("utf-8", "surrogateescape") for raw in raws]
+        change = yield from plan_change(module, paths, texts, (), program, environment)
+        after = (change.texts[paths.index(path)] or "").encode("utf-8", "surrogateescape")
+        rows = examine_file(Source(path, tool, _find_form(exposure, environment)), after)
+        left = [name for row in rows if isinstance(row, Exposure) for name in row.names]
+        notes = [f"`fw integrate {tool}` leaves {', '.join(left)}."] if left else []
+        if len(left) >= len(exposure.names):
+            return Prospect(False, tuple(notes))
+        if tool == "pip" and (yield from _is_pip_outdated(environment, deadline)):
+            raise PlatformError("pip before 23.1 cannot use the store", hint="update pip, then run `fw integrate pip`")
+        entries = {Ref(HELPERS, name): value for name, value in change.values.items()}
+        entries |= {Ref(*account): password for account, password in change.passwords.items()}
+        if (not exposure.is_in_use and _has_moved_registry(texts)) or not self._claim_entries(entries):
+            return Prospect(False, ("Another file has credentials for the same server.",))
+        if stored := [written(ref) for ref in entries if self._is_stored(ref)]:
+            notes.append(f"If you have logged in again since the last time, first run `fw delete {stored[0]}`.")
+        return Prospect(True, tuple(notes))
+
+    def _is_stored(self, ref: Ref) -> bool:
+        return str(Reference(ref)) in self._stored
+
+    def _claim_entries(self, entries: Mapping[Ref, str]) -> bool:
+        """Reserve all these entries, unless an earlier command stores another value in one."""
+        if any(self._claimed.get(ref, hash(value)) != hash(value) for ref, value in entries.items()):
+            return False
+        self._claimed |= {ref: hash(value) for ref, value in entries.items()}
+        return True
+
+    def _choose_service(self, entries: Mapping[Ref, str], service: str, path: str) -> tuple[str, ...]:
+        """The option for a separate service, if the usual one may have other values under these names."""
+        if not any(map(self._is_stored, entries)) and self._claim_entries(entries):
+            return ()
+        return ("--service", f"{service}.{spell_path(path)}")
+
+    def _find_clashing(self, plan: FolderPlan) -> Iterator[str]:
+        """The files whose value would go to the entry of another file, of this import or an earlier one."""
+        target = plan.target
+        values = {(move.found.key, move.file.mode): move.found.value for move in plan.moves if move.is_new}
+        for each in plan.left:
+            is_different = values.get((each.name, each.file.mode), each.found.value) != each.found.value
+            if each.is_wanted and is_different and os.path.basename(each.file.path) != ".env.local":
+                yield each.file.path
+        imported = {os.path.normpath(os.path.join(target.folder, file)) for file in target.table.files}
+        for move in plan.moves:
+            is_beside = imported and move.file.path not in imported and not move.file.path.endswith(".local")
+            if is_beside and move.is_new and self._is_stored(Ref(target.name_service(move.file.mode), move.entry)):
+                yield move.file.path
+
+
+def spell_path(path: str) -> str:
+    """A path as a part of a service's name."""
+    return re.sub(r"[^a-z0-9]+", "-", shorten_path(path).lower())[-60:].strip("-")
+
+
+def _list_entries(jobs: Iterable[Job]) -> dict[Ref, str]:
+    return {Ref(job.service, each.name): each.found.value for job in jobs for each in job.chosen}
+
+
+def _exclude_names(names: Iterable[str]) -> tuple[str, ...]:
+    return tuple(word for name in sorted(names) for word in ("--except", name))
 
 
 def _find_form(exposure: Exposure, environment: Mapping[str, str]) -> str:
