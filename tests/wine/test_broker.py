@@ -106,7 +106,7 @@ def test_other_hosts_are_tunneled_or_rejected_and_plain_http_gets_no_value(shop:
             server.stop()
     assert tunneled == direct == [200, "ok"]
     assert [TOKEN.encode() in request for request in (*listed.requests, *plain.requests)] == [False, False]
-    assert ("is not an allowed host" in rejected[1], unlisted.connections) == (True, 0)
+    assert (rejected[0], "rule add GITHUB_TOKEN" in rejected[1], unlisted.connections) == (403, True, 0)
     assert "cannot connect to 127.0.0.1: " in unreachable[1]
     assert "refused" in unreachable[1]
 
