@@ -18,6 +18,7 @@ from ..model import Ref
 from ..model.home import user_home
 from ..model.operation import Verb
 from ..model.ref import AUDIT, PROTECTION, SCAN, SYNCS, TEAM, VAULT, is_reserved
+from ..model.secret import is_protected
 from ..project.folders import recorded
 from ..stores.abilities import Former, Formers, HasFormer
 from ..stores.provider import is_native
@@ -47,7 +48,7 @@ class Gathering:
     """
 
     def __init__(self, operations: Operations) -> None:
-        self._operations = operations.internally("a backup").declared()
+        self._operations = operations.internally("a backup").declared().stored()
         self.entries = 0
         self.hashes: list[str] = []
         self.runs: Counter[str] = Counter()
@@ -75,7 +76,7 @@ class Gathering:
                 self.entries += 1
                 # other stores may give an entry a new creation date with each value
                 self.hashes.append(hash_entry(store.name, whole.ref, whole.created if store.name == "vault" else None))
-            yield BackupEntry(whole)
+            yield BackupEntry(_drop_unsafe_versions(whole))
         if not self.entries and not self.lost:
             raise self._operations.error(
                 NotFoundError,
@@ -127,6 +128,15 @@ class Gathering:
                         before[0] = before[0]._replace(written=info.created)  # when it came, no history was kept
                     present = None if value is None else Former(value, info.modified or info.created)
                     yield WholeEntry(Ref(service, name), present, before, info.created, info.expires)
+
+
+def _drop_unsafe_versions(whole: WholeEntry) -> WholeEntry:
+    """Drop the key records of former passphrases, and the plaintext that an interrupted `fw protect` has left."""
+    if whole.ref.service == PROTECTION:
+        return whole._replace(former=())
+    if whole.present is not None and is_protected(whole.present.value):
+        return whole._replace(former=[each for each in whole.former if is_protected(each.value)])
+    return whole
 
 
 def former_values(operations: Operations, store: Store, service: str, names: Sequence[str]) -> dict[str, list[Former]]:

@@ -11,16 +11,19 @@ from itertools import groupby
 from typing import TYPE_CHECKING, Final, cast
 
 from ..audit.switching import directory as audit_directory
-from ..errors import FactoryWagerError, StoreError
+from ..chain.verbs.protecting import can_protect
+from ..errors import AccessDeniedError, FactoryWagerError, StoreError
 from ..flow import Flow
 from ..flow.blocking import run
 from ..ledger import records as ledger
 from ..model import Ref, Secret
 from ..model.home import default_home, user_home
 from ..model.operation import Verb
-from ..model.ref import AUDIT, VAULT
+from ..model.ref import AUDIT, PROTECTION, VAULT
+from ..model.secret import is_protected
 from ..operations.checked import overwrite
 from ..project.folders import record_of, service_of
+from ..protection.keys import KeyRecords, read_records
 from ..stores.abilities import Former, KeepsVersions
 from ..stores.provider import is_native
 from ..stores.store import Options
@@ -29,6 +32,7 @@ from ..stores.whole import Copies, WholeEntry
 from .gathering import former_values
 from .lines import BackupEntry, Folder, Piece, is_users
 from .merging import Fate, is_superseded, merged
+from .protected import encrypt_entry, find_exposing_runs, get_run, is_protected_entry, is_protected_since
 from .records import RecordKind
 
 if TYPE_CHECKING:
@@ -54,10 +58,13 @@ class Restoring:
         runs: how many of each kind were not there.
         failed: what could not be written, an entry or a kind of runs; all others were.
         keeps_history: whether the store keeps the values that an entry had.
+        skipped_runs: the IDs of those that were left out, because they contain a value that is protected now.
+        newly_protected: the entries that were not protected here, and are now.
+        has_other_key: whether the backup has added a protection key to the store's own.
     """
 
     def __init__(self, operations: Operations) -> None:
-        self._operations = operations.internally("restoring a backup").declared()
+        self._operations = operations.internally("restoring a backup").declared().stored()
         self._rehearses = operations.caller.rehearsing
         self._rooms: dict[str, RecordKind] = {}
         self._now = datetime.now(UTC)
@@ -66,6 +73,10 @@ class Restoring:
         self.runs: Counter[str] = Counter()
         self.failed: list[StoreError] = []
         self.keeps_history = True
+        self.skipped_runs: set[str] = set()
+        self.newly_protected: list[Ref] = []
+        self.has_other_key = False
+        self._keys = KeyRecords((), (), ())
 
     def restore(self, backup: Backup) -> None:
         """Check all of it, and then put it into the store.
@@ -75,18 +86,22 @@ class Restoring:
             UnavailableError: a later version wrote it; likewise.
             StoreError: the store cannot be written.
         """
-        keys = []
+        keys, protection_keys = [], []
         for piece in backup.pieces():
             if isinstance(piece, BackupEntry):
                 _check(piece)
                 if piece.whole.ref.service == VAULT:
                     keys.append(piece.whole)
+                elif piece.whole.ref.service == PROTECTION:
+                    protection_keys.append(piece.whole)
         store = run(self._operations.serving(self._operations.terms()))
         self.keeps_history = is_native(store.name) or isinstance(store, KeepsVersions)
         self._dates_itself = not isinstance(store, Copies)
         needed = _needed()
         # first the keys that open the records on this computer
         self._merge(store, VAULT, [each for each in keys if each.ref.name in needed])
+        if can_protect(store.name):
+            self._prepare_protection(store, backup, protection_keys)
         try:
             for (room, service), pieces in groupby(backup.pieces(), _place):
                 for batch in _batches(pieces):
@@ -94,15 +109,31 @@ class Restoring:
                         self._record(batch)
                     elif room:
                         self._add(room, batch)
-                    elif service != VAULT and (service != AUDIT or os.path.isdir(audit_directory())):
+                    elif service not in (VAULT, PROTECTION) and (service != AUDIT or os.path.isdir(audit_directory())):
                         self._merge(store, service, [each.whole for each in batch if isinstance(each, BackupEntry)])
         finally:
             for each in self._rooms.values():
                 each.close()
 
+    def _prepare_protection(self, store: Store, backup: Backup, keys: Sequence[WholeEntry]) -> None:
+        """Restore the protection keys before any value that needs them, and find the runs to leave out."""
+        operations = self._operations
+        own = run(read_records(store, operations.terms()))
+        if own.active or own.damaged:
+            services = {info.service for info in run(operations.list())}
+            protected = {Ref(each, name) for each in services for name in run(operations.find_protected(each))}
+            self.skipped_runs = find_exposing_runs(backup, protected) if protected else set()
+        # a key that `fw protect --rekey` has replaced must not come back with its old passphrase
+        replaced = {f"key-{key_id}" for record in own.active for key_id in record.retired}
+        self._merge(store, PROTECTION, [each for each in keys if each.ref.name not in replaced])
+        self._keys = run(read_records(store, operations.terms())) if keys else own
+        self.has_other_key = len(self._keys.active) > len(own.active) > 0
+
     # --- entries ------------------------------------------------------------------------------
 
     def _merge(self, store: Store, service: str, given: Sequence[WholeEntry]) -> None:
+        if not can_protect(store.name):
+            given = self._reject_protected(store, given)
         if not given:
             return
         if not isinstance(store, Copies):
@@ -124,6 +155,20 @@ class Restoring:
 
         run(self._operations.administer(Verb.RESTORE, combine, service, *names))
 
+    def _reject_protected(self, store: Store, given: Sequence[WholeEntry]) -> list[WholeEntry]:
+        """Return what a store without protection can take; the other entries fail."""
+        for each in filter(is_protected_entry, given):
+            error = AccessDeniedError(
+                f"the secret is protected, which the {store.name} store does not support",
+                hint="restore the backup with `--store vault` too; `fw protect --undo` lets you copy it from there",
+            )
+            self.failed.append(_of_entry(error, store, each.ref))
+        return [
+            each._replace(former=[old for old in each.former if not is_protected(old.value)])
+            for each in given
+            if not is_protected_entry(each)
+        ]
+
     def _decide(self, here: WholeEntry | None, there: WholeEntry) -> WholeEntry | None:
         fate, made = merged(here, _credible(there, self._now))
         if fate is Fate.REPLACED and not self.keeps_history:
@@ -132,9 +177,18 @@ class Restoring:
             fate = Fate.CONFLICT  # a wrong clock has dated the value here
         if fate is Fate.NEWER and self._dates_itself and here is not None and is_superseded(here, there):
             fate = Fate.CONFLICT  # the date here may only be that of restoring an earlier backup
+        if fate is Fate.CONFLICT and is_protected_since(here, there):
+            fate = Fate.NEWER
         if is_users(there.ref):
             self.fates[there.ref] = fate
-        return made
+        if made is not None and there.ref.service == PROTECTION:
+            return made._replace(former=())  # a former passphrase would open those
+        like = here if is_protected_entry(here) else made
+        if made is None or like is None or like.present is None or not is_protected_entry(like):
+            return made
+        if here is not None and like is made and here.present is not None:
+            self.newly_protected.append(there.ref)
+        return made if self._rehearses else encrypt_entry(made, like.present.value, self._keys)
 
     def _merge_each(self, store: Store, service: str, given: Sequence[WholeEntry]) -> None:
         """Merge entries one by one, in stores without a common change.  One that fails does not stop the others."""
@@ -189,6 +243,9 @@ class Restoring:
     def _add(self, name: str, batch: Sequence[Piece]) -> None:
         room = self._rooms.setdefault(name, RecordKind(self._operations, name))
         wholes = [each.whole for each in batch if isinstance(each, BackupEntry)]
+        wholes = [each for each in wholes if get_run(each.ref.name) not in self.skipped_runs]
+        if not wholes:
+            return
         try:
             self.runs[name] += run(room.add(wholes, rehearses=self._rehearses))
         except StoreError as error:

@@ -271,6 +271,12 @@ class ChainedOperations:
         """The same, but protected values stay locked, even if this command may unlock them."""
         return self._but(unlocker=Unlocker())
 
+    def unprompted(self) -> Self:
+        """The same, but protected values are decrypted only if this command has already unlocked their key."""
+        other = self.locked()
+        other.unlocker.keys = self.unlocker.keys
+        return other
+
     def stored(self) -> Self:
         """The same, but protected values are read in their stored form, and may be written in it."""
         return self._but(uses_stored_form=True)

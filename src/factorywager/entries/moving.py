@@ -15,6 +15,7 @@ from ..ledger import leaks
 from ..model import Ref, Secret
 from ..model.operation import Verb
 from ..model.ref import describe_store
+from ..model.secret import is_protected
 from ..operations.checked import overwrite
 from ..stores.abilities import Former, TakesHistory
 from ..stores.provider import is_native
@@ -43,12 +44,15 @@ class Original(NamedTuple):
     Attributes:
         former: its former values, the oldest first.
         since: when the value was written; ``None`` if the store does not keep that.
+        is_protected: whether the entry is; the values are decrypted then. Otherwise, a former value may be a stored
+            form.
     """
 
     value: Secret
     former: Sequence[Former]
     since: datetime | None
     expires: datetime | None
+    is_protected: bool = False
 
     def wipe(self) -> None:
         for value in (self.value, *(each.value for each in self.former)):
@@ -61,10 +65,13 @@ def original(place: EntryLocation) -> Flow[Original]:
     Raises:
         NotFoundError: there is none.
     """
-    value = yield from place.operations.require(place.ref)
+    stored = place._replace(operations=place.operations.stored())
+    value = yield from stored.operations.require(place.ref)
+    if protected := is_protected(value):
+        value = yield from place.operations.require(place.ref)
     info = yield from info_of(place)
-    former = yield from history(place)
-    return Original(value, former, info and info.modified, (info and info.expires) or value.expires)
+    former = yield from history(place if protected else stored)
+    return Original(value, former, info and info.modified, (info and info.expires) or value.expires, protected)
 
 
 def info_of(place: EntryLocation) -> Flow[Info | None]:
@@ -96,10 +103,11 @@ def history(place: EntryLocation) -> Flow[list[Former]]:
 def fitted(there: Original, operations: Operations) -> Flow[tuple[Original, list[str]]]:
     """The part of an entry that a store can keep, and the rest in words."""
     store, lost = (yield from operations.serving(operations.terms())), []
-    gone = len(there.former) - (VERSIONS_KEPT - 1 if _takes_history(store) else 0)
-    if gone > 0:
+    readable = [each for each in there.former if not is_protected(each.value)]
+    kept = readable[1 - VERSIONS_KEPT :] if _takes_history(store) else []
+    if gone := len(there.former) - len(kept):
         lost.append(f"{gone} previous version{'' if gone == 1 else 's'}")
-        there = there._replace(former=there.former[gone:])
+        there = there._replace(former=kept)
     if there.expires is not None and not (is_native(store.name) or getattr(store, "keeps_expiry", False)):
         lost.append("the expiry date")
         there = there._replace(expires=None)
@@ -112,8 +120,12 @@ def bring(there: Original, place: EntryLocation) -> Flow[None]:
     Raises:
         PlatformError: the store does not return what was written.
     """
-    operations, ref = place
+    ref = place.ref
+    # only a protected original has unlocked the key
+    operations = place.operations.protecting() if there.is_protected else place.operations.stored()
+    place = EntryLocation(operations, ref)
     present, info = (yield from operations.get(ref)), (yield from info_of(place))
+    encrypts = there.is_protected or (present is not None and is_protected(present))
     if present is None or present != there.value or (info is not None and info.expires != there.expires):
         yield from overwrite(operations, ref, there.value, Options(expires=there.expires))
     if present is not None:
@@ -121,14 +133,29 @@ def bring(there: Original, place: EntryLocation) -> Flow[None]:
     store = yield from operations.serving(operations.terms())
     if not _takes_history(store) or (there.former and (yield from _has(place, there.former))):
         return
+    former = [*there.former]
+    for at, each in enumerate(former if encrypts else ()):
+        former[at] = each._replace(value=(yield from operations.encrypt(ref, each.value)))
 
     def inherit(store: Store, terms: Terms) -> Flow[None]:
         assert isinstance(store, TakesHistory)
-        return store.inherit(ref, there.former, there.since, terms)
+        return store.inherit(ref, former, there.since, terms)
 
     yield from operations.administer(Verb.SET, inherit, *ref)
-    if there.former and not (yield from _has(place, there.former)):
+    if former and not (yield from _has(EntryLocation(operations.stored(), ref), former)):
         raise operations.error(PlatformError, "the store did not save the previous versions; nothing was deleted", ref)
+
+
+def bring_key(place: EntryLocation, copy: EntryLocation) -> Flow[None]:
+    """Give the copy's store the key of a protected entry, unless it has a key of its own."""
+    from ..protection.envelope import Envelope
+    from ..protection.keys import read_records
+
+    terms = place.operations.terms()
+    if not (yield from read_records((yield from copy.operations.serving(terms)), terms)).active:
+        key_id = Envelope.parse((yield from place.operations.stored().require(place.ref))).key_id
+        record = (yield from read_records((yield from place.operations.serving(terms)), terms)).find(key_id)
+        yield from overwrite(copy.operations.internally("the key for protected secrets"), record.ref, record.encode())
 
 
 def bring_leak(place: EntryLocation, copy: EntryLocation) -> Flow[None]:
@@ -153,9 +180,10 @@ def remove(place: EntryLocation, there: Original, copy: EntryLocation) -> Flow[N
     now.wipe()
     yield from operations.delete(ref)
     yield from leaks.move(operations, ref, copy.operations, copy.ref)
-    left = yield from copy.operations.get(copy.ref)
+    left = yield from copy.operations.stored().get(copy.ref)
     if left is None:  # a store that takes the two names for one
-        yield from overwrite(copy.operations, copy.ref, there.value, Options(expires=there.expires))
+        operations = copy.operations.protecting() if there.is_protected else copy.operations
+        yield from overwrite(operations, copy.ref, there.value, Options(expires=there.expires))
     else:
         left.wipe()
 

@@ -3,6 +3,8 @@
 A leak is about one value of an entry.  It is *open* while the entry has that value; a rotation or a person closes it by
 replacing the value.  From then on the old value is searched for until it is *revoked*: the program has done it, or a
 person has reported it.  The records lie in a vault that is sealed in the store, and hold no value.
+
+A record of a protected value also has the fingerprint of its stored form, so that it can be compared without a prompt.
 """
 
 from __future__ import annotations
@@ -12,10 +14,11 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, S
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
-from ..errors import ArgumentValueError, UnavailableError
+from ..errors import ArgumentValueError, CorruptError, LockedError, UnavailableError
 from ..flow import Flow, Work
 from ..model import Info, Ref, Secret
 from ..model.home import default_home
+from ..model.secret import is_protected
 from ..model.stored_format import StoredFormat
 from ..stores.store import Options, Terms
 from ..stores.vault.wire import Mode
@@ -33,6 +36,7 @@ REVOKED: Final = "revoked"  # another service of the same vault, with a record f
 REVOKED_FORMAT: Final = StoredFormat("a revocation record", 1)
 _KEY: Final = Ref(REVOKED, "key")  # of these fingerprints
 _CHECKLIST: Final = Ref("incident", "checklist")  # see rotation/checklist.py
+_FIELDS: Final = ("where", "found", "key", "value", "stored", "protection", "set", "revoked")  # of one leak
 _MOST_REVOKED: Final = 40  # records of one entry; stores keep 10 of its values
 
 T = TypeVar("T")
@@ -97,10 +101,16 @@ def note(operations: ChainedOperations, found: Mapping[Ref, str], now: int) -> F
         yield from _make(vault, terms)
         dates = yield from _dates(operations, {ref.service for ref in found})
         for ref, where in found.items():
-            value = yield from operations.get(ref)
+            stored = yield from operations.stored().get(ref)
+            if stored is None:
+                continue
+            value = yield from _try_decrypt(operations, ref, stored)
             record = yield from vault.get(_record(ref), terms)
             before = [] if record is None else list(_each(_said(record)))
-            if value is None or (before and _fits(_fingerprint(before[0]), value)):
+            if before and (_fits(_fingerprint(before[0]), value) or _fits_stored(before[0], stored)):
+                if is_protected(stored) and not is_protected(value):  # both forms are known now
+                    said = before[0] | _mark_value(Fingerprints(Secret(before[0]["key"])), value, stored)
+                    yield from vault.set(_record(ref), Secret(json.dumps(said)), terms, Options())
                 continue
             older = [each for each in before if "revoked" not in each and not _fits(_fingerprint(each), value)]
             prints = Fingerprints()
@@ -109,7 +119,7 @@ def note(operations: ChainedOperations, found: Mapping[Ref, str], now: int) -> F
                 "where": where,
                 "found": now,
                 "key": prints.key().reveal(),
-                "value": prints.of_value(value),
+                **_mark_value(prints, value, stored),
                 "set": dates.get(ref),
                 "before": [_alone(each) for each in older],
             }
@@ -172,11 +182,13 @@ def look(operations: ChainedOperations) -> Flow[KnownValues]:
         terms = operations.terms()
         found: list[Leak] = []
         for ref, said in (yield from _records(vault, terms)):
-            now = yield from operations.get_readable(ref.service, [ref.name])
+            now = yield from operations.stored().get_readable(ref.service, [ref.name])
             changed = None
-            for each in _each(said):
+            for at, each in enumerate(_each(said)):
                 mark = _fingerprint(each)
-                is_open = ref.name in now.unreadable or (ref.name in now and _fits(mark, now[ref.name]))
+                is_open = ref.name in now.unreadable or (
+                    ref.name in now and (yield from _is_current(operations, ref, now[ref.name], each, is_latest=not at))
+                )
                 if not is_open and changed is None:
                     infos = yield from operations.list(ref.service)
                     changed = next((info.modified for info in infos if info.name == ref.name), None)
@@ -402,7 +414,7 @@ def _each(said: dict[str, Any]) -> Iterator[dict[str, Any]]:
 
 def _alone(said: Mapping[str, Any]) -> dict[str, Any]:
     """One leak of a record, without the others."""
-    return {name: said[name] for name in ("where", "found", "key", "value", "set", "revoked") if name in said}
+    return {name: said[name] for name in _FIELDS if name in said}
 
 
 def _fingerprint(said: Mapping[str, Any]) -> tuple[str, str]:
@@ -411,6 +423,49 @@ def _fingerprint(said: Mapping[str, Any]) -> tuple[str, str]:
 
 def _fits(fingerprint: tuple[str, str], value: Secret) -> bool:
     return Fingerprints(Secret(fingerprint[0])).of_value(value) == fingerprint[1]
+
+
+def _try_decrypt(operations: ChainedOperations, ref: Ref, stored: Secret) -> Flow[Secret]:
+    """Return the value, or its stored form if decrypting would need a prompt."""
+    try:
+        return (yield from operations.unprompted().decrypt(ref, stored))
+    except (LockedError, CorruptError):
+        return stored
+
+
+def _mark_value(prints: Fingerprints, value: Secret, stored: Secret) -> dict[str, str | None]:
+    marks: dict[str, str | None] = {"value": prints.of_value(value)}
+    if is_protected(stored):
+        marks |= {"stored": prints.of_value(stored), "protection": _find_key_id(stored)}
+    return marks
+
+
+def _fits_stored(said: Mapping[str, Any], stored: Secret) -> bool:
+    return "stored" in said and _fits((said["key"], said["stored"]), stored)
+
+
+def _is_current(
+    operations: ChainedOperations, ref: Ref, stored: Secret, said: Mapping[str, Any], *, is_latest: bool
+) -> Flow[bool]:
+    """Return whether an entry still has a leaked value. If only a prompt could tell, assume that it does."""
+    if _fits_stored(said, stored):
+        return True
+    value = yield from _try_decrypt(operations, ref, stored)
+    if not is_protected(value) and said["value"] != said.get("stored"):
+        is_same = _fits(_fingerprint(said), value)
+        value.wipe()
+        return is_same
+    is_replaced = is_protected(stored) and said.get("protection", "") == _find_key_id(stored)
+    return is_latest and not is_replaced and "revoked" not in said
+
+
+def _find_key_id(stored: Secret) -> str | None:
+    from ..protection.envelope import Envelope
+
+    try:
+        return Envelope.parse(stored).key_id
+    except CorruptError:
+        return None
 
 
 def _record(ref: Ref) -> Ref:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, Generic
 
@@ -12,7 +13,7 @@ from ..stores.store import Options
 from ..stores.vault.wire import Mode
 from .fingerprints import Fingerprints
 from .journal import HOME_NAME, Item, Journal, Stage, encoded, encoded_item, opened, present_home
-from .records import KEY, SERVICE, item_name, journal_name, kept_name
+from .records import KEY, PROTECTED_NAME, SERVICE, get_owner, item_name, journal_name, kept_name
 
 if TYPE_CHECKING:
     from ..transports.files.lock import FileLock
@@ -45,15 +46,23 @@ class Ledger(Generic[Item]):
 
     # --- one run ------------------------------------------------------------------------------
 
-    def begin(self, items: Sequence[Item], kept: Mapping[str, Secret], now: int) -> Flow[Journal[Item]]:
+    def begin(
+        self, items: Sequence[Item], kept: Mapping[str, Secret], now: int, protected: Mapping[str, Ref] | None = None
+    ) -> Flow[Journal[Item]]:
         """Write down the plan of a run before any of it is done: from here on the run can be resumed and undone.
 
         Args:
             kept: the values that undoing needs, by names of the caller's choice; see `kept`.
             now: seconds since 1970.
+            protected: if the run is about protected entries, the names in ``kept`` to encrypt, each with one of those
+                entries. A stored form must be given with its own entry.
         """
         yield from self.ensure()
         journal = opened(items, now, KEPT)
+        if protected:
+            kept = {**kept, PROTECTED_NAME: Secret(json.dumps(protected))}
+            for name, ref in protected.items():
+                kept[name] = yield from self._encrypt(ref, kept[name])
         values = {kept_name(journal, name): value for name, value in kept.items()}
         if self.records.room.moved is not None:
             values[kept_name(journal, HOME_NAME)] = present_home()
@@ -88,8 +97,10 @@ class Ledger(Generic[Item]):
         """See `Records.kept`."""
         return self.records.kept(journal, name)
 
-    def keep(self, journal: Journal[Item], name: str, value: Secret) -> Flow[None]:
-        """Keep one more value with a run, as `begin` did."""
+    def keep(self, journal: Journal[Item], name: str, value: Secret, *, is_secret: bool = True) -> Flow[None]:
+        """Keep one more value with a run; a secret one is encrypted if the run is about protected entries."""
+        if is_secret and (protected := (yield from self.records.read_protected(journal))):
+            value = yield from self._encrypt(get_owner(protected, name), value)
         with value.lease() as view:
             yield from self._put(kept_name(journal, name), bytes(view))
 
@@ -134,6 +145,10 @@ class Ledger(Generic[Item]):
     def close(self) -> None:
         """Release the lock, once all calls that were made under it have ended."""
         once_ended(self._lock.close)
+
+    def _encrypt(self, ref: Ref, value: Secret) -> Flow[Secret]:
+        assert self.records.operations is not None
+        return self.records.operations.encrypt(ref, value)
 
     def _put(self, name: str, raw: bytes) -> Flow[Any]:
         return self._vault.set(Ref(SERVICE, name), Secret(raw), self.records.terms(), Options())

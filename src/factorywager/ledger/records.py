@@ -11,6 +11,7 @@ It keeps its name and service in every later form, so that this version never ov
 
 from __future__ import annotations
 
+import json
 import os
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager
@@ -20,6 +21,7 @@ from ..errors import CorruptError
 from ..flow import Flow, Work
 from ..model import Ref, Secret
 from ..model.home import records_home
+from ..model.secret import is_protected
 from ..model.several import Several
 from ..model.stored_format import StoredFormat
 from ..stores.vault.translate import FAILURES
@@ -41,6 +43,8 @@ FORMAT: Final = StoredFormat("the records of earlier runs", 1)
 SERVICE: Final = "ledger"  # of everything in the records' vault
 KEY: Final = Ref(SERVICE, "fingerprint-key")
 EARLIER_KEY: Final = Ref(SERVICE, "fingerprint-key/earlier")  # see `Fingerprints`; others begin with its name
+
+PROTECTED_NAME: Final = "protected"  # kept with a run: see `Records.read_protected`
 
 _FORMAT: Final = Ref(SERVICE, "format")
 _JOURNAL: Final = "journal/"
@@ -97,11 +101,15 @@ class Records(Generic[Item]):
     Args:
         store: the store that the runs work on; it keeps the key that opens the records.
         terms: returns the conditions of an operation that begins now.
+        operations: on that store; they encrypt and decrypt what is kept about protected entries.
 
     .. versionadded:: 1.4
     """
 
-    def __init__(self, store: Store, room: Room[Item], terms: Callable[[], Terms]) -> None:
+    def __init__(
+        self, store: Store, room: Room[Item], terms: Callable[[], Terms], operations: ChainedOperations | None = None
+    ) -> None:
+        self.operations = operations
         self.room = room
         self.terms = terms
         self.directory = records_home(room.name, store.name)
@@ -113,7 +121,7 @@ class Records(Generic[Item]):
     @classmethod
     def of(cls, operations: ChainedOperations, room: Room[Item]) -> Records[Item]:
         """The records of a room's runs on the store of these operations, which also keeps their key."""
-        return cls(KeyStore(operations), room, operations.terms)
+        return cls(KeyStore(operations), room, operations.terms, operations)
 
     def find(self) -> Flow[None]:
         """Find the records of this store's place; the methods that are called first do so themselves."""
@@ -154,9 +162,26 @@ class Records(Generic[Item]):
         ]
 
     def kept(self, journal: Journal[Item], name: str) -> Flow[Secret | None]:
-        """The value that `Ledger.begin` or `Ledger.keep` kept with a run under this name."""
+        """The value that `Ledger.begin` or `Ledger.keep` kept with a run under this name.
+
+        Raises:
+            LockedError: the run is about a protected entry, and nobody can be asked to unlock it.
+        """
         with self._explained():
-            return (yield from self._read.get(Ref(SERVICE, kept_name(journal, name)), self.terms()))
+            value = yield from self._read.get(Ref(SERVICE, kept_name(journal, name)), self.terms())
+        return None if value is None else (yield from self._decrypt(journal, name, value))
+
+    def read_protected(self, journal: Journal[Item]) -> Flow[dict[str, Ref]]:
+        """Return the ``protected`` argument of `Ledger.begin`; it is empty for most runs."""
+        value = yield from self.kept(journal, PROTECTED_NAME)
+        return {} if value is None else {name: Ref(*ref) for name, ref in json.loads(value.reveal()).items()}
+
+    def unlock(self, journal: Journal[Item]) -> Flow[set[Ref]]:
+        """Prompt now, before anything is changed, if the run is about protected entries; returns those."""
+        protected = yield from self.read_protected(journal)
+        for value in (yield from self.kept_many(journal, list(protected))).values():
+            value.wipe()
+        return set(protected.values())
 
     def moving(self, journal: Journal[Item]) -> Flow[Moving]:
         """A function that finds the files whose paths a run has kept."""
@@ -170,10 +195,13 @@ class Records(Generic[Item]):
         own = {kept_name(journal, name): name for name in names}
         with self._explained():
             found = _whole((yield from self._read.get_many(SERVICE, list(own), self.terms())))
-        return {own[name]: value for name, value in found.items()}
+        values = {}
+        for name, value in found.items():
+            values[own[name]] = yield from self._decrypt(journal, own[name], value)
+        return values
 
     def all_kept(self, journal: Journal[Item]) -> Flow[list[Secret]]:
-        """Everything that was kept with a run."""
+        """Everything that was kept with a run; what is encrypted stays so."""
         own = kept_name(journal, "")
         with self._explained():
             names = [info.name for info in (yield from self._read.list(SERVICE, self.terms()))]
@@ -236,6 +264,13 @@ class Records(Generic[Item]):
         """Close the records' vault; it opens again when it is next used."""
         self.vault.close()
 
+    def _decrypt(self, journal: Journal[Item], name: str, value: Secret) -> Flow[Secret]:
+        if not is_protected(value) or not (protected := (yield from self.read_protected(journal))):
+            return value
+        assert self.operations is not None
+        self.operations.unlocker.announced += protected.values()
+        return (yield from self.operations.decrypt(get_owner(protected, name), value))
+
     def _earlier(self) -> Flow[EarlierRecords | None]:
         """The reader and converter of runs from before this module; ``None`` if there are none."""
         if self.room.earlier is None:
@@ -275,6 +310,11 @@ def lasting_records(operations: ChainedOperations, room: Room[Item]) -> Flow[Rec
     records = Records.of(operations, room)
     yield from records.find()
     return records
+
+
+def get_owner(protected: Mapping[str, Ref], name: str) -> Ref:
+    """Return the entry that a kept value is encrypted for; those that `Ledger.keep` adds belong to the first."""
+    return protected.get(name) or next(iter(protected.values()))
 
 
 def journal_name(journal: Journal[Any]) -> str:

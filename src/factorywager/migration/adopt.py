@@ -129,7 +129,12 @@ def apply(
     yield from require_fit(operations, new, lambda *_: "adopt the remaining entries by name with `fw adopt NAME`")
     for number, adoption in enumerate(full, 1):
         # when the plan was made the entry was absent, or had this value
-        yield from checked.create(operations, adoption.entry.ref, adoption.value)
+        ref = adoption.entry.ref
+        if operations.unlocker.keys and (yield from operations.find_protected(ref.service, [ref.name])):
+            if (yield from operations.get(ref)) != adoption.value:
+                raise operations.error(ConflictError, "another process just stored a different value", ref)
+        else:
+            yield from checked.create(operations, ref, adoption.value)
         done[adoption.entry.handle] = (yield from _remove(operations, adoption)) if remove else False
         progress(Progress("adopting entries", number, len(full)))
 

@@ -24,6 +24,8 @@ _VALUES: Final = "values"  # of an `Edit`, as its files need not have them
 _MOVED: Final = "moved"  # `FileNote.moved`
 _INODE: Final = "inode"  # of the first file's folder: it survives a move, but not a copy
 
+PUBLIC_NAMES: Final = (_BATCH, _INODE)  # of `encode_plan`: they hold no value, and are read without a prompt
+
 
 def encode_plan(plan: MigrationPlan, files: Sequence[FileNote]) -> dict[str, bytes]:
     """The plan's `Edit` and the identity of its folder, by the names under which they are kept."""
@@ -96,7 +98,7 @@ def apply_move(journal: Journal[FileNote], move: Mapping[str, str]) -> Journal[F
 def keep_move(ledger: Ledger[FileNote], journal: Journal[FileNote]) -> Flow[None]:
     """Write down where the files have moved: once the manifest is gone, nothing else leads there."""
     if moved := journal.items[0].moved:
-        yield from ledger.keep(journal, _MOVED, Secret(json.dumps(dict(moved))))
+        yield from ledger.keep(journal, _MOVED, Secret(json.dumps(dict(moved))), is_secret=False)
 
 
 def is_copy(records: Records[FileNote], journal: Journal[FileNote]) -> Flow[bool]:

@@ -17,6 +17,7 @@ from ..formats.found import Found, Slot, rewritten
 from ..ledger.fingerprints import Fingerprints
 from ..model import Ref, Secret
 from ..model.reference import is_reference, parse, written
+from ..model.secret import is_protected
 from ..model.shell import quote_argument
 from ..operations import Operations
 from ..project.manifest_file import ManifestChange
@@ -45,6 +46,7 @@ class MigrationStep(NamedTuple):
             ``empty`` (there is nothing to store); ``reference`` (the text refers to an entry).
         fingerprint: see `Fingerprints`.
         expires: the end of the other value that the entry has.
+        is_protected: whether the entry is. Unless it is unlocked, it counts as a conflict.
     """
 
     source: ValueFile
@@ -54,6 +56,7 @@ class MigrationStep(NamedTuple):
     state: Literal["new", "unchanged", "conflict", "empty", "reference"]
     fingerprint: str
     expires: datetime | None = None
+    is_protected: bool = False
 
     @property
     def writes(self) -> bool:
@@ -174,11 +177,14 @@ def make(
         ArgumentValueError: a value cannot be taken out of its source.
         ConflictError: without the values, something else in the file would change.
     """
-    held = yield from operations.get_many(service, list(dict.fromkeys(one.name for one in chosen)))
+    held = yield from operations.stored().get_many(service, list(dict.fromkeys(one.name for one in chosen)))
+    protected = {name for name, stored in held.items() if is_protected(stored)}
+    for name in protected if operations.unlocker.keys else ():
+        held[name] = yield from operations.decrypt(Ref(service, name), held[name])
     steps = []
     for one in chosen:
         value = _encode_value(one.found) if edit else (yield from value_of(operations, one.found, follow=follow))
-        steps.append(_step(one, value, held.get(one.name), fingerprints))
+        steps.append(_step(one, value, held.get(one.name), fingerprints)._replace(is_protected=one.name in protected))
     for secret in held.values():
         secret.wipe()
     return planned(service, treatment, steps, fingerprints, provider, declared=declared, edit=edit)
@@ -200,7 +206,7 @@ def planned(
 
 
 def value_of(operations: Operations, found: Found, *, follow: bool) -> Flow[Secret | None]:
-    """The value that goes; ``None`` for a reference that is not followed, or leads to no entry of this store.
+    """The value that goes; ``None`` for a reference that is not followed, or leads to no unprotected entry here.
 
     Raises:
         CorruptError: it is not text.
@@ -211,7 +217,8 @@ def value_of(operations: Operations, found: Found, *, follow: bool) -> Flow[Secr
         with suppress(CorruptError):
             ref, provider, field, version = parse(found.value)
             if provider in (None, operations.name) and field is None and version is None:
-                return (yield from operations.get(ref))
+                value = yield from operations.stored().get(ref)
+                return None if value is None or is_protected(value) else value
     return None
 
 

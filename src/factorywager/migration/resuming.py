@@ -33,6 +33,7 @@ def resume(context: MigrationContext, ledger: Ledger[FileNote], journal: Journal
         NotFoundError: its values came from where they cannot be read again, and not all of them were stored.
     """
     prints = ledger.fingerprints
+    yield from ledger.records.unlock(journal)
     yield from keep_move(ledger, journal)
     journal = yield from settle(context, ledger, journal)
     left: dict[int, ValueFile] = {}

@@ -17,7 +17,7 @@ of the two.
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from enum import StrEnum
 from functools import partial
@@ -29,12 +29,13 @@ from ..flow.progress import OnProgress, Progress
 from ..ledger.journal import Journal, Stage
 from ..ledger.ledger import Ledger
 from ..model import Ref, Secret
+from ..model.secret import is_protected
 from ..model.shell import quote_argument
 from ..operations import Operations, checked
 from ..operations.limits import PlannedEntry, require_fit
 from ..stores.abilities import CreatesMany, WritesEach
 from . import drafts, notes
-from .kept import encode_plan
+from .kept import PUBLIC_NAMES, encode_plan
 from .notes import FileNote
 from .plan import MigrationPlan, MigrationStep, Rewrite
 from .runs import here
@@ -113,14 +114,25 @@ def check(
     if plan.conflicts and not force:
         own = None if proposed == plan.service else proposed or "NAME"
         apart = "" if own is None else f"use a separate service for this project (service={own}), "
+        protected = {step.name for step in plan.steps if step.is_protected}
         raise ConflictError(
-            f"a different value is already stored for {', '.join(plan.conflicts)}; nothing was written",
+            f"{describe_conflicts({name: name in protected for name in plan.conflicts})}; nothing was written",
             hint=advice
             or f"{apart}store it under another name (names=VARIABLE=NAME), skip the variable (without=VARIABLE), or "
             f"overwrite the stored value, which another project may use (force=True)",
             store=store,
             service=plan.service,
         )
+
+
+def describe_conflicts(conflicts: Mapping[str, bool], join: Callable[[list[str]], str] = ", ".join) -> str:
+    """Return a clause on the names that have another value; ``conflicts`` says whether each is protected."""
+    clauses = [
+        f"a {kind} value is already stored for {join(names)}"
+        for kind, wanted in (("different", False), ("protected", True))
+        if (names := [name for name, protected in conflicts.items() if protected is wanted])
+    ]
+    return ", and ".join(clauses)
 
 
 def check_limits(operations: Operations, plan: MigrationPlan) -> Flow[None]:
@@ -185,9 +197,15 @@ def store_values(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
             context.tally.stored.add(step.name)
             context.progress(Progress(Phase.STORING, len(context.tally.stored), len(writes)))
     moves = plan.moves
-    held = yield from context.fresh.get_many(plan.service, list(moves))
+    held = yield from context.fresh.stored().get_many(plan.service, list(moves))
     try:
-        wrong = [name for name, step in moves.items() if held.get(name) != step.value]
+        wrong = []
+        for name, step in moves.items():
+            ref, value = Ref(plan.service, name), held.get(name)
+            if value is not None and is_protected(value) and not step.writes:  # it was unlocked for the plan
+                value = held[name] = yield from context.operations.decrypt(ref, value)
+            if value is None or not context.operations.is_same(ref, value, step.value):
+                wrong.append(name)
     finally:
         for value in held.values():
             value.wipe()
@@ -242,8 +260,9 @@ def _begin(context: MigrationContext, ledger: Ledger[FileNote], plan: MigrationP
     }
     kept |= {name: Secret(raw) for name, raw in encode_plan(plan, files).items()}
     if plan.overwrites:
-        former = yield from operations.get_many(plan.service, plan.overwrites)
+        former = yield from operations.stored().get_many(plan.service, plan.overwrites)
         kept |= {notes.former_name(name): value for name, value in former.items()}
+    protected = _choose_owners(plan, kept)
     if not notes.show_folder(files) and (folder := here()):
         kept[notes.FOLDER_NAME] = Secret(os.fsencode(folder))
     if plan.declared:
@@ -251,10 +270,19 @@ def _begin(context: MigrationContext, ledger: Ledger[FileNote], plan: MigrationP
     if plan.beside:
         kept[notes.BESIDE_NAME] = Secret(notes.encoded(plan.beside))
     try:
-        return (yield from ledger.begin(files, kept, context.now))
+        return (yield from ledger.begin(files, kept, context.now, protected))
     finally:
         for value in kept.values():
             value.wipe()
+
+
+def _choose_owners(plan: MigrationPlan, kept: Mapping[str, Secret]) -> dict[str, Ref]:
+    """Return the ``protected`` argument of `Ledger.begin`: everything that may contain a value."""
+    refs = [Ref(plan.service, step.name) for step in plan.steps if step.is_protected]
+    if not refs:
+        return {}
+    own = {notes.former_name(ref.name): ref for ref in refs}
+    return {name: own.get(name, refs[0]) for name in kept if name not in PUBLIC_NAMES}
 
 
 def draft_all(context: MigrationContext, journal: Journal[FileNote], changes: Sequence[Rewrite]) -> Flow[None]:

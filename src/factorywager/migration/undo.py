@@ -88,6 +88,7 @@ def undo(
     Raises:
         ConflictError: a file was changed or removed since, or cannot be looked at; nothing was undone.
     """
+    yield from ledger.records.unlock(journal)
     journal = yield from settle(context, ledger, journal)
     look = yield from _examine(context, ledger.records, ledger.fingerprints, journal, Prospect(), force=force)
     yield from keep_move(ledger, journal)
@@ -119,6 +120,7 @@ def rehearse(
     force: bool,
 ) -> Flow[list[UndoneItem]]:
     """The result that `undo` would have; raises the errors that it would raise, and changes nothing."""
+    yield from records.unlock(journal)
     look = yield from _examine(context, records, prints, journal, prospect, force=force)
     own = yield from take_back_manifests(context, records, journal, journals, prospect)
     verdicts = yield from judge(context, records, prints, journal, journals, look.only_copies, prospect)

@@ -185,13 +185,17 @@ def take_back(
             own[verdict.name] = entries[verdict.name]
     for heir, own in inherited.values():
         yield from _inherit(ledger, heir, own, formers)
+    protected = (yield from ledger.records.read_protected(journal)).values()
     done = 0
     for verdict in verdicts:
         former = formers.get(verdict.name)
         if verdict.outcome == "restored" and former is not None:
             expires = entries[verdict.name].expires
             options = Options(None if expires is None else datetime.fromisoformat(expires))
-            yield from context.operations.set(Ref(service, verdict.name), former, options)
+            operations, ref = context.operations, Ref(service, verdict.name)
+            if ref in protected and not (yield from operations.exists(ref)):  # deleted since
+                operations = operations.protecting()
+            yield from operations.set(ref, former, options)
         if verdict.outcome != "removed":
             done += 1
             context.progress(Progress(Phase.TAKING_BACK, done, len(verdicts)))

@@ -50,7 +50,13 @@ class KeptValues(NamedTuple):
 
 
 def earlier(
-    operations: Operations, refs: Collection[Ref], known: KnownValues, *, asks: bool = False, revoked: bool = False
+    operations: Operations,
+    refs: Collection[Ref],
+    known: KnownValues,
+    *,
+    asks: bool = False,
+    revoked: bool = False,
+    decrypts: bool = False,
 ) -> Flow[KeptValues]:
     """The earlier values of these entries that may still be valid.
 
@@ -59,6 +65,7 @@ def earlier(
         known: the records of leaked and revoked values.
         asks: ask a server for all of them, one by one.
         revoked: return the revoked ones too.
+        decrypts: return protected values too, which may prompt.
 
     .. versionadded:: 1.4
     """
@@ -73,12 +80,13 @@ def earlier(
             wanted = [name for name in names if asks or any(leak.ref == (service, name) for leak in lost)]
             unasked |= {Ref(service, name) for name in names if name not in wanted}
             formers = yield from _one_by_one(operations, service, wanted)
-        for name, version, value in formers:
+        for name, version, stored in formers:
             ref = Ref(service, name)
-            if value is None or is_protected(value):
+            if stored is None or (is_protected(stored) and not decrypts):
                 found.append(EarlierValue(ref, None, version, None))
                 continue
-            leak = next((each for each in lost if each.ref == ref and each.is_of(value)), None)
+            value = (yield from operations.decrypt(ref, stored)) if is_protected(stored) else stored
+            leak = next((each for each in lost if each.ref == ref and (each.is_of(value) or each.is_of(stored))), None)
             is_revoked = leak is None and known.is_revoked(value)
             if revoked or not is_revoked:
                 found.append(EarlierValue(ref, value, version, leak, is_revoked))

@@ -156,13 +156,14 @@ class OtherCopies:
         session = self._session
         found = (self._copies.find_pair(ref, in_team=True) for ref in list_team_entries())
         pairs = {self._split(pair)[0]: pair for pair in found if pair is not None}
-        before = session.run(read_entries(self._here, pairs))
+        here = self._here.locked()  # a protected value must not reach the team file
+        before = session.run(read_entries(here, pairs))
         try:
             yield
         finally:  # a rotation that fails halfway may have stored its new value
             after: dict[Ref, Secret | None] = {}
             try:
-                after = session.run(read_entries(self._here, before))
+                after = session.run(read_entries(here, before))
             except FactoryWagerError as error:
                 session.output.warning(
                     f"{self.place} was not updated: {error.message}; run `fw check` to compare your store with the "

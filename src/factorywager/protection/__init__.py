@@ -11,6 +11,7 @@ Other code uses these methods of `Operations`:
 - An ordinary write to a protected entry is encrypted, and never prompts. A value that looks like a stored form is
   rejected.
 - ``locked()``: reads never decrypt or prompt, even in a command that has opted in.
+- ``unprompted()``: reads decrypt only if the command has already prompted.
 - ``stored()``: reads return the stored form (test it with `model.secret.is_protected`), and a stored form is written as
   it is. A plaintext value is still encrypted if the entry is protected.
 - ``protecting()``, ``unprotecting()``: writes are always, or never, encrypted.

@@ -101,7 +101,7 @@ class Checklist:
             names.setdefault(ref.service, []).append(ref.name)
         found = {}
         for service, each in names.items():
-            for name, value in (yield from self._operations.get_readable(service, each)).items():
+            for name, value in (yield from self._operations.stored().get_readable(service, each)).items():
                 with value.bytes as view:
                     found[Ref(service, name)] = view[:5] == b"fw://" and is_reference(str(view, "utf-8", "replace"))
                 value.wipe()

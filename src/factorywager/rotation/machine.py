@@ -283,7 +283,11 @@ class Machine:
         changes = yield from self._changes(new, back=back)
         if changes:
             copies = {name: Secret(value.bytes) for name, value in changes.items()}  # what stores them wipes them
-            yield from self._operations.set_many(service, copies)
+            for ref in set((yield from self._ledger.records.read_protected(self.journal)).values()):
+                if ref.name in copies and not (yield from self._operations.exists(ref)):  # deleted since
+                    yield from self._operations.protecting().set(ref, copies.pop(ref.name))
+            if copies:
+                yield from self._operations.set_many(service, copies)
         if (yield from self._changes(new, back=back)):
             raise self._error(PlatformError, f"the store did not return what was written: {', '.join(names)}")
 

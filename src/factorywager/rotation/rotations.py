@@ -109,6 +109,10 @@ class Rotations:
         """
         operations = self._operations.internally(f"searched for copies of {task.ref.name}")
         texts = yield from texts_of(operations, task.ref.service, everywhere=operations.name == "vault")
+        if task.ref not in texts and (yield from operations.find_protected(task.ref.service, [task.ref.name])):
+            for value in (yield from self._held(task)):  # unlocks the key
+                value.wipe()
+            texts = yield from texts_of(operations, task.ref.service, everywhere=operations.name == "vault")
         old = texts.pop(task.ref, "")
         secrets, hosts = secrets_in(old), _hosts(old) | _hosts(str(task.options.get("url", "")))
         found = []
@@ -160,7 +164,7 @@ class Rotations:
         if task.leaked:
             yield from leaks.note(self._operations, {task.ref: "reported by hand"}, self._now)
         kept = {f"old/{number}": value for number, value in enumerate(held)}
-        journal = yield from ledger.begin([rotated], kept, self._now)
+        journal = yield from ledger.begin([rotated], kept, self._now, (yield from self._choose_owners(rotated)))
         machine = Machine(self._operations, ledger, journal, driver, self._now)
         return (yield from self._carried_on(machine, machine.forwards()))
 
@@ -202,6 +206,14 @@ class Rotations:
 
     # --- within -------------------------------------------------------------------------------------
 
+    def _choose_owners(self, rotated: Rotated) -> Flow[dict[str, Ref]]:
+        """Return the ``protected`` argument of `Ledger.begin`: all values or none, as they contain the same secret."""
+        if not self._operations.unlocker.keys:  # reading a protected value would have unlocked it
+            return {}
+        protected = yield from self._operations.find_protected(rotated.service, rotated.names)
+        names = [name if name in protected else protected[0] for name in rotated.names] if protected else []
+        return {f"old/{number}": Ref(rotated.service, name) for number, name in enumerate(names)}
+
     def _look(self) -> Flow[Records[Rotated]]:
         if self._records is None:
             self._records = yield from lasting_records(self._operations, ROOM)
@@ -223,6 +235,7 @@ class Rotations:
             raise NotFoundError("rotation not found: it was undone, or is too old to be kept")
         journal = now[journal.identity]
         (rotated,) = journal.items
+        yield from ledger.records.unlock(journal)
         driver = yield from self._driver(rotated.ref, rotated.driver, rotated.options, rotated.directory)
         return Machine(self._operations, ledger, journal, driver, self._now, waits=waits, force=force)
 
@@ -263,13 +276,13 @@ class Rotations:
 
 
 def texts_of(operations: Operations, service: str, *, everywhere: bool) -> Flow[dict[Ref, str]]:
-    """The values of a service's entries, or of all services' entries, that are text."""
+    """The values of a service's entries, or of all services' entries, that are text. Never prompts."""
     services = {service}
     if everywhere:
         services |= {info.service for info in (yield from operations.list(None))}
     texts = {}
     for each in sorted(services):
-        held = yield from operations.get_readable(each)
+        held = yield from operations.unprompted().get_readable(each)
         for name, value in held.items():
             with suppress(CorruptError):
                 texts[Ref(each, name)] = value.reveal()

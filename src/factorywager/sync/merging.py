@@ -10,7 +10,9 @@ from typing import Any, Final, NamedTuple
 from ..errors import ArgumentValueError
 from ..model.suggestions import suggest_name
 from .pairing import Pairing
-from .side import ABSENT, SideState
+from .side import ABSENT, ProtectedState, SideState
+
+PROTECTED: Final = "protected secrets are not synced"  # as `EntryChange.held`
 
 _FEWEST: Final = 3  # deletions that a plan may always have
 _SHARE: Final = 10  # percent of the entries that it may have beyond that
@@ -109,6 +111,8 @@ def merge(
 
 
 def _merged(name: str, here: SideState, there: SideState, known: LastInStep | None) -> EntryChange:
+    if isinstance(here, ProtectedState) or isinstance(there, ProtectedState):
+        return EntryChange(name, Action.NONE, here, there, PROTECTED)
     if here.unreadable or there.unreadable:
         return EntryChange(name, Action.NONE, here, there, "the value is empty or unreadable")
     before = None if known is None else known.fingerprint

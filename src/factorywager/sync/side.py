@@ -11,6 +11,7 @@ from ..flow import Flow
 from ..ledger.fingerprints import Fingerprints
 from ..model import Ref, Secret
 from ..model.operation import Verb
+from ..model.secret import is_protected
 from ..operations import Operations
 from ..operations.limits import PlannedEntry, require_fit
 from ..stores.abilities import KnowsOwners, KnowsRights, Lists, Remote, Revises, revised
@@ -37,6 +38,12 @@ class SideState(NamedTuple):
     unreadable: bool = False
 
 
+class ProtectedState(SideState):
+    """The state of a protected entry, which is never synced."""
+
+    __slots__ = ()
+
+
 class SideNames(NamedTuple):
     """The names that a side has, without its prefix, and how its store spells them (`stores.spelling`)."""
 
@@ -61,7 +68,7 @@ class Side:
     def __init__(
         self, operations: Operations, service: str, prints: Fingerprints, prefix: str = "", marked: Ref | None = None
     ) -> None:
-        self.operations = operations.declared().online()
+        self.operations = operations.declared().online().stored()
         self.service = service
         self._prints = prints
         self._prefix = prefix
@@ -276,9 +283,7 @@ class Side:
             return (yield from self._each(names))
         states = {}
         for name, value in values.items():
-            text = self._prints.of_value(value)
-            states[name] = SideState(text, unreadable=True) if value.empty else SideState(text, text)
-            value.wipe()
+            states[name] = self._make_state(value)
         return self._own(states)
 
     def _each(self, names: list[str]) -> Flow[dict[str, SideState]]:
@@ -286,13 +291,23 @@ class Side:
         found = {}
         for name in names:
             try:
-                text = yield from self._fingerprint(self.ref(name))
+                value = yield from self.get(name)
             except _UNREADABLE:
                 found[name] = SideState(unreadable=True)
             else:
-                if text is not None:
-                    found[name] = SideState(text, text)
+                if value is not None:
+                    found[name] = self._make_state(value)
         return found
+
+    def _make_state(self, value: Secret) -> SideState:
+        """Return the state of an entry with this value, which is wiped."""
+        text = self._prints.of_value(value)
+        try:
+            if is_protected(value):
+                return ProtectedState(text, unreadable=True)
+            return SideState(text, unreadable=True) if value.empty else SideState(text, text)
+        finally:
+            value.wipe()
 
     def _fingerprint(self, ref: Ref) -> Flow[str | None]:
         value = yield from self.operations.get(ref)

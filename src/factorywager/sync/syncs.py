@@ -187,7 +187,7 @@ class Syncs:
             for number, item in enumerate(journal.items):
                 now = held[item.there].get(item.name, ABSENT)
                 restored = now.fingerprint == item.before and not now.unreadable
-                if now.fingerprint == item.after != item.before:
+                if now.fingerprint == item.after != item.before and not now.unreadable:
                     former = yield from ledger.kept(journal, str(number))
                     try:
                         yield from sides[item.there].change(item.name, former, now)

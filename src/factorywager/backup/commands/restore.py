@@ -21,6 +21,7 @@ from ...cli.spans import iso, local
 from ...cli.statuses import PERSON
 from ...errors import ArgumentValueError
 from ...history.commands import restore
+from ...model.plurals import format_count
 from ...project.naming import words
 from ..file import opened
 from ..merging import Fate
@@ -102,6 +103,7 @@ def run(session: Session, options: Options) -> Result[Restored | BackupRestored]
         notes.append(
             f"also restored the records of {runs} earlier {'run' if runs == 1 else 'runs'} (for resume and undo)"
         )
+    notes += _describe_protection(session, restoring)
     every = f"{len(entries)} {'secret' if len(entries) == 1 else 'secrets'}"
     return Result(
         lambda: document,
@@ -112,6 +114,22 @@ def run(session: Session, options: Options) -> Result[Restored | BackupRestored]
         status=PERSON if fates[Fate.CONFLICT] else 0,
         failure=next(iter(restoring.failed), None),
     )
+
+
+def _describe_protection(session: Session, restoring: Restoring) -> list[str]:
+    notes = [
+        f"{ref} is protected in the backup; run `fw protect {words(session, ref)}` to delete its readable copies here"
+        for ref in restoring.newly_protected
+    ]
+    if restoring.skipped_runs:
+        runs = format_count(len(restoring.skipped_runs), "earlier run")
+        notes.append(f"skipped the undo data of {runs}, which contains secrets that are protected now")
+    if restoring.has_other_key:
+        notes.append(
+            "the backup's protected secrets still need their own passphrase or recovery sheet; run "
+            "`fw protect --rekey` to use one key for all"
+        )
+    return notes
 
 
 def _rows(session: Session, restoring: Restoring) -> list[tuple[str, str, str]]:

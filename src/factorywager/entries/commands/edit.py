@@ -51,6 +51,7 @@ def run(session: Session, options: Options) -> Result[Edited]:
 
         session = choose_session(session, options.name)
     ref = to_store(session, options.name)
+    session.allow_protected([ref])
 
     def confirm(reason: PlatformError) -> None:
         reason.hint = "run `fw set NAME` to enter a new value at a prompt; you can paste several lines"
@@ -113,7 +114,10 @@ def _store(session: Session, options: Options, ref: Ref, before: Secret | None, 
         return "deleted"
     after = require_storable(after)
     warn_of_rules(session, ref, after)
-    if session.run(operations.get(ref)) != before:
+    now = session.run(operations.get(ref))
+    if now is None and session.unlocker.keys:  # it was protected, and has been deleted
+        operations = operations.protecting()
+    if now != before:
         if not (session.at_terminal or options.yes):
             raise operations.error(
                 ConflictError, "another process changed the secret while you were editing; your edit was not saved", ref

@@ -37,11 +37,12 @@ class Options(RehearsedOptions):
 def run(session: Session, options: Options) -> Result[SigningKey]:
     name = standard_names.JWT_KEY
     ref = session.run(standing(session.operations, Ref(choose_service_to_write(session, (name,)), name)))
-    replaced = session.run(_generate(session.operations, ref, force=options.force))
-    key = session.run(session.operations.require(ref)) if options.show else None
+    made = _new_key()
+    key = Secret(made.bytes) if options.show else None
+    replaced = session.run(_generate(session.operations, ref, made, force=options.force))
 
     def document() -> SigningKey:
-        made: SigningKey = {
+        fields: SigningKey = {
             "service": ref.service,
             "name": ref.name,
             "store": session.store,
@@ -49,8 +50,8 @@ def run(session: Session, options: Options) -> Result[SigningKey]:
             "dry_run": options.dry_run,
         }
         if key is not None:
-            made["value"] = key.reveal()
-        return made
+            fields["value"] = key.reveal()
+        return fields
 
     return Result(
         document,
@@ -60,19 +61,18 @@ def run(session: Session, options: Options) -> Result[SigningKey]:
     )
 
 
-def _generate(operations: Operations, ref: Ref, *, force: bool) -> Flow[bool]:
-    """Store a new key under ``ref``; returns whether it replaced one.
+def _generate(operations: Operations, ref: Ref, made: Secret, *, force: bool) -> Flow[bool]:
+    """Store a new key, which is wiped, under ``ref``; returns whether it replaced one.
 
     Raises:
         ConflictError: there is a key already, and ``force`` is false.  Everything it signed would become invalid.
     """
     if force:
         replaced = yield from operations.exists(ref)
-        yield from operations.set(ref, _new_key())
+        yield from operations.set(ref, made)
         return replaced
-    made = _new_key()
     # If the store can create an entry as one step, one of two simultaneous commands is refused.
-    stored = yield from operations.get_or_create(ref, lambda: Secret(made.bytes))
+    stored = yield from operations.stored().get_or_create(ref, lambda: Secret(made.bytes))
     try:
         if stored != made:
             raise operations.error(

@@ -18,6 +18,7 @@ from ...errors import (
     PlatformError,
 )
 from ...model import Secret
+from ...model.secret import is_protected
 from ...project.generation import drawn, make
 from ...project.naming import declared
 from ..first_line import has_several_lines, is_pass_entry, replace_first_line
@@ -80,6 +81,8 @@ def _keep_other_lines(session: Session, options: Options, ref: Ref, new: Secret)
     if old is None:
         return new, None
     try:
+        if is_protected(old):
+            return new, "the secret is protected, so all of it is replaced; `--lines first` keeps its other lines"
         if not has_several_lines(old):
             return new, None
         if not options.lines and not is_pass_entry(old):
@@ -94,11 +97,16 @@ def _keep_other_lines(session: Session, options: Options, ref: Ref, new: Secret)
 
 
 def _read_current(session: Session, ref: Ref, *, is_required: bool) -> Secret | None:
-    """The stored value.  One that cannot be read can still be replaced as a whole, so that is only a warning."""
+    """The stored value.  One that cannot be read can still be replaced as a whole, so that is only a warning.
+
+    A protected value is decrypted only if it is required.
+    """
+    if is_required:
+        session.allow_protected([ref])
     try:
         with warnings.catch_warnings():
             warnings.simplefilter("ignore", ExpiredWarning)  # it is being replaced
-            return session.run(session.operations.get(ref))
+            return session.run((session.operations if is_required else session.operations.stored()).get(ref))
     except (AccessDeniedError, AmbiguousError, CorruptError, PlatformError):
         if is_required:
             raise

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ...chain.verbs.protecting import can_protect
 from ...cli.options import ConfirmedOptions, argument, name_to_store, option, optional
 from ...cli.output import shown
 from ...cli.results import Result
@@ -15,9 +16,9 @@ from ...model.reference import Reference, is_reference, parse, written
 from ...operations.limits import PlannedEntry, require_fit
 from ...project.demands import declarations_of
 from ...project.leftovers import create_named_set
-from ...project.naming import is_variable
+from ...project.naming import is_variable, words
 from ..labels import label_secret
-from ..moving import EntryLocation, Original, bring, bring_leak, fitted, original, remove
+from ..moving import EntryLocation, Original, bring, bring_key, bring_leak, fitted, original, remove
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -59,6 +60,9 @@ def relocated(session: Session, options: RelocationOptions, source: Ref, *, remo
             raise ArgumentValueError("the source and the target are the same secret; nothing was changed")
         if removes:
             _require_lasting(session, new)
+        if session.run(old.operations.find_protected(source.service, [source.name])):
+            _require_protection(session, old, new)
+            session.allow_protected([source])
         there = session.run(original(old))
         session.run(require_fit(new.operations, [PlannedEntry(str(new.ref), new.ref, there.value)], _advise_target))
         kept, lost = session.run(fitted(there, new.operations))
@@ -67,6 +71,8 @@ def relocated(session: Session, options: RelocationOptions, source: Ref, *, remo
         if options.dry_run:
             _rehearse(session, old, new, there, removes=removes)
         else:
+            if there.is_protected:
+                session.run(bring_key(old, new))
             session.run(bring(kept, new))
             session.run(bring_leak(old, new))
             if removes:
@@ -129,6 +135,26 @@ def _require_lasting(session: Session, new: EntryLocation) -> None:
         )
 
 
+def _require_protection(session: Session, old: EntryLocation, new: EntryLocation) -> None:
+    """Reject a target in which a protected value, or a previous version that may equal it, would be readable."""
+    if not can_protect(new.operations.name):
+        raise old.operations.error(
+            ArgumentValueError,
+            f"the secret is protected, which the {new.operations.name} store does not support; nothing was changed",
+            old.ref,
+            hint=f"to store it there unprotected, first run `fw protect --undo {words(session, old.ref)}`",
+        )
+    if session.run(new.operations.exists(new.ref)) and not session.run(
+        new.operations.find_protected(new.ref.service, [new.ref.name])
+    ):
+        raise new.operations.error(
+            ConflictError,
+            "the target exists and is not protected; nothing was changed",
+            new.ref,
+            hint="first run `fw protect` or `fw purge` on the target",
+        )
+
+
 def _runs(session: Session, old: EntryLocation, new: EntryLocation) -> Sequence[str]:
     """Notes on runs that know the entry by its old name.
 
@@ -149,7 +175,7 @@ def _demand_leave(
     session: Session, options: RelocationOptions, new: EntryLocation, there: Original, lost: Sequence[str]
 ) -> None:
     """Ask before anything is lost: another value, or what cannot go along and is deleted with the old entry."""
-    present = session.run(new.operations.get(new.ref))
+    present = session.run((new.operations if there.is_protected else new.operations.stored()).get(new.ref))
     reasons = []
     if present is not None:
         if present != there.value:

@@ -36,6 +36,7 @@ class Options(CommonOptions):
 def run(session: Session, options: Options) -> Result[Compared]:
     ref = to_read(session, options.name)
     one, other = _numbers(session, ref, options)
+    session.allow_protected([ref])
     operations = session.operations
     before, after = _value(session, ref, one), _value(session, ref, other)
     key = session.run(keys.find(operations))

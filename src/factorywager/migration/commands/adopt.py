@@ -41,6 +41,7 @@ def run(session: Session, options: Options) -> Result[Adoptions]:
     operations = session.operations
     service = None if options.all else session.settings.service
     chosen = session.run(adopt.choose(operations, service, options.names, options.writers))
+    session.allow_protected(entry.ref for entry in chosen if entry.name)  # to compare; adopting never overwrites
     with line.of_steps(session.output) as progress:
         adoptions = session.run(adopt.plan(operations, chosen, progress=progress))
     done: dict[str, bool] = {}

@@ -116,6 +116,7 @@ def _is_importable(session: Session, file: str, deadline: Deadline) -> bool:
 
 
 def _import(session: Session, options: Options, named: Sequence[ValueFile], migrations: Migrations) -> Result[Any]:
+    session.allow_protected()  # see `Entries.read_earlier`
     journals = session.run(migrations.journals())
     services = Services(session.settings.service, session.has_named_service, journals)
     if any(source.is_encrypted for source in named):

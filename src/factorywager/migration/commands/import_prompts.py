@@ -8,6 +8,7 @@ from ...cli.output import say, shown
 from ...model import Ref
 from ..importing.cautions import join_names
 from ..reference_warnings import warn_of_sharing
+from ..transaction import describe_conflicts
 from .import_report import name_store
 from .labels import describe_kind
 
@@ -76,7 +77,7 @@ def ask_to_resolve(session: Session, values: Sequence[OpValue]) -> bool:
 
 def confirm_overwriting(session: Session, migrations: Migrations, jobs: Sequence[Job], *, may_ask: bool) -> bool:
     """Warn of stored values that other projects share, and ask whether to overwrite those that differ."""
-    names = []
+    names: dict[str, bool] = {}
     for job in jobs:
         replaces = () if job.edit is None else job.edit.replaces
         steps = session.run(migrations.plan(job)).steps
@@ -84,7 +85,8 @@ def confirm_overwriting(session: Session, migrations: Migrations, jobs: Sequence
         if others:
             paths = {one.source.path or "" for one in job.chosen}
             warn_of_sharing(session, [Ref(job.service, step.name) for step in others], paths)
-            names += [step.found.key for step in others]
+            names |= {step.found.key: step.is_protected for step in others}
     if not names or not may_ask:
         return False
-    return session.prompts.confirm(f"A different value is already stored for {join_names(names)}. Overwrite it?")
+    clause = describe_conflicts(names, join_names)
+    return session.prompts.confirm(f"A{clause.removeprefix('a')}. Overwrite it?")

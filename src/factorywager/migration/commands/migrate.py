@@ -163,6 +163,7 @@ class Options(RehearsedOptions):
 
 def run(session: Session, options: Options) -> Result[Migrated | Reverted | Forgotten | MigrationRuns]:
     options.check()
+    session.allow_protected()  # only resuming and undoing read protected values
     migrations = Migrations(session.operations, session.another, int(time.time()))
     try:
         match options.verb:

@@ -56,6 +56,7 @@ def undo_import(session: Session, options: UndoOptions) -> Result[UndoneImport]:
         ConflictError: a file cannot be restored; nothing was changed.
     """
     prospect = Prospect()
+    session.allow_protected()
     with closing(Migrations(session.operations, session.another, int(time.time()))) as migrations:
         try:
             return _undo(session, options, migrations, prospect)

@@ -6,7 +6,7 @@ import os
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from ...errors import FactoryWagerError
+from ...errors import FactoryWagerError, LockedError
 from ...flow.progress import OnProgress
 from ...project.dotenv.layout import Layout, is_within
 from ...project.folders import record_of
@@ -137,7 +137,7 @@ def carry_out(
     profiles = [context.profile] if context.profile else []
     try:
         for folder in dict.fromkeys([*plans, batch.root.folder]):
-            yield from check_delivery(context.operations, folder, plans.get(folder), profiles, warn)
+            yield from check_delivery(context.operations.unprompted(), folder, plans.get(folder), profiles, warn)
     except FactoryWagerError as error:
         yield from undo_batch(migrations, tallies, error)
         raise
@@ -147,6 +147,10 @@ def undo_batch(migrations: Migrations, tallies: Sequence[Tally], error: FactoryW
     """Undo an import that failed its verification, and say so in the error."""
     for tally in reversed(tallies):
         if tally.journal is not None:
-            yield from migrations.undo(Which(run=tally.journal.identity))
+            try:
+                yield from migrations.undo(Which(run=tally.journal.identity))
+            except LockedError:  # it replaced a protected value
+                error.hint = "run `fw import --undo` in a terminal to undo the import"
+                return
             tally.journal, tally.stored, tally.changed = None, set(), set()
     error.message += "; the import was undone"

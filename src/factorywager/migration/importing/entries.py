@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ...errors import CorruptError
 from ...formats.found import Found
-from ...model import standard_names
+from ...model import Ref, standard_names
 from ...model.reference import is_reference, parse
+from ...model.secret import is_protected
 from ...project import other_names
 from ...project.dotenv.lines import name_shadowed_entry
 
@@ -28,6 +30,7 @@ class Entries:
         self._target = target
         self._names = {name: each.entry for name, each in target.declarations.items()}
         self._claims: dict[tuple[str, str], tuple[str, str]] = {}
+        self.decrypted: set[str] = set()  # the protected entries that `read_earlier` has returned
 
     def name_all(self, service: str, founds: Sequence[Found], file: DotenvFile) -> Flow[None]:
         """Choose the entries of these values, and of the lines that an earlier import left in their file."""
@@ -52,10 +55,16 @@ class Entries:
         other, owner = self._claims.setdefault((service, entry), (value, file))
         return None if other == value else f"{owner} sets it to a different value; import each file from its own folder"
 
-    def read_earlier(self, service: str, file: DotenvFile) -> Flow[dict[str, tuple[Found, str]]]:
+    def read_earlier(
+        self, service: str, file: DotenvFile, texts: Sequence[bytes]
+    ) -> Flow[dict[str, tuple[Found, str]]]:
         """The stored value and the entry of each comment or reference in a file, as far as the store has them.
 
-        Those of a manifest without ``[dotenv]`` stay as they are.
+        Those of a manifest without ``[dotenv]`` stay as they are. So do protected ones, unless another value is
+        built from them; that needs a prompt.
+
+        Args:
+            texts: of all files in the folder.
         """
         target = self._target
         governed, own = set(target.table.variables), target.written.get("secrets", {})
@@ -64,7 +73,13 @@ class Entries:
             for name, line in file.lines.items()
             if line.form != "value" and name in self._names and (name in governed or name not in own)
         }
-        held = (yield from self._operations.get_many(service, list(entries.values()))) if entries else {}
+        held = (yield from self._operations.stored().get_many(service, list(entries.values()))) if entries else {}
+        for name, entry in entries.items():
+            if entry in held and is_protected(held[entry]):
+                stored = held.pop(entry)
+                if any(re.search(rb"\$\{?%s\b" % re.escape(name.encode()), text) for text in texts):
+                    held[entry] = yield from self._operations.decrypt(Ref(service, entry), stored)
+                    self.decrypted.add(entry)
         found = {name: (Found(name, held[entry].reveal()), entry) for name, entry in entries.items() if entry in held}
         for value in held.values():
             value.wipe()

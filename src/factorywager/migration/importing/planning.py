@@ -164,7 +164,7 @@ class _Planner:
                 text = value.reveal()
                 candidate = candidate._replace(found=candidate.found._replace(value=text))  # noqa: PLW2901
             self._plan_value(candidate, indexed, service)
-        earlier = yield from self._entries.read_earlier(service, indexed)
+        earlier = yield from self._entries.read_earlier(service, indexed, [each.source.raw for each in self._files])
         for found, entry in earlier.values():
             self._plan_earlier(file, indexed, found, entry, service)
         moves = [move for move in self._moves.values() if move.file is file and move.text]
@@ -245,6 +245,11 @@ class _Planner:
         name, line = found.key, indexed.lines[found.key]
         stronger = self._moves.get((file.path + ".local", name))
         is_displaced = not line.is_shadowed and stronger is not None and stronger.found.value != found.value
+        if is_displaced and entry in self._entries.decrypted:
+            raise ConflictError(
+                f"{name} is protected, and {file.shown}.local sets it too; nothing was imported",
+                hint=f"store that value with `fw set {name}`, and remove it from the file",
+            )
         if is_displaced:  # .env.local takes the entry
             self._replaces.add(entry)
             entry = name_shadowed_entry(entry)

@@ -6,7 +6,7 @@ import os
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from ...errors import ConflictError, NotFoundError
+from ...errors import ConflictError, LockedError, NotFoundError
 from ...formats import dotenv
 from ...model.dangerous_variables import is_dangerous
 from ...project.delivery import visible
@@ -63,7 +63,13 @@ def check_delivery(
     """
     moves = [] if plan is None else [move for move in plan.moves if move.is_new or move.text]
     for mode in dict.fromkeys([None, *(move.file.mode for move in moves if not move.is_reference)]):
-        delivered, hidden = yield from _deliver(operations, folder, [mode] if mode else profiles, warn)
+        try:
+            delivered, hidden = yield from _deliver(operations, folder, [mode] if mode else profiles, warn)
+        except LockedError as error:
+            if not error.is_protected:
+                raise
+            warn("did not check what `fw run` gives your app, because that needs a protected secret")
+            continue
         for move in moves:
             is_due = move.file.mode == mode or (mode is None and move.is_reference)
             if plan is not None and is_due and move.found.key not in hidden and not _arrives(plan, move, delivered):
@@ -86,7 +92,7 @@ def check_stored(
     if project.manifest.needs_reason and operations.caller.reason is None:
         return
     environment = {name: value for name, value in os.environ.items() if name not in project.manifest.declarations}
-    resolver = Resolver(project, operations, environment=environment, timeout=operations.timeout)
+    resolver = Resolver(project, operations.unprompted(), environment=environment, timeout=operations.timeout)
     try:
         # without `fw allow`, those that can redirect a program are not resolved
         outcomes = yield from resolver.resolve_all([name for name in values if not is_dangerous(name)])
@@ -96,6 +102,8 @@ def check_stored(
     for name, outcome in outcomes.items():
         if outcome.status is ValueStatus.MISSING_OPTIONAL and not values[name]:
             warn(f"{name} is empty, so `fw run` leaves it unset in the profile {project.manifest.profiles[-1]}")
+        elif getattr(outcome.error, "is_protected", False):
+            continue  # the write itself was verified
         elif outcome.status is ValueStatus.FAILED:
             warn(f"`fw run` cannot provide {name} yet; run `fw check` to see why")
         elif found.get(name) != values[name]:
@@ -128,6 +136,8 @@ def _deliver(
         names = [name for name in visible(manifest, "run") if name in resolver.dotenv.by_name]
         delivery = Delivery(resolver, Request({}, warn))
         outcomes = yield from resolver.resolve_all(visible(manifest, "run"))
+        protected = {name for name, each in outcomes.items() if getattr(each.error, "is_protected", False)}
+        names = [name for name in names if name not in protected]  # their writes were verified
         required = delivery.excuse(outcomes)
         missing = [name for name, each in required.items() if each.status is ValueStatus.MISSING_REQUIRED]
         try:

@@ -75,7 +75,7 @@ class StoreSource:
         refs, variable = self.list_usual_refs(declaration), self._find_variable(declaration)
         for at, ref in enumerate(refs):
             found = ref
-            value = yield from self.operations.get(ref)
+            value = yield from self.operations.stored().get(ref)
             if value is not None:
                 value.wipe()
             if variable and (yield from has_other_spelling(self.operations, Ref(ref.service, variable))):

@@ -77,6 +77,13 @@ def due(session: Session, rotations: Rotations, *, dry_run: bool) -> Result[Rota
     leaked = {each.ref for each in plans if each.task is not None and each.task.leaked}
     busy = {each.items[0].ref for each in unfinished} - leaked
     wanted = [each for each in plans if each.is_due(datetime.now().astimezone()) and each.ref not in busy]
+    skipped = []
+    if session.at_terminal:
+        session.allow_protected(ref for each in wanted if each.task and not each.person for ref in _list_refs(each))
+    else:  # a scheduled job must not open a dialog
+        wanted = [_flag_protected(session, each) for each in wanted]
+        skipped = [each for each in unfinished if _is_protected(session, each.items[0].service, each.items[0].names)]
+        unfinished = [each for each in unfinished if each not in skipped]
     if dry_run:
         notes = [f"would resume the rotation of {label_secret(session, each.items[0].ref)}" for each in unfinished]
         notes += [f"would rotate {each.variable}" for each in wanted if each.person is None]
@@ -84,7 +91,7 @@ def due(session: Session, rotations: Rotations, *, dry_run: bool) -> Result[Rota
             session,
             [],
             notes or "no secrets are due for rotation; nothing would change",
-            status=_status(session, wanted),
+            status=_status(session, wanted, skipped),
         )
     result = resumed(session, rotations, unfinished, ended=leaked)
     done, notes, failure = [], list(result.notes), result.failure
@@ -98,7 +105,7 @@ def due(session: Session, rotations: Rotations, *, dry_run: bool) -> Result[Rota
             failure = _either(session, failure, error)
         else:
             notes.append(note_of(session, done[-1]))
-    status = _status(session, wanted)
+    status = _status(session, wanted, skipped)
     return shown(session, done, notes or "no secrets are due for rotation", status=status, failure=failure)
 
 
@@ -143,12 +150,31 @@ def _planned(session: Session) -> list[Planned]:
     return found
 
 
-def _status(session: Session, wanted: Sequence[Planned]) -> int:
+def _list_refs(planned: Planned) -> list[Ref]:
+    return [planned.ref, *(Ref(planned.ref.service, name) for name in (planned.task.also if planned.task else ()))]
+
+
+def _is_protected(session: Session, service: str, names: Sequence[str]) -> bool:
+    return bool(session.run(session.operations.find_protected(service, names)))
+
+
+def _flag_protected(session: Session, planned: Planned) -> Planned:
+    if planned.person or not _is_protected(session, planned.ref.service, [ref.name for ref in _list_refs(planned)]):
+        return planned
+    return planned._replace(person=f"it is protected; run `fw rotate {planned.variable}` in a terminal")
+
+
+def _status(session: Session, wanted: Sequence[Planned], skipped: Sequence[Journal[Rotated]]) -> int:
     """Report the values that need a person; returns the exit status."""
     waiting = [each for each in wanted if each.person is not None]
     for each in waiting:
         session.output.warning(f"{each.variable} is due for rotation and needs attention: {each.person}")
-    return PERSON if waiting else 0
+    for rotated in (journal.items[0] for journal in skipped):
+        session.output.warning(
+            f"{label_secret(session, rotated.ref)} is protected, so its rotation was not resumed; run "
+            f"`{rotated.command('--resume')}` in a terminal"
+        )
+    return PERSON if waiting or skipped else 0
 
 
 def _either(session: Session, before: BaseException | None, error: FactoryWagerError) -> FactoryWagerError:

@@ -115,6 +115,7 @@ class IncidentRotation:
         session, steps = self._session, self._read_steps()
         replaced: set[Ref] = set()  # a rotation may cover several secrets
         left = _list_open(steps)
+        session.allow_protected(left)
         for number, ref in enumerate(left, 1):
             title = f"[{number}/{len(left)}] {escape(label_secret(session, ref))}"
             try:

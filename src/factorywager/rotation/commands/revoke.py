@@ -40,6 +40,8 @@ class Options(RehearsedOptions):
 
 
 def run(session: Session, options: Options) -> Result[Revoked]:
+    if not options.undo:
+        session.allow_protected()
     if find_other_copies(session) is not None and not revoking.old_values(session, to_change(session, options.name)):
         session = choose_session(session, options.name)
     ref = to_change(session, options.name)

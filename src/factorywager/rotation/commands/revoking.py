@@ -56,9 +56,12 @@ class RevocationOutcome(NamedTuple):
 
 def old_values(session: Session, ref: Ref) -> list[EarlierValue]:
     """The earlier values of an entry that may still be valid, without one that it has again."""
+    was_locked = not session.unlocker.keys
     known = session.run(leaks.look(session.operations))
-    kept = session.run(earlier(session.operations, {ref}, known, asks=True)).values
+    kept = session.run(earlier(session.operations, {ref}, known, asks=True, decrypts=True)).values
     present = session.run(session.operations.get_readable(ref.service, [ref.name])).get(ref.name)
+    if was_locked and session.unlocker.keys:  # now the leak records can be compared exactly
+        return old_values(session, ref)
     return [each for each in kept if each.value is None or each.value != present]
 
 

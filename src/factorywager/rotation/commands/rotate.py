@@ -31,7 +31,7 @@ from ...cli.session import Session
 from ...cli.spans import span
 from ...cli.terminal.secret_input import read_secret
 from ...errors import ArgumentValueError, NotFoundError
-from ...model import standard_names
+from ...model import Ref, standard_names
 from ...project import current
 from ...project.demands import warn_of_rules
 from ...project.naming import select_service, to_change, words
@@ -46,7 +46,6 @@ from .report import name_copies, name_kept_secrets, note_of, shown
 from .revoking import after_leak, issuer_address
 
 if TYPE_CHECKING:
-    from ...model import Ref
     from .documents import RotationsShown
 
 _UNCHECKED: Final = ("by-hand", "generated")  # drivers whose new values no server has judged
@@ -156,6 +155,8 @@ def run(session: Session, options: Options) -> Result[RotationsShown]:
         session.operations, make, os.environ, int(time.time()), ask=partial(read_secret, session, None)
     )
     try:
+        if not (options.due or options.plan):
+            session.allow_protected()
         if options.all:
             from .incident import IncidentRotation
 
@@ -184,6 +185,8 @@ def _update_copies(session: Session) -> AbstractContextManager[None]:
 
 def _rotate(session: Session, options: Options, rotations: Rotations) -> Result[RotationsShown]:
     assert options.name is not None  # see `check`
+    if options.also:  # so that the prompt names them too
+        session.allow_protected(Ref(service, name) for service in session.own for name in options.also)
     task = _task(session, options, options.name, options.driver)
     name_copies(session, rotations, task)
     if options.dry_run:

@@ -13,7 +13,7 @@ from ...errors import ArgumentValueError, FactoryWagerError
 from ...project import current
 from ...project.trust import Trust
 from ..execution import Plan
-from ..merging import Action, Consent, EntryChange
+from ..merging import PROTECTED, Action, Consent, EntryChange
 from ..pairing import Pairing, chosen, pairings
 from ..spellings import ProjectNames
 from ..syncs import Syncs
@@ -154,7 +154,7 @@ def list_notes(plan: Plan) -> tuple[str, ...]:
 
 def needs_person(plan: Plan) -> bool:
     """Whether something is left that only a person can decide."""
-    return any(change.held is not None or change.action is Action.CONFLICT for change in plan.changes)
+    return any(change.held not in (None, PROTECTED) or change.action is Action.CONFLICT for change in plan.changes)
 
 
 def _shown(plan: Plan) -> list[EntryChange]:

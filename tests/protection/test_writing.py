@@ -1,0 +1,282 @@
+"""Commands that write or copy a protected value leave no copy that the store's own key opens."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+from factorywager.flow.blocking import run
+from factorywager.ledger import leaks
+from factorywager.model import standard_names
+from factorywager.operations import Operations
+from harness.command_line import CommandLine
+
+from .shop import FIRST, MARK, SECOND, SERVICE, Shop
+
+pytestmark = pytest.mark.long
+
+_LOCKED, _PERSON = 5, 22
+_REMOTE = '[sync.other]\nstore = "{}"\nservice = "remote"\n'
+
+
+@pytest.fixture
+def shop(command: CommandLine) -> Shop:
+    return Shop(command)
+
+
+@pytest.fixture(params=["vault", "secret-service"])
+def any_shop(request: pytest.FixtureRequest, tmp_path: Path) -> Shop:
+    if request.param != "vault":
+        request.getfixturevalue("keyring").start()
+    return Shop(CommandLine(tmp_path), request.param)
+
+
+def _list_leaked(shop: Shop) -> list[bool]:
+    """Return whether each recorded leak is open."""
+    with shop.open_store() as store:
+        return [leak.is_open for leak in run(leaks.known(Operations(store)))]
+
+
+def test_no_command_leaves_a_readable_copy(any_shop: Shop) -> None:
+    shop = any_shop
+    shop.declare(_REMOTE.format(shop.store))
+    shop.protect()
+    shop("set", "plain", value="an ordinary value")
+    assert shop.find_exposed("an ordinary value")  # the search does find what is readable
+
+    shop("set", "STRIPE_KEY", value=SECOND)
+    assert (shop.reveal(), shop.find_exposed()) == (SECOND, [])
+
+    shop.unlock("rotate", "STRIPE_KEY", "--driver", "generated")
+    rotated = shop.reveal()
+    assert rotated != SECOND
+    assert shop.find_exposed(rotated) == []
+
+    (shop.directory / ".env").write_text(f"STRIPE_KEY={MARK}_imported_9Qw\nPORT=3000\n")
+    shop("import", "--force")
+    assert (shop.reveal(), shop.find_exposed(rotated)) == (f"{MARK}_imported_9Qw", [])
+
+    shop("allow")
+    shop("set", "stripe-key", "--service", "remote", value="the remote's value")
+    assert b"protected secrets are not synced" in shop("sync", "apply", "--prune", "--there", "STRIPE_KEY").out
+    assert shop("get", "stripe-key", "--service", "remote").out == b"the remote's value\n"
+    assert (shop.reveal(), shop.find_exposed(rotated)) == (f"{MARK}_imported_9Qw", [])
+
+    shop.back_up("saved")
+    assert shop.find_exposed(rotated, backups=("saved",)) == []
+
+    shop("restore", "STRIPE_KEY", "1")
+    assert (shop.reveal(), shop.find_exposed(rotated)) == (FIRST, [])
+
+    shop("purge", "STRIPE_KEY")
+    shop("vault", "restore", "saved", "--key", "key")
+    assert (shop.reveal(), shop.find_exposed(rotated)) == (f"{MARK}_imported_9Qw", [])
+
+
+def test_a_backup_from_before_protect_exposes_nothing(any_shop: Shop) -> None:
+    shop = any_shop
+    (shop.directory / ".env").write_text(f"STRIPE_KEY={FIRST}\n")
+    shop("import", "--service", SERVICE)
+    shop("set", "STRIPE_KEY", value=SECOND)
+    shop.back_up("old")
+    shop("purge", "STRIPE_KEY")
+    shop.protect(value=SECOND)
+    assert shop.find_exposed() == []
+    assert shop.find_exposed(backups=("old",))
+
+    assert "skipped the undo data of 1 earlier run" in shop("vault", "restore", "old", "--key", "key").err
+    assert (shop.reveal(), shop.find_exposed()) == (SECOND, [])
+    restored = set()
+    for each in json.loads(shop("history", "STRIPE_KEY", "--json").out):
+        shop("restore", "STRIPE_KEY", str(each["version"]))
+        restored.add(shop.reveal())
+    assert (restored, shop.find_exposed()) == ({FIRST, SECOND}, [])
+
+
+@pytest.mark.parametrize("has_key", [False, True])
+def test_a_backup_opens_on_another_machine(
+    shop: Shop, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, has_key: bool
+) -> None:
+    monkeypatch.setenv("FACTORYWAGER_HOME", str(tmp_path / "new"))
+    new = Shop(CommandLine(tmp_path))
+    new("set", "stripe-key", "--service", SERVICE, value=SECOND)  # older, and not protected
+    if has_key:
+        new.protect("own", "its own value")
+    with monkeypatch.context() as patch:
+        patch.setenv("FACTORYWAGER_HOME", shop.command.env["FACTORYWAGER_HOME"])
+        shop.protect()
+        shop.back_up("saved")
+    new("vault", "restore", "saved", "--key", "key", "--dry-run")
+    notes = new("vault", "restore", "saved", "--key", "key").err
+    assert ("their own passphrase" in notes, "is protected in the backup" in notes) == (has_key, True)
+    assert (new.reveal(), new.find_exposed()) == (FIRST, [])
+    if has_key:
+        assert new.reveal("own") == "its own value"
+
+
+def test_a_team_file_gets_no_protected_value(shop: Shop) -> None:
+    shop.declare()
+    shop.protect()
+    shop("set", "plain", value="an ordinary value")
+    shop.back_up("saved")
+    shop("team", "init", "alice")
+    failed = shop("vault", "restore", "saved", "--key", "key", "--store", "team", status=4)
+    assert "--store vault" in failed.err
+    assert "fw protect --undo" in shop("rename", "STRIPE_KEY", "--to-store", "team", "--yes", status=2).err
+    names = [each["name"] for each in json.loads(shop("list", "--store", "team", "--json").out)]
+    assert (names, shop.reveal()) == (["plain"], FIRST)
+
+
+def test_values_are_replaced_without_a_prompt(shop: Shop) -> None:
+    shop.declare()
+    shop.protect()
+    shown = shop("set", "STRIPE_KEY", "--generate", "--show").out.decode().strip()
+    assert shop.reveal() == shown
+    shop("set", "STRIPE_KEY", "--generate", "--lines", "first", status=_LOCKED)
+    shop("vault", "rekey")
+    assert (shop.reveal(), shop.count_versions("STRIPE_KEY"), shop.find_exposed(shown)) == (shown, 2, [])
+    shop("delete", "STRIPE_KEY")
+
+
+def test_the_commands_for_standard_names_stay_protected(shop: Shop) -> None:
+    shop.declare()
+    names = (standard_names.JWT_KEY, standard_names.API_TOKEN, standard_names.DATABASE[3])
+    for name in names:
+        shop.protect(name)
+    assert "already exists" in shop.command("generate-jwt").err
+    key = shop("generate-jwt", "--force", "--show").out.decode().strip()
+    shop("store-token", value=SECOND)
+    shop("store-db", "db.example", "5432", "app", "-", "shop", value=SECOND)
+    assert ([*map(shop.reveal, names)], shop.find_exposed(key)) == ([key, SECOND, SECOND], [])
+
+
+def test_copy_rename_edit_and_diff_prompt_once(any_shop: Shop) -> None:
+    shop = any_shop
+    shop.declare()
+    shop.protect()
+    shop("set", "STRIPE_KEY", value=SECOND)
+    for words in (("copy", "STRIPE_KEY", "copied"), ("rename", "STRIPE_KEY", "copied"), ("diff", "STRIPE_KEY")):
+        shop(*words, status=_LOCKED)
+    assert MARK not in shop.unlock("diff", "STRIPE_KEY")
+    shop.unlock("copy", "STRIPE_KEY", "copied")
+    shop.unlock("rename", "copied", "renamed")
+    assert (shop.reveal("renamed"), shop.count_versions("renamed")) == (SECOND, 2)
+    shop("restore", "renamed")
+    shop.unlock("edit", "renamed", VISUAL="sed -i s/first/third/")
+    assert (shop.reveal("renamed"), shop.find_exposed()) == (FIRST.replace("first", "third"), [])
+
+
+def test_copying_onto_an_entry_never_removes_protection(shop: Shop) -> None:
+    shop.declare()
+    shop.protect()
+    for value in ("older plain value", "newer plain value"):
+        shop("set", "plain", value=value)
+    assert "not protected" in shop.command("copy", "STRIPE_KEY", "plain", "--yes").err
+    shop("rename", "plain", "STRIPE_KEY", "--yes")
+    assert (shop.reveal(), shop.count_versions("STRIPE_KEY")) == ("newer plain value", 3)
+    assert shop.find_exposed("older plain value", "newer plain value") == []
+
+
+@pytest.mark.parametrize("any_shop", ["secret-service"], indirect=True)
+def test_a_move_to_the_vault_brings_the_key_along(any_shop: Shop) -> None:
+    any_shop.declare()
+    any_shop.protect()
+    any_shop.unlock("rename", "STRIPE_KEY", "--to-store", "vault")
+    vault = Shop(any_shop.command)
+    assert vault.reveal() == FIRST
+
+
+def test_an_import_is_undone_after_one_prompt(shop: Shop) -> None:
+    shop.protect()
+    env, text = shop.directory / ".env", f"STRIPE_KEY={SECOND}\nAPI_TOKEN=ghp_ordinary1234567890abcdef\n"
+    env.write_text(text)
+    assert "a protected value is already stored" in shop.command("import", "--service", SERVICE).err
+    shop("import", "--service", SERVICE, "--force")
+    imported = env.read_text()
+    shop("migrate", "--list")
+    shop("import", "--undo", status=_LOCKED)
+    assert (env.read_text(), shop.reveal()) == (imported, SECOND)
+    shop("delete", "STRIPE_KEY")
+    shop.unlock("import", "--undo")
+    assert (env.read_text(), shop.reveal()) == (text, FIRST)
+
+
+def test_a_later_import_leaves_a_protected_secret_alone(shop: Shop) -> None:
+    env = shop.directory / ".env"
+    env.write_text(f"STRIPE_KEY={FIRST}\n")
+    shop("import", "--service", SERVICE)
+    shop("purge", "STRIPE_KEY")
+    shop.protect()
+    env.write_text(f"{env.read_text()}API_TOKEN=ghp_ordinary1234567890abcdef\n")
+    shop("import")
+    assert shop("get", "API_TOKEN").out == b"ghp_ordinary1234567890abcdef\n"
+    assert "STRIPE_KEY" in (shop.directory / "factorywager.toml").read_text().partition("[dotenv]")[2]
+    shop("import", "--undo")
+    env.write_text(f"{env.read_text()}DATABASE_URL=postgres://app:${{STRIPE_KEY}}@db/shop\n")
+    shop("import", status=_LOCKED)
+    shop.unlock("import", "--yes")
+    assert (shop.reveal(), shop.find_exposed()) == (FIRST, [])
+
+
+def test_a_migration_is_undone_after_one_prompt(shop: Shop) -> None:
+    shop.protect()
+    env = shop.directory / ".env"
+    env.write_text(f"STRIPE_KEY={SECOND}\n")
+    shop("migrate", ".env", "--service", SERVICE, "--blank", "--force")
+    assert (shop.reveal(), shop.find_exposed()) == (SECOND, [])
+    shop("migrate", "--undo", status=_LOCKED)
+    shop.unlock("migrate", "--undo")
+    assert (env.read_text(), shop.reveal()) == (f"STRIPE_KEY={SECOND}\n", FIRST)
+
+
+def test_a_rotation_is_undone_after_one_prompt(shop: Shop) -> None:
+    shop.declare()
+    shop.protect()
+    shop("set", "plain", value="an ordinary value")
+    shop("rotate", "plain", "--driver", "generated")
+    shop("rotate", "STRIPE_KEY", "--driver", "generated", status=_LOCKED)
+    shop.unlock("rotate", "STRIPE_KEY", "--driver", "generated")
+    shop("rotate", "--status")
+    shop("rotate", "STRIPE_KEY", "--undo", status=_LOCKED)
+    shop("delete", "STRIPE_KEY")
+    shop.unlock("rotate", "stripe-key", "--undo", "--force")
+    assert (shop.reveal(), shop.find_exposed()) == (FIRST, [])
+
+
+def test_a_scheduled_rotation_reports_what_it_skips(shop: Shop) -> None:
+    shop.declare('rotate = { driver = "generated" }\non_leak = "due"\nrotate_after = "90d"\n')
+    shop.protect()
+    assert json.loads(shop("rotate", "--plan", "--json").out)["planned"][0]["due"]
+    shop("rotate", "--leaked", "--all", "--yes", status=_PERSON)
+    assert _list_leaked(shop) == [True]
+    assert "STRIPE_KEY is due for rotation and needs attention: it is protected" in (
+        shop("rotate", "--due", status=_PERSON).err
+    )
+    shop.unlock("rotate", "--due")
+    assert (_list_leaked(shop), shop.find_exposed(shop.reveal())) == ([False], [])
+
+
+def test_a_leak_is_closed_by_set_and_revoked_after_one_prompt(shop: Shop) -> None:
+    shop.declare()
+    shop.protect()
+    shop("rotate", "--leaked", "--all", "--yes", status=_PERSON)
+    shop("set", "STRIPE_KEY", value=SECOND)
+    assert _list_leaked(shop) == [False]
+    shop("revoke", "STRIPE_KEY", "--done", status=_LOCKED)
+    assert "noted the old value" in shop.unlock("revoke", "STRIPE_KEY", "--done")
+    assert "1 of 1 secret done" in shop("rotate", "--leaked", "--all", "--yes").err
+    assert shop.find_exposed() == []
+
+
+def test_undoing_a_sync_does_not_overwrite_a_protected_entry(shop: Shop) -> None:
+    shop.declare(_REMOTE.format("vault"))
+    for name in ("STRIPE_KEY", "plain"):
+        shop("set", name, value="an ordinary value")
+    shop("sync", "apply")
+    shop("delete", "stripe-key", "--service", "remote")
+    shop("sync", "apply", "--prune")
+    shop.protect()
+    shop.command("sync", "undo")
+    assert shop.reveal() == FIRST
