@@ -77,6 +77,7 @@ nav:  # docs/site.py adds the pages that are not named here
       - Offline cache: guides/offline.md
       - Back up and restore: guides/backup.md
       - Audit log: guides/audit.md
+      - Forward secrets over SSH: guides/ssh.md
       - SSH, WSL and headless machines: guides/places.md
       - Test your program: guides/testing.md
       - Add a store: guides/providers.md

@@ -72,6 +72,8 @@ LINES: dict[str, tuple[str, ...]] = {
     "sync plan": ("--save", "plan.json"),
     "lease revoke": ("s",),
     "sync watch": ("nothing",),  # which is no pairing, so that it ends
+    "ssh": ("-N", "host"),  # which is rejected; see tests/forwarding
+    "forward": ("--json", "sockets"),
     "env-file": (".env",),  # which is there, so that it ends
     "inject": (".env", "--output", "filled"),
     "hook": ("bash",),
@@ -190,7 +192,9 @@ def test_what_changes_anything_has_a_dry_run(name: str, command: CommandLine) ->
     real = _run(command, name)
     if name == "adopt":  # needs another program's entries: tests/interop/test_writers.py
         return
-    assert real.status == {"env-file": 12, "sync watch": 3, "rule add": 8, "ui": 8}.get(name, 0), real.err
+    assert real.status == {"env-file": 12, "sync watch": 3, "rule add": 8, "ui": 8, "ssh": 2, "forward": 2}.get(
+        name, 0
+    ), real.err
     assert (_snapshot(command) != before) <= rehearses
     if rehearses:
         assert (dry.status, dry.err.count("error:")) == (0, 0), dry.err

@@ -172,6 +172,8 @@ COMMANDS: dict[str, tuple[list[str], Callable[[Heard], bool]]] = {
     "rule list": ([], _exactly()),
     "deny": ([], _exactly()),
     "schema": ([], _exactly()),
+    "ssh": (["-N", "host"], _exactly()),  # which is rejected; see tests/forwarding
+    "forward": (["--json", "sockets"], _exactly()),
     "run": (["no-such-command"], _exactly()),
     "integrate": (["--list"], _exactly()),
     "helper": (["git", "capability"], _exactly()),

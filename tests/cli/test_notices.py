@@ -20,6 +20,7 @@ from harness.sources import trees
 
 NOT_THE_LIBRARY = (
     "broker/installs/",
+    "forwarding/",
     *("backup", "bench", "cli", "demo", "overview", "testing", "ui"),
     *("team_admin/current", "vault_admin/current"),
     "migration/importing/",  # only commands reach it

@@ -195,6 +195,7 @@ _EXAMPLES: dict[str, list[tuple[str, ...]]] = {
 # has other programs' forms, `env-file` runs until it is stopped
 # (tests/exports/test_env_file.py), and `ui` needs a terminal (tests/ui).
 _ELSEWHERE = {"adopt", "audit checkpoint", "audit export", "env-file", "helper", "mcp", "run", "sync watch", "ui"}
+_ELSEWHERE |= {"forward", "ssh"}  # they leave the output to another program (tests/forwarding)
 
 
 @pytest.mark.parametrize("name", sorted(set(NAMES) - _ELSEWHERE))

@@ -181,7 +181,7 @@ def test_which_built_in_stores_work_where(platform: str, monkeypatch: pytest.Mon
     here = [provider.name for provider in PROVIDERS.built_in() if works_here(provider)]
     own = {"linux": ["secret-service"], "darwin": ["keychain"], "win32": ["credential-manager"]}.get(platform, [])
     remote = ["openbao", "aws", "ssm", "gcp", "azure", "onepassword", "conjur", "k8s", "doppler", "infisical", "team"]
-    assert here == [*own, "vault", *remote, "memory"]
+    assert here == [*own, "vault", *remote, "forwarded", "memory"]
 
 
 # --- choices ------------------------------------------------------------------------------------------

@@ -40,7 +40,9 @@ _LONGEST: Final = 1 << 24  # bytes of a file with authorities
 _CERTIFICATE: Final = re.compile(b"-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----")
 
 # Commands that give a value to their caller, or decide what it may do.
-_GIVING: Final = frozenset({"get", "get-db", "get-token", "export", "env-file", "inject", "otp", "edit", "ui"})
+_GIVING: Final = frozenset(
+    {"get", "get-db", "get-token", "export", "env-file", "inject", "otp", "edit", "ui", "ssh", "forward"}
+)
 _GIVING_OPTIONS: Final = {
     **dict.fromkeys(("list", "set", "generate-jwt"), ("show",)),
     **dict.fromkeys(("import", "migrate"), ("undo",)),  # which write the values back to files

@@ -134,7 +134,7 @@ def run_line(argv: Sequence[str], output: Output, alone: bool, begin: Callable[.
         output.warning(text)
 
     from ..errors import FactoryWagerError
-    from ..model.settings import BROKER
+    from ..model.settings import BROKER, FORWARDED
     from .results import show
     from .session import Session
 
@@ -144,6 +144,10 @@ def run_line(argv: Sequence[str], output: Output, alone: bool, begin: Callable[.
         refuse(line.command, options)
 
     session = (begin or Session)(line.command, options, output, alone=alone)
+    if session.settings.store == FORWARDED:
+        from ..forwarding.refusal import reject_writing_command
+
+        reject_writing_command(line.command)
     with output.showing_warnings(mark=not session.dry_run):
         try:
             return show(command.run(session, options), output)

@@ -114,9 +114,9 @@ def remaining(metavar: str, help: str) -> tuple[str, ...]:  # noqa: A002
     return Field((), metavar, help, read=_said, default=(), many=True)  # type: ignore[return-value]
 
 
-def command(metavar: str, help: str) -> tuple[str, ...]:  # noqa: A002
+def command(metavar: str, help: str, *, required: bool = True) -> tuple[str, ...]:  # noqa: A002
     """Another program's command line: its first word ends the options."""
-    return Field((), metavar, help, default=(), required=True, many=True, verbatim=True)  # type: ignore[return-value]
+    return Field((), metavar, help, default=(), required=required, many=True, verbatim=True)  # type: ignore[return-value]
 
 
 def flag(*flags: str, help: str) -> bool:  # noqa: A002
@@ -190,6 +190,11 @@ class Declared:
         for field in self.FIELDS:
             setattr(self, field.name, values.get(field.name, field.default))
         self._given = frozenset(values)
+
+    @classmethod
+    def arrange_words(cls, words: Sequence[str]) -> Sequence[str]:
+        """Return the words to read. A command that accepts another program's options moves them behind ``--``."""
+        return words
 
     def alone(self, label: str, *, besides: Sequence[str] = ()) -> None:
         """Refuse all options but ``label`` and the common ones: nothing that was given is ignored.

@@ -76,7 +76,7 @@ def read(kind: type[O], words: Sequence[str], program: str, before: int = 0) -> 
         NotFoundError: on Windows, a wildcard matches no file.
         HelpWanted: help was asked for.
     """
-    return _Reader(kind, program, before).read(kind, words)
+    return _Reader(kind, program, before).read(kind, kind.arrange_words(words))
 
 
 _NAMES: Final = "; if an argument starts with -, put -- before it"
@@ -108,7 +108,7 @@ class _Reader:
                 self._option(word, line)
             else:
                 arguments.append(word)
-                if self._places and self._places[0].verbatim:
+                if any(field.verbatim for field in self._places[: len(arguments)]):
                     arguments.extend(line)
         self._place(arguments)
         for name, *others in kind.IGNORED:

@@ -65,6 +65,8 @@ GROUPS: Final = MappingProxyType(
         },
         "Apps, agents and tools": {
             "run": "run a command with secrets as environment variables",
+            "ssh": "use the project's secrets on another machine, over ssh",
+            "forward": "serve the project's secrets to a container",
             "mcp": "let coding agents use secrets without seeing them (MCP server)",
             "integrate": "make git, Docker, npm and other tools use the store",
             "helper": "act as a credential helper for another tool",
@@ -182,6 +184,7 @@ _FOLDERS: Final = MappingProxyType(
         "broker": ("rule", "mcp"),
         "leases": ("lease",),
         "sync": ("sync",),
+        "forwarding": ("ssh", "forward"),
         "audit": ("audit",),
         "team_admin": ("team",),
         "vault_admin": ("vault",),

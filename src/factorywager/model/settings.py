@@ -22,6 +22,7 @@ ORIGINS: Final[tuple[Origin, ...]] = ("flag", "environment", "default")
 PREFIX: Final = "FACTORYWAGER_"
 
 DEFAULT_SERVICE: Final = "com.factorywager.cli"  # the guide's, for the user's own entries
+FORWARDED: Final = "forwarded"  # the store that `SOCKET` selects
 
 _YES: Final = frozenset({"1", "y", "yes", "true", "on"})
 _NO: Final = frozenset({"0", "n", "no", "false", "off"})
@@ -49,6 +50,9 @@ class Setting:
 
 
 STORE: Final = Setting("store", "the store to use when none is specified", "auto")
+SOCKET: Final = Setting(
+    "socket", "the socket of `fw ssh` or `fw forward`; selects the `forwarded` store instead of `FACTORYWAGER_STORE`"
+)
 SERVICE: Final = Setting("service", "the service that commands use, instead of the project's service", DEFAULT_SERVICE)
 INTERACTIVE: Final = Setting("interactive", "`0`: never prompt; `1`: allow prompts even without a terminal or display")
 HOME: Final = Setting("home", "the directory that contains the vault")
@@ -101,6 +105,7 @@ SANDBOX_MARK: Final = "/run/factorywager-sandbox"  # exists in the sandbox; agen
 
 SETTINGS: Final = (
     STORE,
+    SOCKET,
     SERVICE,
     INTERACTIVE,
     HOME,
@@ -148,6 +153,8 @@ class Settings:
             layer = self._layers.get(origin)
             if layer is not None:
                 text = layer.get(setting.variable if origin == "environment" else setting.name)
+                if setting is STORE and origin == "environment" and layer.get(SOCKET.variable) and text != "memory":
+                    return FORWARDED, origin  # a server's profile often selects the vault; tests select memory
                 if text:
                     return text, origin
         return setting.default, "default"
@@ -155,7 +162,7 @@ class Settings:
     def given(self) -> dict[str, str]:
         """The environment's settings, by variable, for a command that starts later, without them and without a user."""
         environment = self._layers.get("environment", {})
-        kept = [each.variable for each in SETTINGS if each is not INTERACTIVE]
+        kept = [each.variable for each in SETTINGS if each not in (INTERACTIVE, SOCKET)]
         return {variable: text for variable in kept if (text := environment.get(variable))}
 
     def unknown(self) -> list[str]:

@@ -31,6 +31,7 @@ from ..errors import (
 from ..flow import Deadline, Flow
 from ..model import Secret
 from ..model.fields import InvalidError
+from ..model.settings import FORWARDED
 from ..operations import Operations
 from . import requirement
 from .delivery import check_declared
@@ -277,6 +278,14 @@ class Resolver:
         if self.manifest.dotenvs:
             outcomes = self.dotenv.take_callers(asked) if callers_first else {}
             asked = [self.dotenv.skip_stale(each) for each in asked if each.variable not in outcomes]
+        if self.operations.name == FORWARDED and asked:
+            from .sources.forwarded import read_forwarded
+
+            operations = self.operations.until(deadline)
+            values, asked = yield from read_forwarded(operations, self.manifest, asked, self._environment)
+            for name, value in values.items():
+                declaration = self.manifest.declarations[name]
+                outcomes[name] = self._checked(declaration, value, "the forwarded store", (), is_extracted=True)
         search = Search(self._sources.opened(ask=ask, keeps=mint), deadline)
         found = yield from search.run([each for each in asked if each.compose is None])
         if self.manifest.reads_team:
@@ -343,9 +352,11 @@ class Resolver:
         place: str | None,
         tried: Sequence[SourceAttempt],
         status: ValueStatus = ValueStatus.RESOLVED,
+        *,
+        is_extracted: bool = False,
     ) -> ValueOutcome:
         try:
-            if status is ValueStatus.RESOLVED and not delivered.is_whole(declaration):
+            if status is ValueStatus.RESOLVED and not is_extracted and not delivered.is_whole(declaration):
                 value = _replaced(value, delivered.extracted(declaration, _bytes(value)))
             if not delivered.is_plain(declaration) or not _is_ordinary(value):
                 delivered.checked(declaration, _bytes(value))

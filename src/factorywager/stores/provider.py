@@ -179,6 +179,13 @@ def _team(settings: Settings) -> Store:
     return TeamStore(place_of("team", settings), settings)
 
 
+def _forwarded(settings: Settings) -> Store:
+    from ..model.settings import SOCKET
+    from .forwarded.store import ForwardedStore
+
+    return ForwardedStore(settings.find(SOCKET)[0])
+
+
 def place_of(name: str, settings: Settings) -> str:
     """Return the address that follows ``NAME://`` in the store setting, or an empty string if there is none."""
     named, _, place = settings.store.partition("://")
@@ -218,6 +225,7 @@ BUILT_IN: Final = (
     BuiltIn("doppler", "a Doppler config", "doppler.store:DopplerStore", placed=True),
     BuiltIn("infisical", "an Infisical folder", "infisical.store:InfisicalStore", placed=True),
     BuiltIn("team", "an encrypted team file in git", _team, placed=True),
+    BuiltIn("forwarded", "secrets that `fw ssh` or `fw forward` serves, read-only", _forwarded),
     BuiltIn("memory", "an in-memory store for tests", "memory:of_this_process"),
 )
 

@@ -1,0 +1,1 @@
+"""The commands `ssh` and `forward`."""

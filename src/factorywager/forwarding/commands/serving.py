@@ -1,0 +1,97 @@
+"""The options and steps that `ssh` and `forward` share."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Sequence
+from contextlib import closing
+
+from ...cli.options import ScopedOptions, repeated
+from ...cli.session import Session
+from ...errors import ArgumentValueError, NotFoundError, PlatformError
+from ...model import Ref
+from ...model.ref import HELPERS
+from ...project import current, naming
+from ...transports.launch import NotStartedError
+from ..gathering import add_entry, add_variables, choose_variables, find_login, list_stored
+from ..responder import Responder
+from ..snapshot import Snapshot
+
+
+class ForwardingOptions(ScopedOptions):
+    only: tuple[str, ...] = repeated("--only", "NAME", "forward only this variable of the project (repeatable)")
+    besides: tuple[str, ...] = repeated("--except", "NAME", "do not forward this variable (repeatable)")
+    secret: tuple[str, ...] = repeated(
+        "--secret",
+        "NAME",
+        "also forward this secret: a name, an fw:// reference, or credentials such as git:https://github.com "
+        "(repeatable)",
+    )
+
+
+def check_usable(session: Session, options: ForwardingOptions) -> None:
+    if sys.platform == "win32":
+        raise PlatformError(
+            f"`fw {session.command}` needs Unix sockets, which Python lacks on Windows", hint="run it in WSL"
+        )
+    if options.json:
+        raise ArgumentValueError(
+            f"--json cannot be used with `fw {session.command}`, which leaves standard output to the command",
+            hint="remove --json",
+        )
+
+
+def serve_secrets(
+    session: Session,
+    options: ForwardingOptions,
+    directory: str | None,
+    program: Sequence[str],
+    prepare: Callable[[str], Sequence[str]],
+) -> int:
+    """Read the secrets, serve them while a command runs, and return its exit status.
+
+    Args:
+        directory: see `Endpoint`.
+        program: the command line that a prompt names.
+        prepare: gets the socket's path once it is ready, and returns the command.
+    """
+    assert sys.platform != "win32"
+    from ...transports.libc import leave_no_dump
+    from ..endpoint import Endpoint
+
+    leave_no_dump()
+    with closing(Endpoint(directory)) as endpoint, closing(Snapshot()) as snapshot:
+        _read_secrets(session, options, program, snapshot)
+        session.stop_asking()
+        session.unlocker.keys.clear()
+        try:
+            return endpoint.serve_during(prepare(endpoint.path), Responder(snapshot, session.operations).answer_request)
+        except NotStartedError as error:
+            session.output.failure(str(error), error.hint)
+            return error.status
+
+
+def _read_secrets(session: Session, options: ForwardingOptions, program: Sequence[str], snapshot: Snapshot) -> None:
+    operations = session.operations
+    entries = [_find_entry(session, name) for name in options.secret]
+    session.allow_protected(entries, program=program)
+    if current.manifest(session) is not None:
+        resolver = current.resolver(session)
+        only, besides = options.only, options.besides
+        names = choose_variables(resolver, options.scope, only, besides, session.output.warning)
+        for name in resolver.inputs_of(names):
+            declaration = resolver.manifest.declarations[name]
+            session.allow_protected(ref for each in resolver.list_stores(declaration) for ref in each.refs(declaration))
+        session.run(add_variables(snapshot, resolver, names, only, besides, is_scoped=options.scope is not None))
+    elif not entries or options.only or options.besides or options.scope or options.profile:
+        raise NotFoundError(
+            "there is no factorywager.toml here, so there is no project to forward",
+            hint="run this in a project's directory, or specify only single secrets with `--secret NAME`",
+        )
+    for ref in entries:
+        session.run(add_entry(snapshot, operations, ref))
+    session.run(list_stored(snapshot, operations, HELPERS))  # git must be able to go on to other helpers
+
+
+def _find_entry(session: Session, name: str) -> Ref:
+    return session.run(find_login(session.operations, name)) or naming.to_read(session, name)

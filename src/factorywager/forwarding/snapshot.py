@@ -1,0 +1,43 @@
+"""`Snapshot`: everything that the other side may learn."""
+
+from __future__ import annotations
+
+from ..model import Ref, Secret
+from ..stores.forwarded.protocol import VARIABLES
+
+
+class Snapshot:
+    """The forwarded values.
+
+    Attributes:
+        values: the entries, and a project's variables in the service from `name_variables_service`.
+        origins: for each variable that was resolved, with or without a value, its entry in the audit log.
+        stored: the names that exist in a service. They let the other side tell a missing entry from one that was not
+            forwarded. In any other service, every name counts as not forwarded.
+    """
+
+    def __init__(self) -> None:
+        self.values: dict[Ref, Secret] = {}
+        self.origins: dict[Ref, Ref] = {}
+        self.stored: dict[str, set[str]] = {}
+
+    def add_value(self, ref: Ref, value: Secret) -> None:
+        """Keep a copy of a value."""
+        if ref not in self.values:
+            with value.bytes as view:
+                self.values[ref] = Secret(view)
+            self.values[ref].expires = value.expires
+
+    def is_refused(self, ref: Ref) -> bool:
+        if ref in self.values or ref in self.origins:
+            return False
+        return ref.service not in self.stored or ref.name in self.stored[ref.service]
+
+    def list_entries(self, service: str | None) -> list[Ref]:
+        return sorted(
+            ref for ref in self.values if service in (None, ref.service) and not ref.service.startswith(VARIABLES)
+        )
+
+    def close(self) -> None:
+        while self.values:
+            self.values.popitem()[1].wipe()

@@ -1,0 +1,51 @@
+"""Read a project's variables as the forwarding machine resolved them.
+
+That machine has already followed the references and asked the team file, the servers and the commands, which this one
+may not be able to do.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from ...errors import FactoryWagerError
+from ...flow import Flow
+from ...model import Secret
+from ...operations import Operations
+from ...stores.forwarded.protocol import name_variables_service
+from ..manifest.compiled import Declaration, Manifest
+
+
+def read_forwarded(
+    operations: Operations, manifest: Manifest, declarations: Sequence[Declaration], environment: Mapping[str, str]
+) -> Flow[tuple[dict[str, Secret], list[Declaration]]]:
+    """Return the forwarded values by variable, and the declarations that still need a search. Takes one request."""
+    names = [each.variable for each in declarations if not _is_overridden(manifest, each, environment)]
+    try:
+        found = yield from operations.get_readable(name_variables_service(manifest.services), names)
+    except FactoryWagerError:  # the search reports it for each variable that depends on the store
+        return {}, list(declarations)
+    values = dict(found.items())
+    return values, [
+        each if each.variable in found.unreadable else _limit_to_local(manifest, each)
+        for each in declarations
+        if each.variable not in values
+    ]
+
+
+def _is_overridden(manifest: Manifest, declaration: Declaration, environment: Mapping[str, str]) -> bool:
+    """Return whether the variable's first source is this machine's environment, and that has a value."""
+    sources = [manifest.sources[link.source] for link in declaration.chain[:1]]
+    return any(
+        each["kind"] == "env" and environment.get(each.get("prefix", "") + declaration.variable) for each in sources
+    )
+
+
+def _limit_to_local(manifest: Manifest, declaration: Declaration) -> Declaration:
+    """Drop the sources that had no value on the forwarding machine, except those that differ between machines."""
+    chain = [
+        entry
+        for entry, link in zip(declaration.said["chain"], declaration.chain, strict=True)
+        if manifest.sources[link.source]["kind"] in ("env", "file", "prompt", "lease")
+    ]
+    return Declaration(declaration.variable, {**declaration.said, "chain": chain})
