@@ -58,7 +58,11 @@ def run(session: Session, options: Options) -> Result[Checkup]:
             gaps.append(Gap(describe_store(session.store), error.message))
         store = describe_store(session.store)
     places = {"environment": "environment", "store": store}
-    fixes = list_fixes(exposures, session.store_option)
+    session.output.progress("checking that each fix would work")
+    try:
+        fixes = list_fixes(exposures, session.store_option)
+    finally:
+        session.output.progress(None)
     rows = [(each.files or (places[each.kind],), each, fix) for each, fix in zip(exposures, fixes, strict=True)]
     plaintext = sum(each.kind != "store" for each in exposures)
     notes = [f"Not checked: {shorten_path(gap.where)}: {gap.why}" for gap in gaps[:_MOST_GAPS]]
