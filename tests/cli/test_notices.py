@@ -20,6 +20,7 @@ from harness.sources import trees
 
 NOT_THE_LIBRARY = (
     "broker/installs/",
+    "health/checkup/",
     "forwarding/",
     *("backup", "bench", "cli", "demo", "overview", "testing", "ui"),
     *("team_admin/current", "vault_admin/current"),
