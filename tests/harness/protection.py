@@ -23,7 +23,7 @@ PASSPHRASE = "made-up passphrase for tests"
 
 def create_key(store: Store, pinentry: str | None = None) -> KeyRecord:
     """Return the store's key, which `PASSPHRASE` unlocks; it is created if there is none."""
-    operations = Operations(store).internally("test")
+    operations = Operations(store).internally("test").declared()
     if active := run(read_records(store, operations.terms())).active:
         return active[-1]
     key = PrivateKey(os.urandom(32))

@@ -10,7 +10,7 @@ import subprocess
 from base64 import b64decode
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
+from contextlib import ExitStack, closing
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -60,14 +60,17 @@ def fw(own_environment: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, c
 
 @pytest.fixture
 def store(request: pytest.FixtureRequest, fw: Fw, monkeypatch: pytest.MonkeyPatch) -> Iterator[Store]:
-    """The vault, or a mock keyring with or without history."""
+    """The vault, GNOME Keyring, or a mock keyring without history."""
     kind = getattr(request, "param", "vault")
     if kind == "vault":
         with closing(VaultStore()) as vault:
             yield vault
         return
-    with FakeSecretService() as fake:
-        monkeypatch.setenv("DBUS_SESSION_BUS_ADDRESS", fake.address)
+    with ExitStack() as stack:
+        if kind == "keyring":
+            request.getfixturevalue("keyring").start()
+        else:
+            monkeypatch.setenv("DBUS_SESSION_BUS_ADDRESS", stack.enter_context(FakeSecretService()).address)
         monkeypatch.setenv("FACTORYWAGER_STORE", "secret-service")
         monkeypatch.setenv("FACTORYWAGER_HISTORY", "0" if kind == "no-history" else "1")
         with closing(PROVIDERS.choice(Settings.current())) as choice:

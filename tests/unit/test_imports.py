@@ -177,6 +177,7 @@ WRITING = (
         "model.storable",
         "model.utf8",
         "chain.best_practices",
+        "chain.verbs.protecting",
         "transports.files",
     }
 )

@@ -11,7 +11,6 @@ from ...model import Foreign, Info, Ref, Secret, Version
 from ...stores import abilities as ability
 from ...stores.abilities import Watch
 from ...stores.store import PLAIN, Options, Store, Terms, check_options, check_value
-from .protecting import check_restore, encode_values
 
 if TYPE_CHECKING:
     from .. import ChainedOperations
@@ -27,6 +26,7 @@ def write(
     else:
         check_value(store, value)
         from ..best_practices import advise
+        from .protecting import encode_values
 
         advise(ref, value, operations.strict)
         stored = yield from encode_values(operations, terms, ref.service, {ref.name: value})
@@ -77,6 +77,7 @@ def write_many(
     operations: ChainedOperations,
 ) -> Flow[None]:
     from ..best_practices import advise
+    from .protecting import encode_values
 
     check_options(store, options)
     full: Mapping[str, Secret] = {name: value for name, value in values.items() if not value.empty}
@@ -102,6 +103,7 @@ def create_many(
     store: Store, terms: Terms, service: str, values: Mapping[str, Secret], operations: ChainedOperations
 ) -> Flow[Sequence[str]]:
     from ..best_practices import advise
+    from .protecting import encode_values
 
     if not isinstance(store, ability.CreatesMany):
         raise ArgumentValueError(f"the {store.name} store cannot create several secrets atomically")
@@ -165,6 +167,8 @@ def get_version(store: Store, terms: Terms, ref: Ref, number: int) -> Flow[Secre
 
 
 def restore(store: Store, terms: Terms, ref: Ref, number: int, operations: ChainedOperations) -> Flow[None]:
+    from .protecting import check_restore
+
     yield from check_restore(operations, store, terms, ref, number)
     yield from _with_versions(store).restore(ref, number, terms)
 
