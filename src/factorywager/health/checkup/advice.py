@@ -29,7 +29,10 @@ _RUN_SHELL: Final = "Then open a new shell, and start programs that need these v
 _AS_VARIABLE: Final = (
     "Run `fw set --service logins {0}`, remove the secret here, and use `{1}=fw://logins/{0} fw run -- {2}`."
 )
-_IN_GENERAL: Final = "Store each secret with `fw set NAME` and remove it from the file. Pass it with `fw run`."
+_IN_GENERAL: Final = (
+    "The tool reads this file itself. If it accepts the secret in a variable, store it with `fw set NAME` and pass it "
+    "with `fw run`. Otherwise, log out when you do not need it."
+)
 _IN_PROFILE: Final = (
     "Run `fw set --service shell NAME`, change the value to fw://shell/NAME, and use `fw run -- COMMAND`."
 )
@@ -48,7 +51,10 @@ _BY_TOOL: Final = {
         "Tools read .netrc directly. Store each password with `fw set NAME` and remove its entry. "
         'For curl, use `-u "USER:$(fw get NAME)"`; for git and pip, see `fw integrate`.'
     ),
-    "npm": "Replace the token with ${NPM_TOKEN}, run `fw add NPM_TOKEN` and `fw set NPM_TOKEN`, then `fw run npm …`.",
+    "npm": (
+        "Run `fw set --service logins NAME`, replace the token with ${NPM_TOKEN}, "
+        "and use `NPM_TOKEN=fw://logins/NAME fw run -- npm …`."
+    ),
     "git-config": "Remove the credentials from the URL or header, run `fw integrate git`, and log in when git asks.",
     "aws-cache": "These credentials expire. Delete the file to remove them now.",
 }
