@@ -61,6 +61,7 @@ class FactoryWagerError(Exception):
 
     code: ClassVar[str] = ""
     exit_status: ClassVar[int] = 1
+    is_protected = False  # see `LockedError`; also true if the prompt for a protected secret failed
 
     def __init__(
         self,
@@ -186,7 +187,6 @@ class LockedError(AccessError):
 
     code = "ERR_SECRETS_LOCKED"
     exit_status = 5
-    is_protected = False
 
 
 class CanceledError(AccessError):

@@ -18,7 +18,7 @@ from ..flow.verb import verb
 from ..model import Ref, Secret
 from ..model.operation import NOBODY, Caller, Verb
 from ..model.settings import Settings, may_prompt
-from ..operations import Operations
+from ..operations import Operations, make_unlocker
 from ..stores.choice import Choice
 from ..stores.registry import late_store
 from ..stores.store import Options, Store, checked_expiry
@@ -60,7 +60,7 @@ class SecretsBody:
             ``FACTORYWAGER_STORE``, or ``auto`` if that is not set. The variable is read at the first operation.
         service: the default service, so that ``get("name")`` is enough.
         timeout: the time limit for each operation, in seconds, including all of its steps.
-        interactive: whether the store may prompt, for example to unlock the keyring. With ``None``, it may if
+        interactive: whether it may prompt to unlock the keyring or a protected secret. With ``None``, it may if
             ``FACTORYWAGER_INTERACTIVE`` allows it or, if that is not set, if there is a terminal or display.
         strict: raise an error instead of a warning when a call goes against a best practice.
         observers: functions that are called with an `Event` after every operation. An exception in an observer becomes
@@ -114,10 +114,11 @@ class SecretsBody:
             "offline": offline,
         }
         self._service = None if service is None else read_name(service)
+        interactive = may_prompt(interactive)
         self._operations = Operations(
             late_store(store) if store is None or isinstance(store, str) else store,
             timeout=timeout,
-            interactive=may_prompt(interactive),
+            interactive=interactive,
             strict=strict,
             observers=observers,
             cache=None if cache is None else _make_cache(cache),
@@ -125,6 +126,7 @@ class SecretsBody:
             audit=audit,
             history=bool(Settings.current().history if history is None else history),
             offline=copies(offline),
+            unlocker=make_unlocker(may_ask=interactive),
         )
         self._watches: dict[int, Watch] = {}  # those that run
         if self._operations.cache is not None:

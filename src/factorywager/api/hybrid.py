@@ -66,7 +66,7 @@ def hybrid(
     looks: list[tuple[str, Callable[[], Flow[Secret | None]]]] = [(_STORE, partial(_stored, operations, ref, read))]
     looks += [(f"the environment variable {each}", partial(_set, each)) for each in variables]
     tried: list[TriedStore] = []
-    found = yield from first(looks, lambda look: look(), lambda error: True, tried)
+    found = yield from first(looks, lambda look: look(), lambda error: not error.is_protected, tried)
     failure = next((each.failure for each in tried if each.failure is not None), None)
     if len(tried) > 1 and failure is None:
         from ..project.other_names import standing

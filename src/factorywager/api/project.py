@@ -13,9 +13,9 @@ from ..model import Secret
 from ..model.named_tuple import NamedTuple
 from ..model.operation import Caller
 from ..model.reference import is_reference
-from ..model.settings import BROKER, Settings, may_prompt
-from ..operations import Operations
-from ..project.delivery import check_declared, deliverable, visible
+from ..model.settings import BROKER, UNLOCKED, Settings, may_prompt
+from ..operations import Operations, make_unlocker
+from ..project.delivery import check_declared, deliverable, identify_values, visible
 from ..project.manifest.delivered import end_in_file
 from ..project.outcome import ValueOutcome, ValueStatus, wipe
 from ..project.resolver import Resolver
@@ -105,14 +105,24 @@ class ProjectCall:
             operations = self._secrets.operations
         else:
             caller = Caller(reason=Settings.current().reason)
+            interactive = may_prompt()
             operations = Operations(
-                late_store(), timeout=self._timeout, interactive=may_prompt(), caller=caller, offline=copies()
+                late_store(),
+                timeout=self._timeout,
+                interactive=interactive,
+                caller=caller,
+                offline=copies(),
+                unlocker=make_unlocker(may_ask=interactive),
             )
         kind = Resolver
         if self._is_brokered:
             from ..project.brokered_resolver import BrokeredResolver
 
             kind = BrokeredResolver
+        elif self._secrets is None and os.environ.get(UNLOCKED) == identify_values(project.manifest):
+            from ..project.brokered_resolver import UnlockedResolver
+
+            kind = UnlockedResolver
         return kind(
             project,
             operations,
@@ -178,15 +188,18 @@ def find(names: Sequence[str] | None, where: Where) -> Flow[ProjectValues]:
 
 
 def secrets_of(where: Where) -> Flow[dict[str, str]]:
-    """The values of all declared secrets, as far as there are any."""
+    """The values of all declared secrets, as far as there are any; protected ones only from the environment."""
     call = ProjectCall(where, real=True)  # they are to be redacted
     resolver = yield from call.resolver()
     try:
         declared = resolver.manifest.declarations
         names = [name for name in visible(resolver.manifest, "get") if declared[name].secret]
-        outcomes = yield from call.outcomes(resolver, names)
+        outcomes = yield from resolver.resolve_all(names, mint=where.get("mint", False), unlock=False)
         try:
-            return {name: each.value.reveal() for name, each in outcomes.items() if each.value is not None}
+            found = {name: each.value.reveal() for name, each in outcomes.items() if each.value is not None}
+            return found | {
+                name: os.environ[name] for name in names if outcomes[name].is_protected and name in os.environ
+            }
         finally:
             wipe(outcomes)
     finally:

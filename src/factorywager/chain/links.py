@@ -21,7 +21,7 @@ from __future__ import annotations
 
 import warnings
 from _thread import allocate_lock
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, Protocol, TypeAlias, TypeVar
 
@@ -52,9 +52,13 @@ class Unlocker:
     Attributes:
         ask: prompts for a key, naming these entries; ``None`` if nobody may be asked.
         announced: the entries that the command will read. The prompt names those that are protected.
+        finders: functions that return more of them; see `announce`.
         keys: the unlocked keys, by ID.
         failure: why the prompt failed; there is no second one.
+        may_retry: whether a later read may prompt again after all, as in the library.
     """
+
+    may_retry = False
 
     def __init__(self, ask: Callable[[KeyRecord, Sequence[Ref]], PrivateKey] | None = None) -> None:
         self.ask = ask
@@ -62,6 +66,12 @@ class Unlocker:
         self.keys: dict[str, PrivateKey] = {}
         self.failure: FactoryWagerError | None = None
         self.asking = allocate_lock()
+        self.finders: list[Callable[[], Iterable[Ref]]] = []
+
+    def announce(self, find: Callable[[], Iterable[Ref]]) -> None:
+        """Announce more entries. ``find`` is called only if there is a prompt."""
+        if self.ask is not None and not self.keys and not self.may_retry:
+            self.finders.append(find)
 
 
 class Context:

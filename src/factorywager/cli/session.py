@@ -19,7 +19,7 @@ from ..errors import (
 from ..flow import Deadline, blocking
 from ..model import Ref, Secret
 from ..model.ref import PROTECTION, VAULT, checked_name, describe_store, is_reserved
-from ..model.settings import SERVICE, Settings
+from ..model.settings import BROKER, BROKER_ENV, SERVICE, Settings
 from .options import CommonOptions, ConfirmedOptions, InternalOptions, ProjectOptions, ReadingOptions, RehearsedOptions
 from .output import shown
 
@@ -244,6 +244,8 @@ class Session:
 
             return unlock_key(self, program, record, named)
 
+        if BROKER in os.environ or BROKER_ENV in os.environ:  # an agent must not be able to bring up the prompt
+            return
         self.unlocker.announced += refs
         if program is not None or self.unlocker.ask is None:
             self.unlocker.ask = ask
@@ -276,6 +278,7 @@ class Session:
 
         self.interactive = self.operations.interactive = False
         self.prompts = Prompts(False)
+        self.unlocker.ask = None
 
     def confirm(self, ref: Ref, question: str) -> None:
         """Ask before a value is lost, if a person is there and ``--yes`` is not given.

@@ -82,6 +82,7 @@ class Account:
         if self._variable and (given := os.environ.get(self._variable)):
             return given
         with self._session("token") as session:
+            session.allow_protected(program=sys.argv)
             secret = session.run(session.operations.get(self._ref))
             if secret is None:
                 program = os.path.basename(sys.argv[0])

@@ -101,7 +101,7 @@ def _followed(variables: dict[bytes, bytes]) -> dict[bytes, bytes]:
     """The values of the references among some variables."""
     from ..flow import blocking
     from ..model.settings import BROKER, may_prompt
-    from ..operations import Operations
+    from ..operations import Operations, make_unlocker
     from ..running.references import references, resolved
     from ..stores.registry import late_store
 
@@ -110,7 +110,7 @@ def _followed(variables: dict[bytes, bytes]) -> dict[bytes, bytes]:
         return {}
     if BROKER in os.environ:  # the placeholders, or nothing
         return {name: os.fsencode(os.environ.get(os.fsdecode(name), "")) for name in wanted}
-    operations = Operations(late_store(), interactive=may_prompt())
+    operations = Operations(late_store(), interactive=may_prompt(), unlocker=make_unlocker(may_ask=may_prompt()))
     try:
         return blocking.run(resolved(operations, wanted))
     finally:

@@ -86,6 +86,6 @@ def _values(names: list[str], service: str | None) -> tuple[dict[str, str], dict
     with Secrets(service=service) as secrets:
         values = secrets.get_many(service, names or None)
         for name in names:
-            if name not in values:
+            if values.get(name) is None:  # raises the error of a protected or damaged secret
                 raise secrets.operations.missing(Ref(service, name))
     return values, values

@@ -95,6 +95,7 @@ DEBUG: Final = Setting("debug", "`1`: show a traceback for unexpected errors", "
 
 # The memory of the shell's hook, which sets it; it is not a setting.
 HOOK_STATE: Final = "FACTORYWAGER_HOOK"
+UNLOCKED: Final = "FACTORYWAGER_UNLOCKED"  # set by `run`: the project whose protected secrets it has passed on
 POWERSHELL_PID: Final = "FACTORYWAGER_POWERSHELL"  # the PowerShell whose alias `fw` the hook has removed
 
 # `run --broker` sets it for its command, to the broker's address; it is not a setting.
@@ -167,7 +168,15 @@ class Settings:
 
     def unknown(self) -> list[str]:
         """Variables that begin as ours do and are not settings; probably misspelt."""
-        known = {HOOK_STATE, POWERSHELL_PID, BROKER, BROKER_ENV, WITHHELD, *(setting.variable for setting in SETTINGS)}
+        known = {
+            HOOK_STATE,
+            POWERSHELL_PID,
+            BROKER,
+            BROKER_ENV,
+            UNLOCKED,
+            WITHHELD,
+            *(each.variable for each in SETTINGS),
+        }
         environment = self._layers.get("environment", {})
         return sorted(name for name in environment if name.startswith(PREFIX) and name not in known)
 

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Collection, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from ..audit import Audited
 from ..chain import ChainedOperations
 from ..chain.links import Guarded, Link, Links, Protected, Reserved, Unlocker
 from ..history import History
 from ..model.operation import NOBODY, Caller
+from ..model.settings import BROKER
 from ..stores.choice import Choice
 from ..stores.store import Store
 
@@ -18,7 +20,28 @@ if TYPE_CHECKING:
 
     from ..chain.cache import Cache
     from ..chain.observers import Observer
+    from ..formats.age.keys import PrivateKey
+    from ..model import Ref
     from ..offline import Offline
+    from ..protection.keys import KeyRecord
+
+
+_LIBRARY: Final = Unlocker()  # only for its keys and its lock
+
+
+def make_unlocker(*, may_ask: bool) -> Unlocker:
+    """Return an unlocker for the library. A process prompts once, and never behind the broker."""
+    if not may_ask or BROKER in os.environ:
+        return Unlocker()
+    unlocker = Unlocker(_ask_for_key)
+    unlocker.keys, unlocker.asking, unlocker.may_retry = _LIBRARY.keys, _LIBRARY.asking, True
+    return unlocker
+
+
+def _ask_for_key(record: KeyRecord, refs: Sequence[Ref]) -> PrivateKey:
+    from ..protection.unlocking import ask_for_key
+
+    return ask_for_key(record, refs)
 
 
 class Operations(ChainedOperations):

@@ -1,4 +1,4 @@
-"""`Details`: what is known about one entry besides what an `Overview` has; no value is read."""
+"""`Details`: what is known about one entry besides what an `Overview` has; no value is kept."""
 
 from __future__ import annotations
 
@@ -23,12 +23,14 @@ class Details(NamedTuple):
         sources: where the project looks for the value, in this order.
         places: where it is declared, and the files that refer to it.
         rotation: what a rotation touches, a line for each thing; empty if the project's file does not say.
+        is_protected: whether reading its value needs a passphrase or key.
     """
 
     versions: Sequence[Version] = ()
     sources: Sequence[str] = ()
     places: Sequence[str] = ()
     rotation: Sequence[str] = ()
+    is_protected: bool = False
 
 
 def details(operations: Operations, resolver: Callable[[], Resolver], variable: str | None, ref: Ref) -> Flow[Details]:
@@ -53,7 +55,10 @@ def details(operations: Operations, resolver: Callable[[], Resolver], variable: 
             rotation = _touched(declaration)
     with suppress(FactoryWagerError):  # records that cannot be opened
         places += [file for file, _ in (yield from file_references(operations, ref))]
-    return Details(versions, sources, places, rotation)
+    is_protected = False
+    with suppress(FactoryWagerError):  # the store is locked
+        is_protected = bool((yield from operations.find_protected(ref.service, [ref.name])))
+    return Details(versions, sources, places, rotation, is_protected)
 
 
 def _touched(declaration: Declaration) -> list[str]:

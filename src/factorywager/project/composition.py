@@ -71,7 +71,9 @@ class Composition:
         """A composed value one of whose inputs has no value."""
         match inner.status:
             case ValueStatus.FAILED:
-                problem = f"it depends on {inner.name}, which could not be read"
+                problem = (
+                    f"it depends on {inner.name}, which {'is protected' if inner.is_protected else 'could not be read'}"
+                )
                 return ValueOutcome(declaration, ValueStatus.FAILED, None, None, (), problem, inner.error)
             case ValueStatus.INVALID:
                 return ValueOutcome(

@@ -19,7 +19,7 @@ def dates(outcomes: Mapping[str, ValueOutcome], sources: Sources) -> Flow[dict[s
     listed: dict[tuple[str, str], Mapping[str, Info]] = {}
     for name, outcome in outcomes.items():
         declaration = outcome.declaration
-        if outcome.value is None or not has_policy(declaration):
+        if not outcome.is_present or not has_policy(declaration):
             continue
         info = yield from info_of(outcome, sources, listed)
         when = due(declaration, info and (info.modified or info.created), info and info.expires)

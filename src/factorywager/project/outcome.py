@@ -57,6 +57,21 @@ class ValueOutcome(NamedTuple):
         """The variable."""
         return self.declaration.variable
 
+    @property
+    def is_protected(self) -> bool:
+        """Whether it failed because it needs a protected secret that was not unlocked."""
+        return self.error is not None and self.error.is_protected
+
+    @property
+    def is_present(self) -> bool:
+        """Whether it has a value, readable or protected."""
+        return self.value is not None or self.is_protected
+
+    @property
+    def state(self) -> str:
+        """The status for reports, in which a protected secret is no failure."""
+        return "protected" if self.is_protected else self.status.value
+
 
 def wipe(outcomes: dict[str, ValueOutcome]) -> None:
     """Wipe every value."""

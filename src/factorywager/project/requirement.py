@@ -24,7 +24,8 @@ def check(manifest: Manifest, outcomes: Mapping[str, ValueOutcome], *, at_run: b
     Groups are judged over the declarations that have an outcome.
 
     Args:
-        at_run: whether the values are used now.  If not, values that each run asks for, or obtains, may be missing.
+        at_run: whether the values are used now.  If not, values that each run asks for, or obtains, may be missing,
+            and protected ones may be locked.
 
     Raises:
         NotFoundError: a value is missing, or a group's rule does not hold.
@@ -34,10 +35,11 @@ def check(manifest: Manifest, outcomes: Mapping[str, ValueOutcome], *, at_run: b
     .. versionadded:: 1.4
     """
     failed = [each for each in outcomes.values() if each.status is ValueStatus.FAILED]
+    failed = [each for each in failed if at_run or not each.is_protected]
     not_there = (*_MISSING, ValueStatus.WOULD_ASK, ValueStatus.WOULD_LEASE) if at_run else _MISSING
     missing = [each for each in outcomes.values() if each.status in not_there and manifest.requires(each.declaration)]
     invalid = [each for each in outcomes.values() if each.status is ValueStatus.INVALID]
-    present = [name for name, each in outcomes.items() if each.value is not None]
+    present = [name for name, each in outcomes.items() if each.is_present]
     groups = manifest.broken_groups(present, list(outcomes))
     lines = [*map(describe_problem, [*failed, *missing, *invalid]), *map(str, groups)]
     if not lines:

@@ -44,7 +44,7 @@ from .sources.sources import Sources
 
 if TYPE_CHECKING:
     from ..leases.leases import Leases
-    from ..model import Info
+    from ..model import Info, Ref
     from ..model.settings import Settings
     from .dotenv.resolving import DotenvSources
     from .manifest.policy import Due
@@ -157,7 +157,13 @@ class Resolver:
         self._sources.close()
 
     def resolve_all(
-        self, names: Sequence[str] | None = None, *, mint: bool = False, ask: bool = False, callers_first: bool = False
+        self,
+        names: Sequence[str] | None = None,
+        *,
+        mint: bool = False,
+        ask: bool = False,
+        callers_first: bool = False,
+        unlock: bool = True,
     ) -> Flow[dict[str, ValueOutcome]]:
         """The outcome of each of these declarations, in the order of the files.
 
@@ -169,6 +175,7 @@ class Resolver:
             ask: whether prompts are allowed.
             callers_first: whether the environment wins for variables under a ``[dotenv]`` table, as it does over
                 a dotenv file.  That is right for starting a program, and not for showing or changing stored values.
+            unlock: whether protected secrets are unlocked, if the operations may do that.
 
         Raises:
             ArgumentValueError: a name is not declared, or a profile demands a reason and the caller gives none.
@@ -188,7 +195,7 @@ class Resolver:
         deadline = Deadline(self._timeout)
 
         def search(declarations: Iterable[Declaration]) -> Flow[dict[str, ValueOutcome]]:
-            return self._search(declarations, deadline, mint=mint, ask=ask, callers_first=callers_first)
+            return self._search(declarations, deadline, mint=mint, ask=ask, callers_first=callers_first, unlock=unlock)
 
         outcomes = yield from search(needed.values())
         if self.manifest.dotenvs:
@@ -262,6 +269,17 @@ class Resolver:
         """The writable stores in its chain, in order."""
         return [self._sources.store(name) for name in self.manifest.list_keepers(declaration)]
 
+    def list_entries(self, names: Iterable[str]) -> list[Ref]:
+        """Return the entries of the store in use that may hold these variables or their inputs; none is read."""
+        declared, sources = self.manifest.declarations, self.manifest.sources
+        return [
+            ref
+            for each in self._needed({name: declared[name] for name in names if name in declared}).values()
+            for link in each.chain
+            if sources[link.source]["kind"] == "store" and each.kept_as is None
+            for ref in self._sources.store(link.source).refs(each)
+        ]
+
     def places(self, declaration: Declaration) -> list[str]:
         """The places of its chain's sources, in order; none is asked."""
         opened = self._sources.opened(ask=False)
@@ -270,7 +288,14 @@ class Resolver:
     # --- within -------------------------------------------------------------------------------
 
     def _search(
-        self, declarations: Iterable[Declaration], deadline: Deadline, *, mint: bool, ask: bool, callers_first: bool
+        self,
+        declarations: Iterable[Declaration],
+        deadline: Deadline,
+        *,
+        mint: bool,
+        ask: bool,
+        callers_first: bool,
+        unlock: bool,
     ) -> Flow[dict[str, ValueOutcome]]:
         """The outcomes of these, except composed values that the caller has not set."""
         asked = list(declarations)
@@ -288,12 +313,15 @@ class Resolver:
                 outcomes[name] = self._checked(declaration, value, "the forwarded store", (), is_extracted=True)
         search = Search(self._sources.opened(ask=ask, keeps=mint), deadline)
         found = yield from search.run([each for each in asked if each.compose is None])
+        if unlock and any(walk.failure is not None and walk.failure.is_protected for walk in found.values()):
+            yield from self._sources.unlock_values(found.values(), deadline)
         if self.manifest.reads_team:
             self.differing += yield from self._sources.compare_with_team(found, deadline)
         if any(walk.value is not None and _may_refer(walk.value) for walk in found.values()):
             from .sources.references import replace_all
 
-            yield from replace_all(self.operations.until(deadline), found.values(), self._sources.may_reach)
+            operations = self.operations if unlock else self.operations.locked()
+            yield from replace_all(operations.until(deadline), found.values(), self._sources.may_reach)
         for name, link in found.items():
             for warning in link.warnings:
                 warn(warning, UnreadableWarning)
@@ -330,7 +358,8 @@ class Resolver:
     ) -> ValueOutcome:
         """The outcome of a search."""
         if failure is not None:
-            return ValueOutcome(declaration, ValueStatus.FAILED, None, place, tried, f"{place}: {failure}", failure)
+            problem = failure.message if failure.is_protected else f"{place}: {failure}"
+            return ValueOutcome(declaration, ValueStatus.FAILED, None, place, tried, problem, failure)
         if value is not None:
             return self._checked(declaration, value, place, tried)
         default = declaration.default

@@ -179,10 +179,10 @@ class TeamCopies:
 
 
 def read_entries(operations: Operations, refs: Iterable[Ref]) -> Flow[dict[Ref, Secret | None]]:
-    """The values of those entries that exist; ``None`` for one that is damaged or has a merge conflict."""
+    """The values of those entries that exist; ``None`` for one that is damaged, protected or has a merge conflict."""
     found: dict[Ref, Secret | None] = {}
     for service, names in _group_by_service(refs):
-        values: Several[Secret] = yield from operations.get_readable(service, names)
+        values: Several[Secret] = yield from operations.locked().get_readable(service, names)
         found |= {Ref(service, name): value for name, value in values.items()}
         found |= {Ref(service, name): None for name in values.unreadable}
     return found

@@ -90,6 +90,8 @@ def decrypt_several(
 def _unlock_key(unlocker: Unlocker, store: Store, terms: Terms, key_id: str, refs: Sequence[Ref]) -> Flow[PrivateKey]:
     if unlocker.ask is None:
         raise _locked("run `fw get` or `fw run` in a terminal to unlock it")
+    if unlocker.may_retry:
+        unlocker.failure = None
     if unlocker.failure is None:
         record = (yield from read_records(store, terms)).find(key_id)
         named = yield from _add_announced(unlocker, store, terms, refs)
@@ -110,13 +112,18 @@ def _ask_once(unlocker: Unlocker, record: KeyRecord, refs: Sequence[Ref]) -> Non
             try:
                 unlocker.keys |= record.list_keys(unlocker.ask(record, refs))
             except FactoryWagerError as error:
+                error.is_protected = True
                 unlocker.failure = error
 
 
 def _add_announced(unlocker: Unlocker, store: Store, terms: Terms, refs: Sequence[Ref]) -> Flow[list[Ref]]:
     """Return ``refs`` and the protected entries that the command has announced."""
     named = dict.fromkeys(refs)
-    for ref in unlocker.announced:
+    announced = [*unlocker.announced]
+    for find in unlocker.finders:
+        with suppress(FactoryWagerError, OSError):  # reported when the command gets there
+            announced += find()
+    for ref in dict.fromkeys(announced):
         with suppress(StoreError):  # reported when the command reads it
             value = None if ref in named else (yield from store.get(ref, terms))
             if value is not None:

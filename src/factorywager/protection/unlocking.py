@@ -33,6 +33,15 @@ def unlock_key(session: Session, program: Sequence[str] | None, record: KeyRecor
     # Redirected streams do not rule out a prompt, as they do for `session.interactive`; only `stop_asking` does.
     settings = session.settings
     allowed = session.interactive or (settings.interactive is None and not settings.may_prompt)
+    return _prompt_for_key(record, purpose, allowed=allowed)
+
+
+def ask_for_key(record: KeyRecord, refs: Sequence[Ref]) -> PrivateKey:
+    """`unlock_key` for the library, which has checked that it may prompt."""
+    return _prompt_for_key(record, describe_request([str(ref) for ref in refs]), allowed=True)
+
+
+def _prompt_for_key(record: KeyRecord, purpose: str, *, allowed: bool) -> PrivateKey:
     try:
         with Person(purpose, allowed=allowed, pinentry=record.pinentry) as person:
             return _try_ways(person, record)

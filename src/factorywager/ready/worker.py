@@ -12,7 +12,7 @@ import socket
 import stat
 import struct
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Sequence
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
@@ -36,6 +36,7 @@ from .caller import Caller, stand_in  # noqa: E402
 if TYPE_CHECKING:
     from ..cli.options import CommonOptions
     from ..cli.terminal.prompts import Prompts
+    from ..model import Ref
 
 ANSWERED: Final = "answered"
 REFUSED: Final = "refused"
@@ -158,6 +159,10 @@ class _ReadingSession(Session):
     @cached_property
     def prompts(self) -> Prompts:
         leave()
+
+    def allow_protected(self, refs: Iterable[Ref] = (), *, program: Sequence[str] | None = None) -> None:
+        """The daemon never holds a key: the plain program prompts and decrypts."""
+        self.unlocker.ask = lambda *_: leave()
 
     def become(self, program: Program) -> NoReturn:
         """Have the client execute it."""

@@ -7,15 +7,16 @@ from typing import TYPE_CHECKING, Final
 
 from ..errors import ArgumentValueError, NotFoundError
 from ..model.named_tuple import NamedTuple
-from ..model.settings import BROKER, PROFILE
+from ..model.settings import BROKER, PROFILE, UNLOCKED
 from ..project import current
-from .environment import inherited
+from .environment import inherited, spelled
 from .preparation import Prepared, Wish, prepare
-from .references import unread
+from .references import references, unread
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping, Sequence
+    from collections.abc import Collection, Iterator, Mapping, Sequence
 
+    from ..model import Ref
     from ..project.manifest.compiled import File
     from ..project.project import Project
     from .declared import DeclaredValues
@@ -86,6 +87,8 @@ def build_plan(resources: RunResources) -> RunPlan:
         if not request.contain:  # no server outside can be reached from there
             reject_server_commands(command.argv)
     is_inner = BROKER.encode() in parent  # the placeholders are there already
+    unlocker = resources.session.unlocker
+    unlocker.announce(lambda: _list_referred(resources, command, parent))
     declared = None if is_inner else _find_declared(resources, command, warnings, advice)
     given = () if is_inner else None if broker is None else broker.given
     if command.project is None and not request.env_file:
@@ -96,6 +99,11 @@ def build_plan(resources: RunResources) -> RunPlan:
         from .shared_servers import avoid_codex_server
 
         prepared = prepared._replace(environment=avoid_codex_server(prepared.environment))
+    if unlocker.keys and command.project is not None and broker is None:
+        from ..project.delivery import identify_values
+
+        mark = {UNLOCKED.encode(): os.fsencode(identify_values(command.project.manifest))}
+        prepared = prepared._replace(environment={**prepared.environment, **mark})
     profile = ",".join(resources.session.settings.profiles) or command.profile
     if profile and (broker is not None or any(agent in word for word in command.argv for agent in _AGENTS)):
         selected = {PROFILE.variable.encode(): os.fsencode(profile)}  # the agent's `fw mcp` must use it too
@@ -114,6 +122,25 @@ def build_plan(resources: RunResources) -> RunPlan:
         warnings,
         advice,
     )
+
+
+def _list_referred(resources: RunResources, command: _Command, parent: Mapping[bytes, bytes]) -> Iterator[Ref]:
+    """The entries behind the references that `prepare` will resolve, so that an earlier prompt can name them."""
+    from ..formats.dotenv import read_values
+    from ..transports.files.reading import read_found
+
+    request, broker = resources.request, resources.broker
+    variables = dict(parent)
+    for path in filter(os.path.isfile, request.env_file):  # a pipe can be read only once
+        written = read_values(read_found(path, 1 << 24), path, {})
+        variables |= {spelled(name): os.fsencode(value) for name, value in written.items()}
+    hidden = {*map(spelled, [*request.besides, *(command.project.manifest.declarations if command.project else ())])}
+    admitted = {*map(spelled, request.only)} or {*variables}
+    if broker is not None:
+        admitted &= {*map(spelled, broker.given)}
+    for name, reference in references(variables, "the environment", whole=False).items():
+        if name in admitted and name not in hidden:
+            yield reference.ref
 
 
 def _find_command(resources: RunResources) -> _Command:

@@ -18,7 +18,7 @@ _MOST_PLACES: Final = 8  # of one entry that are listed; the JSON has all
 _MOST_NAMED: Final = 3  # paths in the title
 _MOST_LISTED: Final = 200  # findings, entries, and paths that were passed over; the JSON has all
 
-_NAMED_ENTRIES: Final = ("an ordinary word", "too short", "cannot be read")  # whose values are not searched for
+_NAMED_ENTRIES: Final = ("an ordinary word", "too short", "cannot be read", "protected")
 
 
 _READERS: Final = {

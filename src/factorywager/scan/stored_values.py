@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from ..detection.common_words import LONGEST, is_ordinary
 from ..detection.names import named
 from ..detection.tokens import find_all
-from ..errors import BestPracticeWarning, NotFoundError, warn
+from ..errors import BestPracticeWarning, NotFoundError, StoreError, warn
 from ..flow import Flow
 from ..ledger import leaks
 from ..matching.parts import parts
@@ -29,6 +29,7 @@ ORDINARY: Final = "an ordinary word"
 CONFIGURATION_ONLY: Final = "configuration"
 UNREADABLE: Final = "cannot be read"  # begins the reason
 TOO_LARGE: Final = "too large to search for what is within it"
+PROTECTED: Final = "protected"
 FORGOTTEN: Final = "has leaked, was replaced, and is not kept"
 
 SHORTEST: Final = 6  # characters; shorter values occur everywhere by chance
@@ -66,7 +67,7 @@ class SkippedEntry(NamedTuple):
 
     Attributes:
         why: ``too short``, ``an ordinary word``, ``configuration``, ``not asked for``, ``excepted``, ``cannot be
-            read: …``, or `FORGOTTEN`.
+            read: …``, ``protected``, or `FORGOTTEN`.
         member: of the value; an empty text for the whole.
         is_replaced: whether this is about an earlier value only.
         is_secret: whether copies of a secret may remain unnoticed.
@@ -128,11 +129,15 @@ def gather(
         else:
             left_out.append(SkippedEntry(ref, why))
     values = _Values()
+    operations.unlocker.announce(lambda: sorted(wanted))
     try:
         for each in sorted({ref.service for ref in wanted}):
             found = yield from operations.get_readable(each, sorted(ref.name for ref in wanted if ref.service == each))
             for name, error in found.unreadable.items():
-                left_out.append(SkippedEntry(Ref(each, name), f"{UNREADABLE}: {error.message}", is_secret=True))
+                if error.is_protected and operations.unlocker.ask is not None:
+                    raise error  # the user asked for protected secrets
+                why = PROTECTED if error.is_protected else f"{UNREADABLE}: {error.message}"
+                left_out.append(SkippedEntry(Ref(each, name), why, is_secret=True))
             for name, value in found.items():
                 ref = Ref(each, name)
                 _add(StoredValue((ref,), value, infos[ref].modified), values, left_out)
@@ -141,7 +146,8 @@ def gather(
         refs = wanted | {ref for ref in gone if _why_not(ref.name, only, excepted) is None}
         kept = yield from earlier_values.earlier(operations, refs, known, asks=earlier, revoked=earlier)
         most, is_over = (None, None) if earlier else (_MOST_EARLIER, known.is_revoked)
-        unasked = kept.unasked | _add_earlier(kept.values, values, left_out, most, is_over)
+        readable = yield from _unlock_earlier(operations, kept.values, known, left_out, revoked=earlier)
+        unasked = kept.unasked | _add_earlier(readable, values, left_out, most, is_over)
     except BaseException:
         Gathered(list(values), []).wipe()
         raise
@@ -191,6 +197,35 @@ def _add(
             values.add(stored._replace(value=secret, members=(name,)))
     if not within.is_complete:
         left_out.append(SkippedEntry(stored.refs[0], TOO_LARGE, is_replaced=stored.is_replaced, is_secret=True))
+
+
+def _unlock_earlier(
+    operations: Operations,
+    kept: Iterable[EarlierValue],
+    known: leaks.KnownValues,
+    left_out: list[SkippedEntry],
+    *,
+    revoked: bool,
+) -> Flow[list[EarlierValue]]:
+    """Return the previous versions, with the protected ones decrypted or moved to ``left_out``."""
+    found = []
+    for each in kept:
+        value = each.value
+        if value is None and each.version is not None:
+            try:
+                value = yield from operations.get_version(each.ref, each.version.number)
+            except StoreError as error:  # unless it is protected, it is reported as damaged
+                if error.is_protected:
+                    skipped = SkippedEntry(each.ref, PROTECTED, is_replaced=True, is_secret=True)
+                    left_out += [] if skipped in left_out else [skipped]
+                    continue
+        if value is None or value is each.value:
+            found.append(each)
+        elif (is_revoked := known.is_revoked(value)) and not revoked:
+            value.wipe()
+        else:
+            found.append(each._replace(value=value, is_revoked=is_revoked))
+    return found
 
 
 def _add_earlier(

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Final
 from ..flow import Deadline, Flow
 from ..model import Ref, Secret
 from ..model.settings import BROKER, is_sandboxed
-from ..operations import Operations
+from ..operations import Operations, make_unlocker
 
 if TYPE_CHECKING:
     from ..model import Foreign, Info
@@ -49,7 +49,8 @@ class Passwords:
         from ..model.settings import may_prompt
         from ..stores.registry import late_store
 
-        return cls(Operations(late_store(store), interactive=may_prompt(), strict=None))
+        unlocker = make_unlocker(may_ask=may_prompt())
+        return cls(Operations(late_store(store), interactive=may_prompt(), strict=None, unlocker=unlocker))
 
     def get(self, service: str, user: str) -> Flow[str | None]:
         """The password of exactly this user; ``None`` if there is none.  Behind the broker, it is a placeholder.

@@ -195,7 +195,10 @@ class Commanding(App[None]):
         try:
             result = await loop.run_in_executor(self.source.thread, self.source.perform, words)
         except FactoryWagerError as error:
-            panel.say(f"error: {error}", Tone.URGENT)
+            if error.is_protected:  # the prompt needs the terminal
+                self.run_in_terminal(words)
+            else:
+                panel.say(f"error: {error}", Tone.URGENT)
             return
         for note in result.notes:
             panel.say(note, Tone.QUIET)

@@ -55,6 +55,8 @@ def about(overview: Overview, ref: Ref, found: Details | None, width: int) -> It
     yield from _readers(overview, ref, width)
     if found is None:
         return
+    if found.is_protected:
+        yield _fact("protected", "yes")
     for number, version in enumerate(found.versions[:_VERSIONS]):
         now = "  current" if version.current else ""
         yield _fact("" if number else "history", f"{version.number:>3}  {local(version.written)}{now}")

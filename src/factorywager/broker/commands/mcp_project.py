@@ -46,6 +46,7 @@ class SecretsNow(NamedTuple):
         values: what no output may show: their values, and those of the server's own environment.
         setter: the subcommand, with options, that stores a secret in the same profile and store.
         has_leases: whether `fw run` will create values that are not among `values`.
+        protected: the secrets that only the user can unlock. This server never prompts, so commands run without them.
     """
 
     manifest: Manifest
@@ -54,6 +55,7 @@ class SecretsNow(NamedTuple):
     values: Mapping[str, bytes]
     setter: str
     has_leases: bool = False
+    protected: Sequence[str] = ()
 
     def __repr__(self) -> str:
         return f"SecretsNow({len(self.stored)} secrets)"
@@ -77,7 +79,7 @@ class SecretsNow(NamedTuple):
         """The secrets that requests may carry, and whose values no program has."""
         given = self.manifest.agents.get("give", ())
         declared = self.manifest.declarations
-        return [name for name in self.stored if declared[name].requests and name not in given]
+        return [name for name in self.stored if declared[name].requests and name not in (*given, *self.protected)]
 
     def check_sendable(self, name: str) -> None:
         """
@@ -85,6 +87,11 @@ class SecretsNow(NamedTuple):
             ArgumentValueError: it is not declared, or no request may carry it.
         """
         check_declared(self.manifest, [name])
+        if name in self.protected:
+            raise ArgumentValueError(
+                f"{name} is protected, so only the user can unlock it",
+                hint="ask the user to start this agent with `fw run --broker`",
+            )
         if name not in self.sendable:
             raise ArgumentValueError(
                 f"no rule allows {name} in requests", hint=f"ask the user to run this in a terminal: fw rule add {name}"
@@ -118,6 +125,7 @@ class AgentProject:
         words = [] if BROKER in os.environ else ["--broker"]
         if now.has_leases:  # only `run` knows these values
             words.append("--mask")
+        words += [f"--except={name}" for name in now.protected]
         words += self._options.spelled(_PASSED)
         return [*python("-c", CODE, IMPORT_PATH), "run", "--quiet", *words, "--", *command]
 
@@ -142,7 +150,7 @@ class AgentProject:
         failures = {
             name: each.problem or "its source returned an error"
             for name, each in outcomes.items()
-            if each.status is ValueStatus.FAILED
+            if each.status is ValueStatus.FAILED and not each.is_protected
         }
         return SecretsNow(
             project.manifest,
@@ -151,6 +159,7 @@ class AgentProject:
             values,
             _spell_setter(session.settings.profiles, options.store, options.service),
             any(each.status is ValueStatus.WOULD_LEASE for each in outcomes.values()),
+            [name for name, each in outcomes.items() if each.is_protected],
         )
 
     def _ask_broker(self) -> SecretsNow:

@@ -149,7 +149,10 @@ class Listed(TypedDict):
             ),
         ]
     ]
-    value: NotRequired[Annotated[str | None, Schema(description="the value, with --show; null if it is not text")]]
+    value: NotRequired[
+        Annotated[str | None, Schema(description="the value, with --show; null if it is protected or not text")]
+    ]
+    protected: NotRequired[Annotated[bool, Schema(description="with --show, true for a protected secret")]]
 
 
 class Adopted(TypedDict):

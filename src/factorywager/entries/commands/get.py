@@ -89,6 +89,7 @@ def find(session: Session, name: str, version: int | None = None) -> ReadValue:
         ConflictError: it is a reference, and the references form a circle.
         CorruptError: it is a malformed reference.
     """
+    session.allow_protected()
     if is_reference(name):
         return entry(session, parse(name), version)
     session.tolerate_broken_manifest((name,))

@@ -25,6 +25,7 @@ class Options(CommonOptions):
 
 def run(session: Session, options: Options) -> Result[Database | DatabaseUrl]:
     session.tolerate_broken_manifest(DATABASE_NAMES)
+    session.allow_protected()
     try:
         service = service_of(session, DATABASE_NAMES)
         found = session.run(

@@ -22,6 +22,7 @@ class Options(ValueOptions):
 def run(session: Session, options: Options) -> Result[Value | Copied]:
     name = standard_names.API_TOKEN
     session.tolerate_broken_manifest((name,))
+    session.allow_protected()
     try:
         found = read_own(session, name, Ref(service_of(session, (name,)), name))
     except NotFoundError as error:

@@ -1,4 +1,4 @@
-"""List secrets with their dates. Values are only shown with `--show`.
+"""List secrets with their dates. Values are only shown with `--show`, and protected values never.
 
 In a project, the project's secrets are listed first, followed by those shared by all projects. At a terminal, they
 appear under their variable names; piped output, `--names` and `--json` use the stored names.
@@ -58,11 +58,13 @@ class _Row(NamedTuple):
 
     Attributes:
         value: its text; ``None`` if it is not text, or is gone by now.
+        is_protected: whether ``--show`` found it protected.
         status: of its rotation; ``None`` if there is none.
     """
 
     entry: Info | Foreign
     value: str | None
+    is_protected: bool = False
     status: RotationStatus | None = None
 
     @property
@@ -113,8 +115,7 @@ def _rows(session: Session, options: Options, services: Sequence[str | None]) ->
         there = {info.name for info in infos}
         found = session.run(session.operations.list(service))
         infos += [info for info in found if _wanted(session, info, options) and info.name not in there]
-    values = _values(session, infos) if options.show else {}
-    rows = [_Row(info, values.get((info.service, info.name))) for info in infos]
+    rows = _read_rows(session, infos) if options.show else [_Row(info, None) for info in infos]
     if options.all_writers:
         operations = session.operations
         for entry in (each for name in services for each in session.run(operations.list_foreign(name, nameless=True))):
@@ -162,16 +163,20 @@ def _name(row: _Row, options: Options) -> str:
     return shown(f"{row.entry.service}/{row.entry.name}" if options.all else row.entry.name)
 
 
-def _values(session: Session, infos: list[Info]) -> dict[tuple[str, str], str | None]:
+def _read_rows(session: Session, infos: list[Info]) -> list[_Row]:
     found: dict[tuple[str, str], str | None] = {}
+    protected: set[tuple[str, str]] = set()
     for service in {info.service for info in infos}:
         names = [info.name for info in infos if info.service == service]
         values = session.run(session.operations.get_readable(service, names))
-        for error in values.unreadable.values():
-            session.output.warning(str(error))
+        for name, error in values.unreadable.items():
+            if error.is_protected:
+                protected.add((service, name))
+            else:
+                session.output.warning(str(error))
         for name, secret in values.items():
             found[service, name] = _text(session, service, name, secret)
-    return found
+    return [_Row(info, found.get((info.service, info.name)), (info.service, info.name) in protected) for info in infos]
 
 
 def _foreign_value(session: Session, entry: Foreign) -> str | None:
@@ -208,6 +213,8 @@ def _document(options: Options, row: _Row) -> Listed:
         document["writer"] = row.writer
     if options.show:
         document["value"] = row.value
+    if row.is_protected:
+        document["protected"] = True
     return document
 
 
@@ -230,7 +237,7 @@ def _table(session: Session, options: Options, rows: list[_Row]) -> Table:
     if any(row.status for row in rows):
         columns["ROTATION"] = [_said(row.status) for row in rows]
     if options.show:
-        columns["VALUE"] = [row.value or "?" for row in rows]
+        columns["VALUE"] = ["(protected)" if row.is_protected else row.value or "?" for row in rows]
     spare = ("MODIFIED",) if any(row.expires for row in rows) else ("MODIFIED", "EXPIRES")
     return Table(list(columns), list(zip(*columns.values(), strict=True)), spare)
 

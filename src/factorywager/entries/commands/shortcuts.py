@@ -22,7 +22,7 @@ def service_of(session: Session, names: Sequence[str]) -> str:
     if not session.in_project or session.shared is None:
         return session.service
     for service in session.own:
-        found = session.run(session.operations.get_readable(service, list(names)))
+        found = session.run(session.operations.locked().get_readable(service, list(names)))
         for value in found.values():
             value.wipe()
         if found or found.unreadable:

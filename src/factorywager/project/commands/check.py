@@ -1,7 +1,8 @@
 """Check that the manifest is valid and that every required variable has a valid value.
 
 Prints each problem and a summary. Values are never printed, prompted for or generated, so the command is safe to run
-in CI. In GitHub Actions, each problem is also reported as an annotation.
+in CI. A protected secret counts as set, and its value is not checked. In GitHub Actions, each problem is also
+reported as an annotation.
 
 With `--code`, the manifest is also compared with your source code: a variable that the code reads but the manifest
 does not declare is an error, and a declared variable that appears to be unused is a warning. In a project set up by
@@ -125,7 +126,7 @@ def due_dates(session: Session, outcomes: Mapping[str, ValueOutcome]) -> dict[st
 
 
 def _present(outcomes: Mapping[str, ValueOutcome]) -> list[str]:
-    return [name for name, each in outcomes.items() if each.value is not None]
+    return [name for name, each in outcomes.items() if each.is_present]
 
 
 def _visible(session: Session, options: Options) -> list[str]:
@@ -145,7 +146,7 @@ def _failure(session: Session, outcomes: Mapping[str, ValueOutcome]) -> FactoryW
         if isinstance(error, NotFoundError):
             from .team_advice import team_advice
 
-            missing = [name for name, each in outcomes.items() if each.value is None]
+            missing = [name for name, each in outcomes.items() if not each.is_present]
             error.hint = team_advice(session, missing) or error.hint
         return error
     return None
@@ -237,6 +238,8 @@ class _Report:
             return f"{head}, {format_count(problems, 'problem')} found"
         warnings = len(self._find_overdue()) + len(self._unused or ()) + len(self._differing) + self._skipped
         found = format_count(warnings, "warning") if warnings else "no problems found"
+        if protected := sum(each.is_protected for each in (self._outcomes or {}).values()):
+            found += f" ({protected} protected, not checked)"
         return f"{head}, {found}{' (values not checked)' if self._outcomes is None else ''}"
 
     def lines(self, *, verbose: bool) -> list[str]:
@@ -251,7 +254,7 @@ class _Report:
         ]
 
     def _find_problems(self) -> list[ValueOutcome]:
-        return [each for each in (self._outcomes or {}).values() if each.status in _PROBLEMS]
+        return [each for each in (self._outcomes or {}).values() if each.state in _PROBLEMS]
 
     def _find_overdue(self) -> dict[str, str]:
         return {name: when for name, when in self._due.items() if when.startswith("has been due")}
@@ -287,7 +290,7 @@ class _Report:
     def _variable(self, name: str, outcome: ValueOutcome) -> VariableChecked:
         return {
             "name": name,
-            "status": outcome.status.value,
+            "status": outcome.state,
             "source": outcome.source,
             "tried": [{"source": one.source, "why": one.why} for one in outcome.tried],
             "problem": outcome.problem,
@@ -297,11 +300,11 @@ class _Report:
 
 
 def _said(outcome: ValueOutcome) -> str:
-    return _STATUSES.get(outcome.status, outcome.status.value)
+    return _STATUSES.get(outcome.state, outcome.state)
 
 
 def _why(outcome: ValueOutcome) -> str:
-    if outcome.problem is None and outcome.source is not None:
+    if (outcome.problem is None or outcome.is_protected) and outcome.source is not None:
         return outcome.source
     if outcome.status == "would_ask" and outcome.problem is None:
         return "prompted for on every run"

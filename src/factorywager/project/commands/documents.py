@@ -44,6 +44,7 @@ Status = Literal[
     "would_generate",
     "would_ask",
     "would_lease",
+    "protected",
     "missing_required",
     "missing_optional",
     "invalid",

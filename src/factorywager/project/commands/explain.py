@@ -16,7 +16,7 @@ from ...cli.spans import iso, iso_of
 from .. import current
 from ..manifest import writing
 from ..manifest.compiled import DELIVERIES
-from ..outcome import ValueOutcome, ValueStatus, wipe
+from ..outcome import ValueOutcome, wipe
 from ..requirement import describe_place
 from .check import due_dates
 
@@ -39,6 +39,7 @@ _SENTENCES = {
     "missing_optional": "is optional and not set",
     "invalid": "is invalid",
     "failed": "could not be read",
+    "protected": "is protected, so its value was not read",
 }
 _MEANINGS = {
     "deliver": "which commands get the value",
@@ -80,7 +81,7 @@ def run(session: Session, options: Options) -> Result[Explained]:
             for key, value, places in keys
         ],
         "links": links,
-        "status": None if outcome is None else outcome.status.value,
+        "status": None if outcome is None else outcome.state,
         "source": None if outcome is None else outcome.source,
         "problem": None if outcome is None else outcome.problem,
         "due": due,
@@ -144,8 +145,8 @@ def _links(session: Session, declaration: Declaration, outcome: ValueOutcome | N
             state = tried[place]
         elif not ended and place == outcome.source:
             ended = True
-            state = {ValueStatus.INVALID: "has an invalid value", ValueStatus.FAILED: "failed"}.get(
-                outcome.status, "has the value"
+            state = {"invalid": "has an invalid value", "failed": "failed", "protected": "has a protected value"}.get(
+                outcome.state, "has the value"
             )
         else:
             state = "was not checked"
@@ -164,7 +165,11 @@ def _lines(document: Explained) -> list[str]:
     lines = []
     if (status := document["status"]) is not None:
         source = f" {describe_place(document['source'] or '')}" if status == "resolved" else ""
-        problem = f": {document['problem']}" if document["problem"] else ""
+        problem = (
+            f": {document['problem']}"
+            if document["problem"] and (status != "protected" or not document["source"])
+            else ""
+        )
         is_sentence = status == "invalid" and document["source"] is not None
         lines.append(f"{document['problem']}." if is_sentence else f"{name} {_SENTENCES[status]}{source}{problem}.")
     if document["due"] is not None:

@@ -87,7 +87,7 @@ def _set_up(session: Session, options: Options, resolver: Resolver, only: Sequen
     setup = _Setup(session, options, resolver, options.names or only)
     setup.has_edited_files = has_copied
     for outcome in outcomes.values():
-        if outcome.status is ValueStatus.FAILED and outcome.error is not None:
+        if outcome.status is ValueStatus.FAILED and outcome.error is not None and not outcome.is_protected:
             resolver.require({outcome.name: outcome})  # raises: whether there is a value is not known
     wanted = list(setup.wanted((heed_lines(resolver, outcomes) if has_files else outcomes).values()))
     if wanted:
@@ -106,7 +106,7 @@ def _set_up(session: Session, options: Options, resolver: Resolver, only: Sequen
     if options.names:
         asked = {outcome.name for outcome in wanted}
         setup.leave(
-            [each for each in outcomes.values() if each.status is ValueStatus.RESOLVED and each.name not in asked]
+            [each for each in outcomes.values() if each.state in ("resolved", "protected") and each.name not in asked]
         )
     return setup
 
@@ -144,7 +144,7 @@ class _Setup:
     def groups(self, outcomes: Mapping[str, ValueOutcome]) -> None:
         """Ask for the values that the rules of groups demand: each member in turn, until the rule holds."""
         manifest = self._resolver.manifest
-        there = {name for name, each in outcomes.items() if each.value is not None} | {name for name, _ in self.stored}
+        there = {name for name, each in outcomes.items() if each.is_present} | {name for name, _ in self.stored}
         for group in manifest.broken_groups(there, list(outcomes)):
             if group.rule == "at_most_one" or (group.rule == "exactly_one" and group.present):
                 continue  # there is too much, and nothing to ask for

@@ -6,11 +6,11 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Collection, Mapping, Sequence
-from itertools import count
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from itertools import chain, count
 from typing import TYPE_CHECKING
 
-from ...errors import ConflictError, NotFoundError
+from ...errors import ConflictError, LockedError, NotFoundError
 from ...model import Ref
 from ...model.named_tuple import NamedTuple
 from ..outcome import ValueOutcome, ValueStatus, revealed
@@ -77,12 +77,14 @@ class Delivery:
         unset: the caller's variables that only hold what a shell made of a reference.
         routing: decides on the plain variables.
         known: the names that other profiles and apps declare.
+        protected: the variables that were skipped for a shell, whose hook never prompts.
     """
 
     def __init__(self, resolver: Resolver, request: Request) -> None:
         self.variables: dict[str, str] = {}
         self.unset: list[str] = []
         self.known: set[str] = set()
+        self.protected: list[str] = []
         self._resolver = resolver
         self._request = request
         environment = resolver.dotenv.select_callers(request.environment, callers_first=request.callers_first)
@@ -91,6 +93,7 @@ class Delivery:
         self._from_files: set[str] = set()
         self._needs_preload = False
         self._tox_folders: list[str] = []
+        resolver.operations.unlocker.announce(self._list_entries)
 
     def excuse(self, outcomes: Mapping[str, ValueOutcome]) -> dict[str, ValueOutcome]:
         """The outcomes that must be complete: without those whose value the loader finds in a file."""
@@ -100,7 +103,7 @@ class Delivery:
             home = None if layout is None else layout.find_home(name)
             if dotenv.is_from_file(outcome):
                 self._from_files.add(name)
-            if outcome.value is not None or layout is None or not self._is_in_file(layout, name, home):
+            if outcome.is_present or layout is None or not self._is_in_file(layout, name, home):
                 kept[name] = outcome
         return kept
 
@@ -167,6 +170,18 @@ class Delivery:
             labels = (f"{name}_{number}" if number > 1 else name for number in count(1))
             named[next(label for label in labels if label not in named and label not in taken)] = value
         return named
+
+    def _list_entries(self) -> Iterator[Ref]:
+        """The entries that `arrange` may read from other apps and from the files of the command's mode."""
+        admits = self._request.admits
+        for resolver in chain([self._resolver], self._resolver.open_members()):
+            for layout in resolver.dotenv.layouts:
+                if resolver is not self._resolver:
+                    yield from resolver.list_entries(filter(admits, layout.table.variables))
+                for file in layout.imported:
+                    if file.mode is not None and self.routing.is_loaded(layout, file):
+                        other = resolver.open_other(layout.table.directory, file.mode)
+                        yield from other.list_entries(filter(admits, file.lines))
 
     # --- one folder ---------------------------------------------------------------------------
 
@@ -247,23 +262,57 @@ class Delivery:
             lines = [
                 each for each in lines if each.name in declared and declared[each.name].reaches(self._request.level)
             ]
-            found = yield from self._resolve(source, [line.name for line in lines if not line.is_shadowed])
+            is_needed = file.mode in (None, *resolver.manifest.profiles) or self.routing.is_loaded(layout, file)
+            skipped = None if is_needed else list[str]()
+            found = yield from self._resolve(source, [line.name for line in lines if not line.is_shadowed], skipped)
             for line in lines:
-                if line.is_shadowed and (value := (yield from _read_shadowed(source, line.name))) is not None:
-                    found[line.name] = value
-                elif line.is_shadowed:
-                    self._request.warn(f"the value of {line.name} in {_show(file)} is not in the store")
+                if line.is_shadowed:
+                    found |= yield from self._read_shadowed(source, file, line.name, skipped)
+            if skipped:
+                self._request.warn(
+                    f"skipped {', '.join(skipped)} in {_show(file)} (protected); add `--profile {file.mode}` if the "
+                    f"command uses that file"
+                )
         finally:
             if not is_same:
                 source.close()
         self._others += found.items()
         return found
 
-    def _resolve(self, resolver: Resolver, names: Sequence[str]) -> Flow[dict[str, str]]:
-        """Values that this program may not need: a missing one is a warning, and any other problem an error."""
+    def _read_shadowed(
+        self, resolver: Resolver, file: DotenvFile, name: str, skipped: list[str] | None
+    ) -> Flow[dict[str, str]]:
+        skipped = self.protected if self._request.level == "shell" else skipped
+        operations = resolver.operations if skipped is None else resolver.operations.locked()
+        entry = name_shadowed_entry(resolver.manifest.declarations[name].entry)
+        for service in resolver.manifest.services_of(name):
+            try:
+                value = yield from operations.get(Ref(service, entry))
+            except LockedError as error:
+                if skipped is None or not error.is_protected:
+                    raise
+                skipped.append(name)
+                return {}
+            if value is not None:
+                return {name: operations.text((service, entry), value)}
+        self._request.warn(f"the value of {name} in {_show(file)} is not in the store")
+        return {}
+
+    def _resolve(
+        self, resolver: Resolver, names: Sequence[str], skipped: list[str] | None = None
+    ) -> Flow[dict[str, str]]:
+        """Values that this program may not need: a missing one is a warning, and any other problem an error.
+
+        Args:
+            skipped: if given, protected secrets stay locked, and their names are added to it.
+        """
         if not names:
             return {}
-        outcomes = yield from resolver.resolve_all(names)
+        skipped = self.protected if self._request.level == "shell" else skipped
+        outcomes = yield from resolver.resolve_all(names, unlock=skipped is None)
+        if skipped is not None:
+            skipped += [name for name, each in outcomes.items() if each.is_protected]
+            outcomes = {name: each for name, each in outcomes.items() if not each.is_protected}
         in_files = {name for name, outcome in outcomes.items() if resolver.dotenv.is_from_file(outcome)}
         try:
             resolver.require(outcomes)
@@ -361,17 +410,6 @@ class Delivery:
                 plain[name] = value
         yield from self._serve(member, layout, values, plain)
         return plain
-
-
-def _read_shadowed(resolver: Resolver, name: str) -> Flow[str | None]:
-    entry = name_shadowed_entry(resolver.manifest.declarations[name].entry)
-    for service in resolver.manifest.services_of(name):
-        value = yield from resolver.operations.get(Ref(service, entry))
-        if value is not None:
-            text = value.reveal()
-            value.wipe()
-            return text
-    return None
 
 
 def _needs_plain(layout: Layout) -> bool:

@@ -122,7 +122,10 @@ class DotenvSources:
                 known |= further
             environment = self.select_callers(self._environment, callers_first=callers_first)
             expanders = {layout: self._make_expander(layout, environment, known) for layout in self.layouts}
-            made = {name: self._complete(known[name], expanders[self.by_name[name]]) for name in open_}
+            made = {
+                name: self._find_locked(name, known) or self._complete(known[name], expanders[self.by_name[name]])
+                for name in open_
+            }
             wipe({name: outcomes[name] for name in made})
             outcomes.update(made)
         finally:
@@ -145,6 +148,19 @@ class DotenvSources:
             mentioned.setdefault(self.by_name[name], []).extend([name, *parts])
         found = {name for layout, each in mentioned.items() for name in collect_parts(layout, each)}
         return [name for name in self.by_name if name in found and self._declarations[name].compose is None]
+
+    def _find_locked(self, name: str, known: Mapping[str, ValueOutcome]) -> ValueOutcome | None:
+        """The failure of a value that is built from a locked secret, which must not count as unset."""
+        parts = {name} if any(each.is_protected for each in known.values()) else set()
+        while more := {*self._list_parts(parts, known)} - parts:
+            parts |= more
+        for part in sorted(parts):
+            if known[part].is_protected:
+                problem = f"it depends on {part}, which is protected"
+                return ValueOutcome(
+                    known[name].declaration, ValueStatus.FAILED, problem=problem, error=known[part].error
+                )
+        return None
 
     def _make_expander(
         self, layout: Layout, environment: Mapping[str, str], known: Mapping[str, ValueOutcome]

@@ -56,6 +56,9 @@ def read_all(
             )
         else:
             stores.setdefault(reference.provider, {}).setdefault(service, []).append(reference)
+    operations.unlocker.announce(
+        lambda: [each.ref for services in stores.values() for every in services.values() for each in every]
+    )
     try:
         for provider, services in stores.items():
             if provider is None:

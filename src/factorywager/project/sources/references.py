@@ -53,6 +53,11 @@ def replace_all(operations: Operations, walks: Iterable[ChainWalk], may_reach: C
             value.wipe()
 
 
+def list_referred(walks: Iterable[ChainWalk]) -> list[Ref]:
+    """Return the entries that the values refer to."""
+    return [each.ref for walk in walks for each in references(_text(walk) or "")]
+
+
 def _text(walk: ChainWalk) -> str | None:
     """The text of a value that may hold references; no part of any other value leaves locked memory."""
     if walk.value is None or walk.source is None:

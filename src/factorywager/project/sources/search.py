@@ -20,7 +20,7 @@ class ChainWalk:
     Attributes:
         value: the value, once it is found.
         place: the place that has it, or that failed.
-        source: the source that has it.
+        source: the source that has it, or that failed.
         failure: the error that ended the search.
         tried: the links that had no value.
         warnings: failures that did not end the search, because their links allow that.
@@ -46,8 +46,8 @@ class ChainWalk:
         place = source.place(self.declaration)
         failure = answer.failures.get(name)
         if failure is not None:
-            if not link.goes_on:
-                self.failure, self.place = failure, place
+            if failure.is_protected or not link.goes_on:  # a protected secret has a value, so no other may replace it
+                self.failure, self.place, self.source = failure, place, source
                 return
             self.warnings.append(f"{name}: skipped {place}, which failed: {failure}")
             self.tried.append(SourceAttempt(place, f"failed: {failure}"))

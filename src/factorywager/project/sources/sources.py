@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
@@ -113,13 +113,39 @@ class Sources:
             self._stores[name] = StoreSource(name, operations.declared(), self._manifest, service, self._reaches)
         return self._stores[name]
 
+    def unlock_values(self, walks: Collection[ChainWalk], deadline: Deadline) -> Flow[None]:
+        """Read the protected secrets at which searches have ended, with one prompt for all of them."""
+        from .references import list_referred
+
+        unlocker = self._operations.unlocker
+        if unlocker.ask is None and not unlocker.keys:
+            return
+        locked: dict[StoreSource, list[ChainWalk]] = {}
+        refs: list[Ref] = []
+        for walk in walks:
+            error, source = walk.failure, walk.source and self._stores.get(walk.source.name)
+            if source and error is not None and error.is_protected:
+                locked.setdefault(source, []).append(walk)
+                refs += [Ref(error.service, error.name)] if error.service and error.name else []
+        unlocker.announce(lambda: [*refs, *list_referred(walks)])
+        for source, own in locked.items():
+            answer = yield from source.read([walk.declaration for walk in own], deadline, unlock=True)
+            for walk in own:
+                name = walk.declaration.variable
+                walk.value = answer.values.get(name)
+                walk.failure = None if walk.value is not None else answer.failures.get(name, walk.failure)
+
     def compare_with_team(self, walks: Mapping[str, ChainWalk], deadline: Deadline) -> Flow[list[str]]:
         """Warn of values from the store in use that differ from the team file's; returns their variables.
 
         An outdated copy is replaced by the team's value.
         """
         kinds = {name: said["kind"] for name, said in self._manifest.sources.items()}
-        own = [each.declaration for each in walks.values() if each.source and kinds[each.source.name] == "store"]
+        own = [
+            each.declaration
+            for each in walks.values()
+            if each.source and not each.failure and kinds[each.source.name] == "store"
+        ]
         if not own or self._operations.name == "team":
             return []
         from ...model.settings import Settings
@@ -260,7 +286,8 @@ class Sources:
         else:
             at, _, entry = said.partition(":")
             source, declaration = self.source(at, ask=False), Declaration(entry, {"name": entry})
-        answer = yield from source.read([declaration], deadline)
+        read = partial(source.read, unlock=True) if isinstance(source, StoreSource) else source.read
+        answer = yield from read([declaration], deadline)
         for error in answer.failures.values():
             raise error
         return answer.values.get(declaration.variable), source.place(declaration)

@@ -6,7 +6,15 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Final
 
-from ...errors import AccessDeniedError, ArgumentValueError, BestPracticeWarning, FactoryWagerError, NotFoundError, warn
+from ...errors import (
+    AccessDeniedError,
+    ArgumentValueError,
+    BestPracticeWarning,
+    FactoryWagerError,
+    LockedError,
+    NotFoundError,
+    warn,
+)
 from ...flow import Deadline, Flow
 from ...model import Ref, Secret
 from ...model.reference import is_reference, parse
@@ -107,15 +115,21 @@ class StoreSource:
     def _services(self, declaration: Declaration) -> Sequence[str]:
         return [self._service] if self._service else self._manifest.services_of(declaration.variable)
 
-    def read(self, wanted: Sequence[Declaration], deadline: Deadline) -> Flow[SourceAnswer]:
-        operations = self.operations.until(deadline)
+    def read(self, wanted: Sequence[Declaration], deadline: Deadline, *, unlock: bool = False) -> Flow[SourceAnswer]:
+        """Protected secrets stay locked without ``unlock``: a search also asks for values that it will not use."""
+        operations = (self.operations if unlock else self.operations.locked()).until(deadline)
         answer = SourceAnswer({}, {}, {})
         failures: dict[str, FactoryWagerError] = {}
         left: dict[str, Declaration] = {}
         try:
             for declaration in wanted:
                 if declaration.kept_as is not None:
-                    yield from self._kept(operations, declaration, declaration.kept_as, answer, failures)
+                    try:
+                        yield from self._kept(operations, declaration, declaration.kept_as, answer, failures)
+                    except LockedError as error:
+                        if not error.is_protected:
+                            raise
+                        failures[declaration.variable] = error
                 elif Ref.possible("service", self._entry(declaration)):
                     left[declaration.variable] = declaration
                 else:
@@ -161,15 +175,15 @@ class StoreSource:
             for value in found.values():
                 value.wipe()
             raise
+        unused = dict(found)  # unlike `found`, it does not contain the unreadable names
         for variable, other in others.items():
-            if names[variable] in found and other in found and found[other] != found[names[variable]]:
+            if names[variable] in unused and other in unused and found[other] != found[names[variable]]:
                 _warn_of_twin(Ref(service, names[variable]), other)
-        unused = dict(found)
         for variable, name in (names | missing).items():
-            if name in found:
-                answer.values[variable] = unused.pop(name) if name in unused else Secret(found[name].bytes)
-            elif name in found.unreadable:
+            if name in found.unreadable:
                 failures[variable] = found.unreadable[name]
+            elif name in found:
+                answer.values[variable] = unused.pop(name) if name in unused else Secret(found[name].bytes)
         for value in unused.values():
             value.wipe()
 

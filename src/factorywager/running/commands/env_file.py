@@ -15,6 +15,7 @@ from __future__ import annotations
 
 import os
 import sys
+from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
 
 from ...cli.options import ScopedOptions, argument, flag, option, repeated
@@ -25,7 +26,7 @@ from ...model.named_tuple import NamedTuple
 from ...project import current
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Sequence
+    from collections.abc import Collection, Iterator, Sequence
 
     from ...transports.supervision.named_pipe import NamedPipe
 
@@ -57,6 +58,7 @@ def run(session: Session, options: Options) -> Result[None]:
     from ...transports.git import refuse_tracked
 
     refuse_tracked(options.path)
+    session.allow_protected()
     ending = {signal.SIGINT, signal.SIGTERM, signal.SIGHUP}
     ending -= {number for number in ending if signal.getsignal(number) is signal.SIG_IGN}  # nohup
     awaited = ending or {signal.SIGTERM}
@@ -66,6 +68,21 @@ def run(session: Session, options: Options) -> Result[None]:
     finally:
         signal.pthread_sigmask(signal.SIG_SETMASK, before)
     return Result()
+
+
+@contextmanager
+def _allow_prompts(session: Session, awaited: Collection[int]) -> Iterator[None]:
+    """Only the first read may prompt, and Ctrl-C must be able to interrupt it."""
+    if sys.platform == "win32":
+        raise NotImplementedError
+    import signal
+
+    before = signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGINT}.intersection(awaited))
+    try:
+        yield
+    finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, before)
+    session.stop_asking()
 
 
 def _link(session: Session, options: Options, awaited: Collection[int]) -> None:
@@ -95,8 +112,8 @@ def _link(session: Session, options: Options, awaited: Collection[int]) -> None:
     )
     try:
         watch.start()
-        served = again()
-        session.stop_asking()
+        with _allow_prompts(session, awaited):
+            served = again()
         link.show(served.text.encode())
         _say(session, options, served)
         watch.begin(served)
@@ -134,8 +151,8 @@ def _pipe(session: Session, options: Options, awaited: Collection[int]) -> None:
 
     pipe = NamedPipe(options.path)
     try:
-        served = _served(session, options)  # a mistake is reported here, not to the first reader
-        session.stop_asking()
+        with _allow_prompts(session, awaited):
+            served = _served(session, options)  # a mistake is reported here, not to the first reader
         _say(session, options, served)
         said.update(served.remarks)
         Thread(target=serve, daemon=True).start()
@@ -185,8 +202,6 @@ def _serve(session: Session, options: Options, pipe: NamedPipe, said: set[str]) 
 
 
 def _answer(reader: int, text: bytes) -> None:
-    from contextlib import suppress
-
     from ...transports.files.private import write_all
 
     try:

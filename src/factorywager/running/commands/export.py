@@ -79,6 +79,7 @@ def run(session: Session, options: Options) -> Result[dict[str, str] | ExportedA
     manifest = current.project(session).manifest
     if options.unset:
         return _unset(session, options)
+    session.allow_protected()
     delivery = _begin_delivery(session, options)
     chosen = outcomes(session, options, delivery)
     secret = [name for name in chosen if manifest.declarations[name].secret]
@@ -88,11 +89,7 @@ def run(session: Session, options: Options) -> Result[dict[str, str] | ExportedA
         if secret:
             noun, it = ("secret", "it") if len(secret) == 1 else ("secrets", "them")
             note = f"skipped {len(secret)} {noun}; add --secrets to include {it}"
-    elif (
-        (secret or delivery or manifest.dotenvs)
-        and sys.stdout.isatty()
-        and not (options.force or options.format == _SYSTEMD)
-    ):
+    elif (secret or delivery or manifest.dotenvs) and not _may_print_secrets(options):
         raise ArgumentValueError(
             "this would print secrets to the terminal", hint="redirect the output, or add --force to print them anyway"
         )
@@ -122,6 +119,10 @@ def run(session: Session, options: Options) -> Result[dict[str, str] | ExportedA
         session.output.warning(remark)
     text = form.write(fitting)
     return Result(lambda: values, text=text.removesuffix("\n") if text else None, note=note or ())
+
+
+def _may_print_secrets(options: Options) -> bool:
+    return options.secrets and (options.force or options.format == _SYSTEMD or not sys.stdout.isatty())
 
 
 def nothing(manifest: Manifest) -> str:
@@ -164,7 +165,7 @@ def _read_settings(session: Session, options: Options, secrets: Mapping[str, str
 
 
 def outcomes(session: Session, options: Options, delivery: Delivery | None = None) -> dict[str, ValueOutcome]:
-    """The values that are delivered.
+    """The values that are delivered. Protected secrets that will not be printed stay locked.
 
     Raises:
         NotFoundError, CorruptError: values are missing or not valid.
@@ -174,9 +175,15 @@ def outcomes(session: Session, options: Options, delivery: Delivery | None = Non
 
     manifest = current.project(session).manifest
     names = visible(manifest, "run", options.scope, options.only, options.besides)
-    found = session.run(current.resolver(session).resolve_all(names, mint=False, ask=False))
-    current.resolver(session).require(found if delivery is None else delivery.excuse(found))
-    return deliverable(manifest, found, "run", options.scope, options.only, options.besides)
+    resolver, unlock = current.resolver(session), _may_print_secrets(options)
+    found = session.run(resolver.resolve_all(names, unlock=unlock))
+    locked = {} if unlock else {name: each for name, each in found.items() if each.is_protected}
+    if settings := [name for name, each in locked.items() if not each.declaration.secret]:
+        found |= session.run(resolver.resolve_all(settings))
+    locked = {name: each for name, each in locked.items() if name not in settings}
+    found = {name: each for name, each in found.items() if name not in locked}
+    resolver.require(found if delivery is None else delivery.excuse(found))
+    return deliverable(manifest, found, "run", options.scope, options.only, options.besides) | locked
 
 
 def _unset(session: Session, options: Options) -> Result[dict[str, str] | ExportedAll]:

@@ -130,6 +130,7 @@ def _entries(session: Session) -> Iterator[_Entry]:
         raise NotFoundError(
             "the store has no secrets to export", hint="run `fw doctor` to see which other stores are available"
         )
+    session.allow_protected(Ref(info.service, info.name) for info in infos)
     for service in sorted({info.service for info in infos}):
         own = {info.name: info for info in infos if info.service == service}
         found = session.run(session.operations.get_readable(service, list(own)))

@@ -15,7 +15,7 @@ fw hook nushell | save -f ($nu.user-autoload-dirs.0 | path join factorywager.nu)
 
 The hook loads only variables declared with `deliver = "shell"`, and only after you have run `fw allow`. When you leave
 the directory, it restores their previous values, even in a subshell started inside the project. It loads nothing under
-`fw run --broker`.
+`fw run --broker`, and it never prompts, so it skips protected secrets.
 
 In PowerShell, the hook also removes the built-in alias `fw` (Format-Wide), which would otherwise hide this command.
 """
@@ -100,7 +100,10 @@ def _update(session: Session, shell: str, *, loads: bool) -> tuple[str, list[str
     fresh = HookState()
     if project is not None:
         own = {name: value for name, value in os.environ.items() if name not in loaded} | former
-        values = _values(session, shell, own, notes)
+        protected: list[str] = []
+        values = _values(session, shell, own, notes, protected)
+        if protected and (project.root != state.root or not state.hashes.keys().isdisjoint(protected)):
+            notes.append(f"factorywager: skipped {', '.join(dict.fromkeys(protected))} (protected); use `fw run`")
         former |= {name: os.environ[name] for name in values if name in os.environ and name not in loaded}
         former = {name: former[name] for name in values if name in former}
         for name in too_long(former):
@@ -164,8 +167,10 @@ def _said(error: FactoryWagerError) -> str:
     return str(error) if error.hint is None else f"{error}; {error.hint}"
 
 
-def _values(session: Session, shell: str, own_variables: Mapping[str, str], notes: list[str]) -> dict[str, str]:
-    """The variables to load into a shell that has these of its own."""
+def _values(
+    session: Session, shell: str, own_variables: Mapping[str, str], notes: list[str], protected: list[str]
+) -> dict[str, str]:
+    """The variables to load into a shell that has these of its own; those that are skipped go into ``protected``."""
     from ...project.delivery import deliverable, visible
     from ...project.outcome import revealed
     from ..exports.kept_names import kept, left_out
@@ -185,12 +190,14 @@ def _values(session: Session, shell: str, own_variables: Mapping[str, str], note
     values = {}
     try:
         found = session.run(current.resolver(session).resolve_all(names))
+        protected += [name for name, each in found.items() if each.is_protected]
+        found = {name: each for name, each in found.items() if not each.is_protected}
         given = deliverable(manifest, found, "shell", only=names)
         texts = revealed({name: each for name, each in given.items() if each.declaration.file is None})
         if manifest.dotenvs or manifest.members:
             from ...project.dotenv.delivery import Delivery, Request, limit_names
 
-            admits = limit_names(manifest, names, (), (), is_scoped=False)
+            admits = limit_names(manifest, found, (), (), is_scoped=False)
             request = Request(
                 own_variables, notes.append, (), "shell", (), admits, callers_first=False, trusted_only=True
             )
@@ -198,6 +205,7 @@ def _values(session: Session, shell: str, own_variables: Mapping[str, str], note
             found = delivery.excuse(found)
             session.run(delivery.arrange(texts))
             texts = delivery.variables
+            protected += delivery.protected
         values = texts
         current.resolver(session).require(found)
     except FactoryWagerError as error:

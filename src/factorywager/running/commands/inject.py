@@ -116,8 +116,11 @@ def _parsed(options: Options) -> list[str | Hole]:
 
 def _values(session: Session, options: Options, holes: list[Hole]) -> dict[str, str]:
     from ...model.reference import is_reference
+    from ...model.reference import parse as parse_reference
 
     variables = list(dict.fromkeys(hole.wanted for hole in holes if not is_reference(hole.wanted)))
+    session.allow_protected()
+    session.unlocker.announce(lambda: [parse_reference(hole.wanted).ref for hole in holes if is_reference(hole.wanted)])
     values = _declared(session, options, holes, variables) if variables else {}
     return values | _entries(session, options, [hole for hole in holes if is_reference(hole.wanted)])
 

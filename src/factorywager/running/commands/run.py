@@ -86,6 +86,7 @@ def run(session: Session, options: Options) -> Result[None]:
     passed = dict(inherited()) if options.no_project else {}
     _restore_filtered(session)
     session.purpose = os.path.basename(options.command[0])
+    session.allow_protected(program=options.command)
     if sys.platform == "win32":
         from ...transports.supervision.windows_folder import delete_leftovers
 

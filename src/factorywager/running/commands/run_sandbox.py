@@ -197,6 +197,6 @@ class _Store:
         except CanceledError:
             raise
         except FactoryWagerError as error:
-            self._has_failed = not isinstance(error, NotFoundError)
+            self._has_failed = not (isinstance(error, NotFoundError) or error.is_protected)
             self._session.output.warning(f"continuing without registry credentials from the store: {error}")
             return None

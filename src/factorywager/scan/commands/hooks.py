@@ -15,6 +15,7 @@ from ...transports.files.descriptor import Failures, read_into
 from ...transports.files.reading import FileKind, reading_named
 from .. import git_changes, hook
 from ..document import describe_places
+from ..stored_values import PROTECTED
 from .report import state_outcome
 
 if TYPE_CHECKING:
@@ -25,7 +26,18 @@ if TYPE_CHECKING:
     from .scan import Options
 
 # Options that a hook gets, beside --baseline.
-KEPT: Final = ("store", "service", "timeout", "unknown", "only", "excepted", "earlier", "exclude", "no_fwignore")
+KEPT: Final = (
+    "store",
+    "service",
+    "timeout",
+    "unknown",
+    "only",
+    "excepted",
+    "earlier",
+    "protected",
+    "exclude",
+    "no_fwignore",
+)
 
 _LONGEST: Final = 16 << 20  # bytes of a message, or of a list of refs
 _HINT: Final = "pass the commit message file, as git does for a commit-msg hook"
@@ -102,7 +114,7 @@ def _push(paths: Sequence[str], deadline: Deadline) -> git_changes.Push:
 
 def summary(session: Session, report: Report) -> str | None:
     """One line, since it is printed before every commit."""
-    if report.searched and not report.values:
+    if report.searched and not report.values and all(left.why != PROTECTED for left in report.left_out):
         session.output.warning(
             "nothing was checked because there are no secrets to search for; run `fw list --all` to see what is stored"
         )
@@ -114,7 +126,9 @@ def summary(session: Session, report: Report) -> str | None:
         details.append(f"{format_count(len(report.skipped), 'path')} skipped")
     details += [f"{format_count(each.files, 'file')} excluded by {each.by}" for each in report.excluded]
     chosen = ("configuration", "not asked for", "excepted")
-    unsearched = sum(left.why not in chosen and (left.is_secret or not left.is_replaced) for left in report.left_out)
+    unsearched = len(
+        {left.ref for left in report.left_out if left.why not in chosen and (left.is_secret or not left.is_replaced)}
+    )
     if unsearched:
         details.append(f"{format_count(unsearched, 'secret')} skipped, see `fw scan --staged`")
     return f"fw scan: {state_outcome(report)} ({'; '.join(details)})."

@@ -37,7 +37,19 @@ _HEADS: Final = ("title", "head")
 class Options(ScopeOptions):
     EXCLUSIVE = (("public_key", "json"),)
     IGNORED = (
-        ("verify", "places", "unknown", "only", "excepted", "since", "exclude", "gitignore", "largest", "html"),
+        (
+            "verify",
+            "places",
+            "unknown",
+            "only",
+            "excepted",
+            "since",
+            "exclude",
+            "gitignore",
+            "largest",
+            "html",
+            "protected",
+        ),
         ("html", "json"),
     )
     FORMER: ClassVar = {"--no-fwignore": ".fwignore files apply only with --fwignore"}

@@ -17,6 +17,7 @@ from ..stored_values import (
     CONFIGURATION_ONLY,
     FORGOTTEN,
     ORDINARY,
+    PROTECTED,
     SHORTEST,
     TOO_SHORT,
     UNREADABLE,
@@ -194,8 +195,8 @@ def _warn_of_secrets(session: Session, report: Report) -> None:
         if left.is_secret or not left.is_replaced:
             by_reason.setdefault(left.why, []).append(left)
     for why, entries in by_reason.items():
-        named = ", ".join(_name_secret(session, left.ref, left.member) for left in entries[:_MOST_NAMED])
-        named += f" and {len(entries) - _MOST_NAMED:,} more" * (len(entries) > _MOST_NAMED)
+        names = list(dict.fromkeys(_name_secret(session, left.ref, left.member) for left in entries))
+        named = ", ".join(names[:_MOST_NAMED]) + f" and {len(names) - _MOST_NAMED:,} more" * (len(names) > _MOST_NAMED)
         if why == TOO_SHORT:
             session.output.warning(
                 f"did not search for {named}: values shorter than {SHORTEST} characters match too much by chance"
@@ -204,6 +205,10 @@ def _warn_of_secrets(session: Session, report: Report) -> None:
             session.output.warning(
                 f"did not search for {named}: common words match too much by chance (use --only NAME to search anyway)"
             )
+        elif why == PROTECTED:
+            session.output.warning(
+                f"did not search for {named} (protected); add --protected to search for protected secrets too"
+            )
         elif why.startswith(UNREADABLE):
             session.output.warning(f"did not search for {named}: the value {why}")
         elif why == FORGOTTEN:
@@ -211,5 +216,5 @@ def _warn_of_secrets(session: Session, report: Report) -> None:
                 f"did not search for the leaked value of {named} because it is no longer stored; once it is revoked, "
                 f"run `fw revoke {words(session, entries[0].ref)}` to record that"
             )
-    if not report.values and report.needs_values:
+    if not report.values and report.needs_values and PROTECTED not in by_reason:
         session.output.warning("there are no secrets to search for; run `fw list --all` to see what is stored")

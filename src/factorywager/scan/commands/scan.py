@@ -9,8 +9,8 @@ In the results, KIND is the encoding of the copy (`plain` if it has none). EXPOS
 `all users` if every user of this machine can read it, or `pushed` if it is on a git remote.
 
 The summary counts everything that was skipped, and `--verbose` lists it. The exit status is 20 if a copy was found. It
-is 21 if none was found but the scan was incomplete, for example because a path was unreadable or a secret is too short
-to search for. Your own exclusions (`--exclude`, `--except`) do not make a scan incomplete.
+is 21 if none was found but the scan was incomplete, for example because a path was unreadable or a secret is protected
+or too short to search for. Your own exclusions (`--exclude`, `--except`) do not make a scan incomplete.
 """
 
 from __future__ import annotations
@@ -80,6 +80,7 @@ class ScopeOptions(RehearsedOptions):
     earlier: bool = flag(
         "--earlier", help="also search for revoked values, and fetch previous versions from remote stores"
     )
+    protected: bool = flag("--protected", help="also search for protected secrets, after one prompt to unlock them")
     since: float | None = option(
         "--since",
         "WHEN",
@@ -223,7 +224,9 @@ def _due_at_once(session: Session, report: Report) -> list[str]:
 
 
 def scope(session: Session, options: ScopeOptions) -> Scope:
-    """The scope that the options ask for."""
+    """The scope that the options ask for; with ``--protected``, the session may prompt from now on."""
+    if options.protected:
+        session.allow_protected()
     everywhere = PLACES if not options.paths else ("git", "archive")
     is_all = options.places is None or options.places | {"trash"} == set(PLACES)  # earlier releases had no `trash`
     return Scope(

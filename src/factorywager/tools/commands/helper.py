@@ -85,7 +85,9 @@ def _reply(session: Session, options: Options, tool: Tool, data: bytes) -> ToolR
 
             if not admits(question, _asker(session)):
                 return ToolReply()
-        if question.act == "store" and question.value is None:
+        if question.act != "store":
+            session.allow_protected(program=[options.tool])
+        elif question.value is None:
             question = question._replace(value=_typed(session, question))
         from ..helpers.lookup import respond  # git often has questions that need no store
 

@@ -10,7 +10,7 @@ import os
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
-from ...errors import AmbiguousError, ArgumentValueError, StoreError
+from ...errors import AmbiguousError, ArgumentValueError, LockedError, StoreError
 from ...flow import Deadline, Flow
 from ...model import Ref, Secret
 from ...model.named_tuple import NamedTuple
@@ -164,9 +164,11 @@ def _first(operations: Operations, service: str, entries: Sequence[_Entry]) -> F
         return None if value is None else (entries[0], (yield from _meant(operations, value)))
     if not entries:
         return None
-    found = yield from operations.get_readable(service, [entry.name for entry in entries])
+    found = yield from operations.locked().get_readable(service, [entry.name for entry in entries])
     try:
         for entry in entries:
+            if entry.name in found.unreadable and found.unreadable[entry.name].is_protected:
+                return (yield from _first(operations, service, [entry]))  # prompts only for the one that is used
             if entry.name in found:
                 value = found[entry.name]  # raises the error of one that cannot be read
                 del found[entry.name]
@@ -206,7 +208,14 @@ def _store(
     """Write only what the store does not have already: git asks for it after every success."""
     if question.value is None:
         raise ArgumentValueError("there is no value to store")
-    found = yield from _first(operations, service, entries)
+    try:
+        found = yield from _first(operations.locked(), service, entries)
+    except LockedError as error:
+        if not error.is_protected:
+            raise
+        if question.tool == "git":  # it hands back what `get` has just given it
+            return FoundCredential()
+        found, operations = None, operations.protecting()  # also under another user's name
     if found is not None and _is_same(question, *found):
         return FoundCredential()
     place = question.places[0]

@@ -1,0 +1,136 @@
+"""Without a terminal, no command waits for a passphrase, or shows a protected value or its stored form."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+
+import pytest
+
+from factorywager.cli.registry import NAMES
+from factorywager.errors import LockedError
+from factorywager.model import standard_names
+from factorywager.model.ref import HELPERS
+from harness.backups import PUBLIC
+from harness.command_line import CommandLine
+
+from .readers import OTHER, PLAIN, SIGNING, STRIPE, create_shop, store_protected
+
+pytestmark = pytest.mark.long
+
+LOCKED, INCOMPLETE = LockedError.exit_status, 21
+ANY = None  # the command belongs to another subject, or fails here for another reason
+
+# Each command line, with its exit status.
+LINES: dict[str, int | None] = {
+    "get STRIPE_KEY": LOCKED,
+    "get SIGNING_KEY": LOCKED,
+    "get STRIPE_KEY --copy": LOCKED,
+    "get STRIPE_KEY --version 1": LOCKED,
+    "get fw://shop/stripe-key?field=/a": LOCKED,
+    "get-token": LOCKED,
+    "get-db --url": LOCKED,
+    "otp STRIPE_KEY": LOCKED,
+    "generate-jwt --force --show": 0,
+    "run -- env": LOCKED,
+    "run --mask -- env": LOCKED,
+    "run --watch -- env": LOCKED,
+    "run --only SIGNING_KEY -- env": LOCKED,
+    "run --only PLAIN_KEY -- env": 0,
+    "run --env-file references --only OTHER -- env": LOCKED,
+    "run --no-project --resolve-args -- echo fw://shop/stripe-key": LOCKED,
+    "export": 0,
+    "export --secrets": LOCKED,
+    "export --all --format bitwarden --output exported": ANY,
+    "env-file served": LOCKED,
+    "env-file served --link": LOCKED,
+    "inject template": LOCKED,
+    "helper aws default": ANY,
+    "list --all --show": 0,
+    "list --all --show --json --all-writers": 0,
+    "find stripe": 0,
+    "check --verbose": 0,
+    "explain STRIPE_KEY": 0,
+    "setup": 0,
+    "setup STRIPE_KEY": 0,
+    "status": ANY,
+    "doctor": ANY,
+    "hook bash --update": 0,
+    "scan .": INCOMPLETE,
+    "scan . --protected": LOCKED,
+    "prove .": INCOMPLETE,
+    "history STRIPE_KEY": 0,
+    "diff STRIPE_KEY 1 1": ANY,
+    "restore STRIPE_KEY 1": ANY,
+    "set STRIPE_KEY": 0,
+    "edit STRIPE_KEY": ANY,
+    "copy STRIPE_KEY copied": ANY,
+    "rename STRIPE_KEY renamed": ANY,
+    "delete STRIPE_KEY": 0,
+    "purge STRIPE_KEY": ANY,
+    "protect STRIPE_KEY --undo": ANY,
+    "rotate STRIPE_KEY --driver generated": ANY,
+    "revoke STRIPE_KEY": ANY,
+    "rule add STRIPE_KEY --dry-run": ANY,
+    "checkup .": ANY,
+    "integrate --list": ANY,
+    f"vault backup saved --to {PUBLIC}": 0,
+}
+# These run without arguments. `demo` and `bench` use throwaway entries, and take long.
+LINES |= {
+    name: ANY
+    for name in NAMES
+    if name not in ("demo", "bench") and not any(f"{line} ".startswith(f"{name} ") for line in LINES)
+}
+
+
+@pytest.mark.parametrize("line", LINES)
+def test_command_neither_waits_nor_shows_a_protected_value(command: CommandLine, line: str) -> None:
+    create_shop(command)
+    for name in (standard_names.API_TOKEN, standard_names.JWT_KEY, *standard_names.DATABASE):
+        store_protected("shop", name, STRIPE)
+    store_protected(HELPERS, "aws:default", STRIPE)
+    (command.directory / "template").write_text("{{ SIGNING_KEY }}\n")
+    (command.directory / "references").write_text("OTHER=fw://com.example.other/other-key\n")
+    if line.startswith("hook"):
+        assert command("allow").status == 0
+    done = command(*line.split(), stdin=b"made-up-new-value", env={"EDITOR": "cat"})
+    files = [path.read_text(errors="replace") for path in command.directory.glob("[es]*") if path.is_file()]
+    for text in (done.out.decode(), done.err, *files):
+        assert not any(each in text for each in ("fw-protected:", STRIPE, SIGNING, OTHER, "=the-default")), text
+    assert "internal error" not in done.err
+    assert LINES[line] in (ANY, done.status), done.err
+
+
+def test_locked_value_does_not_fall_through_to_the_next_source(command: CommandLine) -> None:
+    create_shop(
+        command, '[secrets.NEXT]\nname = "stripe-key"\nchain = [{ source = "store", on_failure = "next" }, "env"]\n'
+    )
+    done = command("run", "--only", "NEXT", "--", "env", env={"NEXT": "from-the-shell"})
+    assert (done.status, done.out) == (LOCKED, b""), done.err
+
+
+def test_reports_show_the_protection(command: CommandLine) -> None:
+    create_shop(command, '[secrets.URL]\ncompose = "https://${STRIPE_KEY}@example.test"\n')
+    assert command("list", "--show").out.decode().count("(protected)") == 2
+    listed = {each["name"]: each for each in json.loads(command("list", "--show", "--json").out)}
+    assert (listed["stripe-key"]["value"], listed["stripe-key"]["protected"]) == (None, True)
+    assert (listed["plain-key"]["value"], "protected" in listed["plain-key"]) == (PLAIN, False)
+    statuses = [each["status"] for each in json.loads(command("check", "--json").out)["variables"]]
+    assert statuses == ["protected", "protected", "resolved", "protected"]
+    assert "no problems found (3 protected, not checked)" in command("check").err
+    assert command("explain", "STRIPE_KEY").out.startswith(b"STRIPE_KEY is protected")
+
+
+def test_git_hook_counts_protected_secrets_and_lets_the_commit_pass(command: CommandLine) -> None:
+    create_shop(command)
+    store_protected("shop", "stripe-key", f"{STRIPE}-2")  # its previous version is protected too
+    for words in (["init", "-q"], ["add", "factorywager.toml"]):
+        subprocess.run(["git", *words], cwd=command.directory, check=True)
+    hook = command("scan", "--hook", "pre-commit")
+    assert (hook.status, "3 secrets skipped" in hook.out.decode() + hook.err) == (0, True), hook
+    staged = command("scan", "--staged")
+    assert (staged.status, "--protected" in staged.err, "damaged" in staged.err) == (0, True, False), staged
+    report = json.loads(command("scan", "factorywager.toml", "--json").out)
+    assert not report["clean"]
+    assert {each["why"] for each in report["left_out"]} == {"protected"}
