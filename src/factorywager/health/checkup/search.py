@@ -116,7 +116,7 @@ class _Search:
                 if now > deadline:
                     self._worker = None
                     left = len(self.tasks) + len(self.late)
-                    why = f"timed out after {seconds:g} s with {left:,} more paths to go; try `fw checkup --timeout 300`"
+                    why = f"timed out after {seconds:g} s with {left:,} paths to go; try `fw checkup --timeout 300`"
                     self.gaps.append(Gap(path, why))
                     return
                 if now - began > _STALL_SECONDS:
