@@ -11,11 +11,16 @@ from pathlib import Path
 import pytest
 
 from factorywager.blocking import Secrets
-from factorywager.errors import CanceledError, LockedError
+from factorywager.broker.commands.mcp import Options
+from factorywager.broker.commands.mcp_project import AgentProject
+from factorywager.cli.output import Output
+from factorywager.cli.reader import read
+from factorywager.errors import ArgumentValueError, CanceledError, LockedError
 from factorywager.model.ref import HELPERS
 from factorywager.stores.vault.store import VaultStore
 from harness.brokered import API, TOKEN, Services, Shop
 from harness.command_line import CommandLine
+from harness.imported import Project
 from harness.protection import PASSPHRASE, read_stored
 
 from .readers import (
@@ -74,7 +79,6 @@ def test_run_names_all_secrets_and_the_program_in_one_prompt(command: CommandLin
 def test_command_prompts_once(shop: CommandLine, line: str, shown: str) -> None:
     (shop.directory / "template").write_text(f"{{{{ STRIPE_KEY }}}} {{{{ {REFERENCE} }}}}\n")
     (shop.directory / "leaked").write_text(STRIPE)
-    store_protected("com.example.other", "other-key", OTHER)
     done = answer_once(shop, *FW, *line.split())
     assert shown in done.screen
     if line.startswith(("inject", "scan", "export --all")):
@@ -226,12 +230,6 @@ def test_broker_keeps_the_value_and_its_command_cannot_prompt(brokered: Shop) ->
 
 
 def test_mcp_runs_commands_without_protected_secrets(brokered: Shop) -> None:
-    from factorywager.broker.commands.mcp import Options
-    from factorywager.broker.commands.mcp_project import AgentProject
-    from factorywager.cli.output import Output
-    from factorywager.cli.reader import read
-    from factorywager.errors import ArgumentValueError
-
     with pytest.MonkeyPatch.context() as patch:
         patch.chdir(brokered.directory)
         project = AgentProject(Output(), read(Options, ["--store", "vault"], "fw mcp"))
@@ -245,13 +243,13 @@ def test_mcp_runs_commands_without_protected_secrets(brokered: Shop) -> None:
 
 def test_library_prompts_once_without_blocking_the_event_loop(shop: CommandLine) -> None:
     program = """\
-import asyncio, factorywager, factorywager.blocking
+import asyncio, os, factorywager, factorywager.blocking
 async def main():
     reading = asyncio.gather(*(factorywager.secrets.get("shop", name) for name in ("stripe-key", "signing-key")))
     while not reading.done():
         await asyncio.sleep(0.01)
-        if __import__("os").path.exists("asked"):
-            __import__("os").remove("asked")
+        if os.path.exists("asked"):
+            os.remove("asked")
             print("the loop runs", flush=True)
     print(*await reading)
 asyncio.run(main())
@@ -290,3 +288,46 @@ def test_library_raises_locked_error_if_it_may_not_prompt(shop: CommandLine, cal
     program = f"import factorywager; from factorywager.blocking import *; print({call})"
     done = run_unasked(shop, "-c", program, FACTORYWAGER_INTERACTIVE="0", STRIPE_KEY="from-the-shell")
     assert "LockedError" in done.screen
+
+
+def test_python_keyring_backend_prompts(shop: CommandLine) -> None:
+    program = "import keyring; print(keyring.get_password('shop', 'stripe-key'))"
+    done = answer_once(shop, "-c", program, PYTHON_KEYRING_BACKEND="factorywager.contrib.keyring.Keyring")
+    assert STRIPE in done.screen
+
+
+def test_ui_marks_the_secret_and_prompts_to_show_it(command: CommandLine) -> None:
+    store_protected("com.factorywager.cli", "stripe-key", STRIPE)
+    terminal = start(command, *FW, "ui", TERM="xterm")
+    terminal.expect("protected  ")
+    terminal.type("v")
+    answer(terminal)
+    terminal.expect(STRIPE)
+    terminal.expect("Press Enter to return")
+    terminal.type("\n")
+    terminal.expect("Done.")
+    terminal.type("q")
+    assert terminal.end() == 0
+
+
+def test_one_prompt_names_the_secrets_of_all_apps(command: CommandLine) -> None:
+    apps = {"web": ("WEB_TOKEN", STRIPE), "api": ("API_TOKEN", SIGNING)}
+    files = {"package.json": '{"workspaces": ["apps/*"]}'}
+    for app, (name, value) in apps.items():
+        files[f"apps/{app}/package.json"] = '{"dependencies": {"next": "15.0.0"}}'
+        files[f"apps/{app}/.env"] = f"{name}={value}\n"
+    Project(command, files, ())
+    assert command("import", "apps/web/.env", "apps/api/.env", "--all").status == 0
+    for each in json.loads(command("list", "--all", "--show", "--json").out):
+        store_protected(each["service"], each["name"], each["value"])
+    done = answer_once(command, *FW, "run", "--", "env")
+    assert all(each in done.prompt for each in ("web-token", "api-token")), done.prompt
+    assert all(each in done.screen for each in (STRIPE, SIGNING))
+
+
+def test_imported_app_started_by_run_loads_without_a_prompt(command: CommandLine) -> None:
+    Project(command, {"requirements.txt": "python-dotenv\n", ".env": f"API_TOKEN={STRIPE}\n"}, ())
+    assert command("import", "--all").status == 0
+    store_protected(json.loads(command("list", "--json").out)[0]["service"], "api-token", STRIPE)
+    program = "import os, factorywager; factorywager.load(); print(os.environ['API_TOKEN'])"
+    assert STRIPE in answer_once(command, *FW, "run", "--", sys.executable, "-c", program).screen
