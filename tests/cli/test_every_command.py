@@ -189,7 +189,10 @@ COMMANDS: dict[str, tuple[list[str], Callable[[Heard], bool]]] = {
     "vault backup": (["file", "--to", PUBLIC], _exactly(("backup", None, ()))),
     "vault restore": (
         ["saved", "--key", "key"],
-        _exactly(("restore", OWN, ("db-password", "tier-api-token", "token"))),
+        _exactly(
+            ("get_many", "com.factorywager.protection", ()),
+            ("restore", OWN, ("db-password", "tier-api-token", "token")),
+        ),
     ),
     "team init": (["bob"], _exactly(("init", None, ()))),
     "team key": ([], _exactly(("init", None, ()))),

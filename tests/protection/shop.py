@@ -65,11 +65,17 @@ class Shop:
         with self.open_store() as store:
             protection.protect(store, SERVICE, name, value)
 
-    def reveal(self, name: str = "stripe-key") -> str:
+    def protect_stored(self, *words: str) -> None:
+        """Run `fw protect`, with a key that is quick to unlock."""
+        with self.open_store() as store:
+            protection.create_key(store)
+        self("protect", *(words or ["STRIPE_KEY"]), "--yes")
+
+    def reveal(self, name: str = "stripe-key", service: str = SERVICE) -> str:
         """Return the value of an entry, which must be protected."""
         with self.open_store() as store:
-            assert protection.read_stored(store, SERVICE, name).startswith("fw-protected:")
-            return protection.reveal(store, SERVICE, name)
+            assert protection.read_stored(store, service, name).startswith("fw-protected:")
+            return protection.reveal(store, service, name)
 
     def count_versions(self, name: str) -> int:
         return len(json.loads(self("history", name, "--json").out))

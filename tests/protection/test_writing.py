@@ -10,6 +10,7 @@ import pytest
 from factorywager.flow.blocking import run
 from factorywager.ledger import leaks
 from factorywager.model import standard_names
+from factorywager.model.ref import HELPERS
 from factorywager.operations import Operations
 from harness.command_line import CommandLine
 
@@ -42,9 +43,10 @@ def _list_leaked(shop: Shop) -> list[bool]:
 def test_no_command_leaves_a_readable_copy(any_shop: Shop) -> None:
     shop = any_shop
     shop.declare(_REMOTE.format(shop.store))
-    shop.protect()
-    shop("set", "plain", value="an ordinary value")
-    assert shop.find_exposed("an ordinary value")  # the search does find what is readable
+    shop("set", "STRIPE_KEY", value=FIRST)
+    assert shop.find_exposed()  # the search does find what is readable
+    shop.protect_stored()
+    assert (shop.reveal(), shop.find_exposed()) == (FIRST, [])
 
     shop("set", "STRIPE_KEY", value=SECOND)
     assert (shop.reveal(), shop.find_exposed()) == (SECOND, [])
@@ -67,7 +69,7 @@ def test_no_command_leaves_a_readable_copy(any_shop: Shop) -> None:
     shop.back_up("saved")
     assert shop.find_exposed(rotated, backups=("saved",)) == []
 
-    shop("restore", "STRIPE_KEY", "1")
+    shop("restore", "STRIPE_KEY", str(json.loads(shop("history", "STRIPE_KEY", "--json").out)[0]["version"]))
     assert (shop.reveal(), shop.find_exposed(rotated)) == (FIRST, [])
 
     shop("purge", "STRIPE_KEY")
@@ -81,8 +83,7 @@ def test_a_backup_from_before_protect_exposes_nothing(any_shop: Shop) -> None:
     shop("import", "--service", SERVICE)
     shop("set", "STRIPE_KEY", value=SECOND)
     shop.back_up("old")
-    shop("purge", "STRIPE_KEY")
-    shop.protect(value=SECOND)
+    shop.protect_stored()
     assert shop.find_exposed() == []
     assert shop.find_exposed(backups=("old",))
 
@@ -114,6 +115,31 @@ def test_a_backup_opens_on_another_machine(
     assert (new.reveal(), new.find_exposed()) == (FIRST, [])
     if has_key:
         assert new.reveal("own") == "its own value"
+
+
+def test_restoring_a_protected_backup_protects_the_same_value(shop: Shop) -> None:
+    shop.declare()
+    shop("set", "STRIPE_KEY", value=FIRST)
+    shop.back_up("old")
+    shop.protect_stored()
+    shop.back_up("saved")
+    shop("purge", "STRIPE_KEY")
+    for name in ("old", "saved"):
+        shop("vault", "restore", name, "--key", "key")
+    assert (shop.reveal(), shop.find_exposed()) == (FIRST, [])
+
+
+def test_setup_and_credential_helpers_keep_protection(shop: Shop) -> None:
+    shop.declare()
+    login = '{{"ServerURL": "registry.example", "Username": "ada", "Secret": "{}"}}'
+    shop("helper", "docker", "store", value=login.format(FIRST))
+    (entry,) = json.loads(shop("list", "--service", HELPERS, "--json").out)
+    shop.protect_stored(entry["name"], "--service", HELPERS)
+    shop("helper", "docker", "store", value=login.format(SECOND))
+    assert SECOND in shop.reveal(entry["name"], HELPERS)
+    shop.protect()
+    shop.command("setup")
+    assert (shop.reveal(), shop.find_exposed()) == (FIRST, [])
 
 
 def test_a_team_file_gets_no_protected_value(shop: Shop) -> None:
@@ -173,7 +199,10 @@ def test_copying_onto_an_entry_never_removes_protection(shop: Shop) -> None:
     shop.protect()
     for value in ("older plain value", "newer plain value"):
         shop("set", "plain", value=value)
-    assert "not protected" in shop.command("copy", "STRIPE_KEY", "plain", "--yes").err
+    for value in (FIRST, FIRST + "x", FIRST):
+        shop("set", "twin", value=value)
+    shop.unlock("copy", "STRIPE_KEY", "twin", "--yes")
+    assert (shop.reveal("twin"), shop.find_exposed()) == (FIRST, [])
     shop("rename", "plain", "STRIPE_KEY", "--yes")
     assert (shop.reveal(), shop.count_versions("STRIPE_KEY")) == ("newer plain value", 3)
     assert shop.find_exposed("older plain value", "newer plain value") == []
@@ -207,8 +236,7 @@ def test_a_later_import_leaves_a_protected_secret_alone(shop: Shop) -> None:
     env = shop.directory / ".env"
     env.write_text(f"STRIPE_KEY={FIRST}\n")
     shop("import", "--service", SERVICE)
-    shop("purge", "STRIPE_KEY")
-    shop.protect()
+    shop.protect_stored()
     env.write_text(f"{env.read_text()}API_TOKEN=ghp_ordinary1234567890abcdef\n")
     shop("import")
     assert shop("get", "API_TOKEN").out == b"ghp_ordinary1234567890abcdef\n"

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import json
 from collections.abc import Collection, Iterable
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from ..errors import CorruptError
 from ..ledger import records as ledger
 from ..model.secret import is_protected
 from ..protection.envelope import Envelope, encrypt_value
@@ -25,12 +27,15 @@ def is_protected_entry(whole: WholeEntry | None) -> bool:
     return whole is not None and whole.present is not None and is_protected(whole.present.value)
 
 
-def is_protected_since(here: WholeEntry | None, there: WholeEntry) -> bool:
-    """Return whether an entry was protected after its backup, although their dates are the same to the second."""
-    if here is None or not is_protected_entry(here) or is_protected_entry(there):
+def is_reencrypted(whole: WholeEntry, earlier: WholeEntry) -> bool:
+    """Return whether an entry looks like an earlier one after `fw protect` or `--rekey`, which keep its date."""
+    now, then = whole.present, earlier.present
+    if now is None or then is None or now.written is None or then.written is None or not is_protected(now.value):
         return False
-    one, other = (whole.present.written if whole.present else None for whole in (here, there))
-    return one is not None and other is not None and int(one.timestamp()) == int(other.timestamp())
+    with suppress(CorruptError):
+        if is_protected(then.value) and Envelope.parse(then.value).key_id == Envelope.parse(now.value).key_id:
+            return False
+    return int(now.written.timestamp()) == int(then.written.timestamp())  # some stores keep whole seconds
 
 
 def encrypt_entry(whole: WholeEntry, like: Secret, keys: KeyRecords) -> WholeEntry:

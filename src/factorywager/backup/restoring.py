@@ -6,7 +6,7 @@ import os
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from itertools import groupby
 from typing import TYPE_CHECKING, Final, cast
 
@@ -32,7 +32,7 @@ from ..stores.whole import Copies, WholeEntry
 from .gathering import former_values
 from .lines import BackupEntry, Folder, Piece, is_users
 from .merging import Fate, is_superseded, merged
-from .protected import encrypt_entry, find_exposing_runs, get_run, is_protected_entry, is_protected_since
+from .protected import encrypt_entry, find_exposing_runs, get_run, is_protected_entry, is_reencrypted
 from .records import RecordKind
 
 if TYPE_CHECKING:
@@ -118,7 +118,7 @@ class Restoring:
     def _prepare_protection(self, store: Store, backup: Backup, keys: Sequence[WholeEntry]) -> None:
         """Restore the protection keys before any value that needs them, and find the runs to leave out."""
         operations = self._operations
-        own = run(read_records(store, operations.terms()))
+        own = self._read_keys()
         if own.active or own.damaged:
             services = {info.service for info in run(operations.list())}
             protected = {Ref(each, name) for each in services for name in run(operations.find_protected(each))}
@@ -126,8 +126,11 @@ class Restoring:
         # a key that `fw protect --rekey` has replaced must not come back with its old passphrase
         replaced = {f"key-{key_id}" for record in own.active for key_id in record.retired}
         self._merge(store, PROTECTION, [each for each in keys if each.ref.name not in replaced])
-        self._keys = run(read_records(store, operations.terms())) if keys else own
+        self._keys = self._read_keys() if keys else own
         self.has_other_key = len(self._keys.active) > len(own.active) > 0
+
+    def _read_keys(self) -> KeyRecords:
+        return run(self._operations.administer(Verb.GET_MANY, read_records, PROTECTION))
 
     # --- entries ------------------------------------------------------------------------------
 
@@ -171,13 +174,18 @@ class Restoring:
 
     def _decide(self, here: WholeEntry | None, there: WholeEntry) -> WholeEntry | None:
         fate, made = merged(here, _credible(there, self._now))
+        if fate is Fate.CONFLICT and here is not None and not is_protected_entry(here) and is_reencrypted(there, here):
+            assert here.present is not None
+            assert here.present.written is not None
+            older = here.present._replace(written=here.present.written - timedelta(seconds=1))
+            fate, made = merged(here._replace(present=older), there)
         if fate is Fate.REPLACED and not self.keeps_history:
             fate, made = Fate.CONFLICT, None  # the value here would be lost
         if fate is Fate.NEWER and here is not None and _credible(here, self._now) is not here:
             fate = Fate.CONFLICT  # a wrong clock has dated the value here
         if fate is Fate.NEWER and self._dates_itself and here is not None and is_superseded(here, there):
             fate = Fate.CONFLICT  # the date here may only be that of restoring an earlier backup
-        if fate is Fate.CONFLICT and is_protected_since(here, there):
+        if fate is Fate.CONFLICT and here is not None and is_reencrypted(here, there):
             fate = Fate.NEWER
         if is_users(there.ref):
             self.fates[there.ref] = fate

@@ -14,7 +14,7 @@ from ..flow import Flow
 from ..ledger import leaks
 from ..model import Ref, Secret
 from ..model.operation import Verb
-from ..model.ref import describe_store
+from ..model.ref import PROTECTION, describe_store
 from ..model.secret import is_protected
 from ..operations.checked import overwrite
 from ..stores.abilities import Former, TakesHistory
@@ -151,10 +151,9 @@ def bring_key(place: EntryLocation, copy: EntryLocation) -> Flow[None]:
     from ..protection.envelope import Envelope
     from ..protection.keys import read_records
 
-    terms = place.operations.terms()
-    if not (yield from read_records((yield from copy.operations.serving(terms)), terms)).active:
+    if not (yield from copy.operations.administer(Verb.GET_MANY, read_records, PROTECTION)).active:
         key_id = Envelope.parse((yield from place.operations.stored().require(place.ref))).key_id
-        record = (yield from read_records((yield from place.operations.serving(terms)), terms)).find(key_id)
+        record = (yield from place.operations.administer(Verb.GET_MANY, read_records, PROTECTION)).find(key_id)
         yield from overwrite(copy.operations.internally("the key for protected secrets"), record.ref, record.encode())
 
 

@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ...cli.session import Session
+    from ..protecting import Plan
     from .documents import Brought, EntryPlace
 
 
@@ -67,12 +68,13 @@ def relocated(session: Session, options: RelocationOptions, source: Ref, *, remo
         session.run(require_fit(new.operations, [PlannedEntry(str(new.ref), new.ref, there.value)], _advise_target))
         kept, lost = session.run(fitted(there, new.operations))
         runs = _runs(session, old, new) if removes else []
-        _demand_leave(session, options, new, there, lost if removes else [])
+        exposed = _plan_target(session, new) if there.is_protected else None
+        _demand_leave(session, options, new, there, lost if removes else [], exposed)
         if options.dry_run:
             _rehearse(session, old, new, there, removes=removes)
         else:
             if there.is_protected:
-                session.run(bring_key(old, new))
+                _prepare_target(session, old, new, exposed)
             session.run(bring(kept, new))
             session.run(bring_leak(old, new))
             if removes:
@@ -136,7 +138,7 @@ def _require_lasting(session: Session, new: EntryLocation) -> None:
 
 
 def _require_protection(session: Session, old: EntryLocation, new: EntryLocation) -> None:
-    """Reject a target in which a protected value, or a previous version that may equal it, would be readable."""
+    """Reject a target store in which a protected value would be readable."""
     if not can_protect(new.operations.name):
         raise old.operations.error(
             ArgumentValueError,
@@ -144,15 +146,24 @@ def _require_protection(session: Session, old: EntryLocation, new: EntryLocation
             old.ref,
             hint=f"to store it there unprotected, first run `fw protect --undo {words(session, old.ref)}`",
         )
-    if session.run(new.operations.exists(new.ref)) and not session.run(
-        new.operations.find_protected(new.ref.service, [new.ref.name])
-    ):
-        raise new.operations.error(
-            ConflictError,
-            "the target exists and is not protected; nothing was changed",
-            new.ref,
-            hint="first run `fw protect` or `fw purge` on the target",
-        )
+
+
+def _plan_target(session: Session, new: EntryLocation) -> Plan | None:
+    """Return the plan to protect a target that exists: its versions may equal the protected value."""
+    from ..protecting import plan_protection
+
+    if not session.run(new.operations.exists(new.ref)):
+        return None
+    plan = session.run(plan_protection(new.operations, new.ref))
+    return plan if plan.readable else None
+
+
+def _prepare_target(session: Session, old: EntryLocation, new: EntryLocation, exposed: Plan | None) -> None:
+    from ..protecting import protect_entry
+
+    session.run(bring_key(old, new))
+    if exposed is not None:
+        session.run(protect_entry(new.operations, exposed))
 
 
 def _runs(session: Session, old: EntryLocation, new: EntryLocation) -> Sequence[str]:
@@ -172,7 +183,12 @@ def _runs(session: Session, old: EntryLocation, new: EntryLocation) -> Sequence[
 
 
 def _demand_leave(
-    session: Session, options: RelocationOptions, new: EntryLocation, there: Original, lost: Sequence[str]
+    session: Session,
+    options: RelocationOptions,
+    new: EntryLocation,
+    there: Original,
+    lost: Sequence[str],
+    exposed: Plan | None,
 ) -> None:
     """Ask before anything is lost: another value, or what cannot go along and is deleted with the old entry."""
     present = session.run((new.operations if there.is_protected else new.operations.stored()).get(new.ref))
@@ -181,6 +197,8 @@ def _demand_leave(
         if present != there.value:
             reasons.append(f"{shown(str(new))} already has a different value")
         present.wipe()
+    if exposed is not None and (exposed.versions or exposed.runs):
+        reasons.append(f"protecting {shown(str(new))} deletes its previous versions and undo data")
     if lost:
         reasons.append(f"the {new.operations.name} store cannot keep {' and '.join(lost)}")
     if not reasons or options.yes:
