@@ -8,16 +8,22 @@ import signal
 import socket
 import sys
 import tempfile
+import threading
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
 from factorywager.blocking import Secrets
-from factorywager.errors import AccessDeniedError, DeadlineError, UnavailableError
+from factorywager.cli.main import run_line
+from factorywager.cli.output import Output
+from factorywager.errors import AccessDeniedError, CorruptError, DeadlineError, UnavailableError
 from factorywager.stores.forwarded.protocol import MAX_REQUEST
+from factorywager.transports.sockets import dial_unix
 from forwarding.conftest import LOGIN, MANIFEST, PASSWORD, TOKEN, Machines
+from harness import team
 from harness.command_line import CommandLine
 from harness.parts import require
 from harness.process import eventually
@@ -104,6 +110,7 @@ def test_writes_fail_and_leave_nothing_behind(machines: Machines, serve: Serve) 
         done = there(*words, stdin=b"made-up-value")
         assert (done.status, "read-only" in done.err) == (4, True), (words, done.err)
     assert there("run", "true").status == 0
+    assert there("doctor").status == 0
     assert machines.list_leaks() == []
 
 
@@ -147,6 +154,27 @@ def test_an_imported_project_works_under_another_name(machines: Machines, serve:
     shutil.copy(here / ".env", machines.checkout)
     assert there("run", "printenv", "STRIPE_SECRET_KEY", "PORT").out.decode() == f"{TOKEN}\n3000\n"
     assert there("get", "STRIPE_SECRET_KEY").out.decode() == f"{TOKEN}\n"
+
+
+def test_a_team_secret_needs_no_key_on_the_other_side(machines: Machines, serve: Serve) -> None:
+    machines.write_manifest(MANIFEST + 'OURS = { chain = ["team"] }\n[sources.team]\nkind = "team"\n')
+    team.begin(machines.here)
+    assert machines.here("set", "--store", "team", "OURS", stdin=LOGIN.encode()).status == 0
+    shutil.copy(machines.here.directory / "factorywager.team", machines.checkout)
+    there = serve()
+    assert [there(*words, "OURS").out.decode() for words in (("get",), ("run", "printenv"))] == [f"{LOGIN}\n"] * 2
+    assert machines.list_leaks() == []
+
+
+def test_a_project_takes_one_request(
+    machines: Machines, serve: Serve, path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    serve()
+    monkeypatch.setenv("FACTORYWAGER_SOCKET", str(path))
+    monkeypatch.chdir(machines.checkout)
+    with patch("factorywager.stores.forwarded.store.dial_unix", wraps=dial_unix) as dial:
+        assert run_line(["export"], Output(), False) == 0
+    assert dial.call_count == 1
 
 
 def test_reads_and_refusals_are_audited_locally(machines: Machines, serve: Serve) -> None:
@@ -206,3 +234,27 @@ def test_a_silent_or_stale_socket_is_an_error(path: Path, monkeypatch: pytest.Mo
         listener.listen()
         with pytest.raises(DeadlineError):
             secrets.get("com.example.shop", "api-token")
+
+
+@pytest.mark.parametrize(
+    ("response", "error", "text"),
+    [
+        (b'{"version": 2}\n', UnavailableError, "another version"),
+        (b'{"version": 1, "values": {"x": 1}}\n', CorruptError, "invalid response"),
+        (b'{"version": 1, "val', UnavailableError, "has ended"),
+    ],
+)
+def test_a_bad_response_is_never_a_value(
+    response: bytes, error: type[Exception], text: str, path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def respond() -> None:
+        with listener.accept()[0] as connection:
+            connection.recv(4096)
+            connection.sendall(response)
+
+    path.parent.mkdir()
+    monkeypatch.setenv("FACTORYWAGER_SOCKET", str(path))
+    with socket.create_server(str(path), family=socket.AF_UNIX) as listener, Secrets() as secrets:
+        threading.Thread(target=respond, daemon=True).start()
+        with pytest.raises(error, match=text):
+            secrets.get("com.example.shop", "x")

@@ -41,10 +41,8 @@ class _RecordingResolver(Resolver):
     def open_other(self, directory: str, profile: str | None) -> Resolver:
         return _RecordingResolver(super().open_other(directory, profile), self._snapshot)
 
-    def resolve_all(
-        self, names: Sequence[str] | None = None, *, mint: bool = False, ask: bool = False, callers_first: bool = False
-    ) -> Flow[dict[str, ValueOutcome]]:
-        outcomes = yield from super().resolve_all(names, mint=mint, ask=ask, callers_first=callers_first)
+    def resolve_all(self, names: Sequence[str] | None = None, **options: bool) -> Flow[dict[str, ValueOutcome]]:
+        outcomes = yield from super().resolve_all(names, **options)
         for service in self.manifest.services:
             yield from list_stored(self._snapshot, self.operations, service)
         for name, outcome in outcomes.items():

@@ -16,7 +16,7 @@ from ..model import Ref, Secret
 from ..model.locked import LockedBuffer
 from ..model.operation import Verb
 from ..model.ref import DOCTOR
-from ..model.settings import PREFIX, SETTINGS, Origin, Settings, describe
+from ..model.settings import FORWARDED, PREFIX, SETTINGS, Origin, Settings, describe
 from ..model.suggestions import suggest_name
 from ..operations import Operations
 from ..stores.abilities import Diagnoses, Diagnosis
@@ -72,6 +72,8 @@ def examine(
     if operations.caller.rehearsing:
         took = "would accept a test secret"
     name = operations.name
+    if name == FORWARDED:
+        took = "connected; forwarded secrets are read-only"
     sections[ROUND_TRIP] = [
         Diagnosis("ok", name, took) if failure is None else Diagnosis("problem", name, failure.message, failure.hint)
     ]
@@ -343,6 +345,9 @@ def _round_trip(operations: Operations) -> Flow[FactoryWagerError | None]:
     value = Secret(secrets.token_hex(32))
     operations = operations.internally("round trip")
     try:
+        if operations.name == FORWARDED:
+            yield from operations.list(DOCTOR)
+            return None
         yield from operations.set(ref, Secret(value.bytes))
         if operations.caller.rehearsing:
             return None
