@@ -138,6 +138,7 @@ def test_doctor_shows_where_each_value_comes_from_and_nothing_confidential() -> 
     rows = {row.name: (row.value, row.origin) for row in report.settings}
     assert rows == {
         "store": ("memory", "flag"),
+        "socket": (None, "default"),
         "service": (SERVICE.default, "default"),
         "interactive": (None, "default"),
         "home": ("/somewhere", "environment"),

@@ -79,9 +79,7 @@ def _read_secrets(session: Session, options: ForwardingOptions, program: Sequenc
         resolver = current.resolver(session)
         only, besides = options.only, options.besides
         names = choose_variables(resolver, options.scope, only, besides, session.output.warning)
-        for name in resolver.inputs_of(names):
-            declaration = resolver.manifest.declarations[name]
-            session.allow_protected(ref for each in resolver.list_stores(declaration) for ref in each.refs(declaration))
+        session.allow_protected(resolver.list_entries(names))
         session.run(add_variables(snapshot, resolver, names, only, besides, is_scoped=options.scope is not None))
     elif not entries or options.only or options.besides or options.scope or options.profile:
         raise NotFoundError(
