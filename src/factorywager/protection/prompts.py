@@ -85,7 +85,7 @@ class Person:
         if not self._allowed:
             raise LockedError(
                 "cannot ask for the passphrase or PIN because prompts are disabled",
-                hint="run the command in a terminal, without --no-input or FACTORYWAGER_INTERACTIVE=0",
+                hint="run the command in a terminal, without `--no-input` or FACTORYWAGER_INTERACTIVE=0",
             )
         if self._terminal is None and not has_display():
             raise LockedError("cannot ask for the passphrase or PIN without a terminal or a display", hint=_IN_TERMINAL)

@@ -160,7 +160,7 @@ class AgePlugin:
                 return _FAIL
             raise LockedError(
                 f'{self.name} asks "{text}", but prompting is not possible',
-                hint="run `fw` in the foreground of a terminal, without --no-input",
+                hint="run `fw` in the foreground of a terminal, with prompts enabled",
             )
         if kind == "msg":
             self._dialog.show_notice(text)
