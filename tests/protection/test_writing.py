@@ -3,16 +3,25 @@
 from __future__ import annotations
 
 import json
+import time
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 
+from factorywager.cli.main import main
+from factorywager.errors import PlatformError
 from factorywager.flow.blocking import run
 from factorywager.ledger import leaks
-from factorywager.model import standard_names
+from factorywager.migration import transaction
+from factorywager.model import Ref, standard_names
 from factorywager.model.ref import HELPERS
 from factorywager.operations import Operations
+from factorywager.rotation.drivers import make
+from factorywager.rotation.machine import Machine
+from factorywager.rotation.rotations import Rotations, Task
 from harness.command_line import CommandLine
+from harness.protection import make_unlocker
 
 from .shop import FIRST, MARK, SECOND, SERVICE, Shop
 
@@ -271,6 +280,39 @@ def test_a_rotation_is_undone_after_one_prompt(shop: Shop) -> None:
     shop("delete", "STRIPE_KEY")
     shop.unlock("rotate", "stripe-key", "--undo", "--force")
     assert (shop.reveal(), shop.find_exposed()) == (FIRST, [])
+
+
+def _interrupt(*_: object, **__: object) -> None:
+    raise PlatformError("interrupted")
+
+
+def test_an_interrupted_rotation_is_resumed_after_one_prompt(shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
+    shop.declare()
+    shop.protect()
+    monkeypatch.setattr(Machine, "_publish", _interrupt)
+    with shop.open_store() as store:
+        rotations = Rotations(Operations(store, unlocker=make_unlocker()), make, {}, int(time.time()))
+        with closing(rotations), pytest.raises(PlatformError):
+            run(rotations.rotate(Task(Ref(SERVICE, "stripe-key"), "generated", {})))
+    assert "its rotation was not resumed" in shop("rotate", "--due", status=_PERSON).err
+    shop("rotate", "--resume", status=_LOCKED)
+    shop.unlock("rotate", "--resume")
+    assert shop.reveal() != FIRST
+    assert shop.find_exposed(shop.reveal()) == []
+
+
+@pytest.mark.parametrize("step", ["store_values", "write_beside"])
+def test_an_interrupted_import_is_resumed_after_one_prompt(
+    shop: Shop, monkeypatch: pytest.MonkeyPatch, step: str
+) -> None:
+    shop.protect()
+    (shop.directory / ".env").write_text(f"STRIPE_KEY={SECOND}\n")
+    monkeypatch.setattr(transaction, step, _interrupt)
+    monkeypatch.chdir(shop.directory)
+    assert main(["import", "--store", "vault", "--service", SERVICE, "--force"]) == PlatformError.exit_status
+    shop("migrate", "--resume", status=_LOCKED)
+    shop.unlock("migrate", "--resume")
+    assert (shop.reveal(), shop.find_exposed()) == (SECOND, [])
 
 
 def test_a_scheduled_rotation_reports_what_it_skips(shop: Shop) -> None:

@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from ..errors import AccessDeniedError, NotFoundError
 from ..flow import Flow
 from ..formats.document import joined
-from ..model import Ref, Secret
+from ..model import Ref
 from ..model.reference import written
 from ..project.manifest.policy import Due, has_policy, is_within, seconds
-from ..project.outcome import ValueOutcome, ValueStatus, wipe
+from ..project.outcome import ValueStatus, wipe
 from .drivers import DRIVERS
 from .rotations import Task
 
@@ -95,13 +95,9 @@ def plan(
     """
     outcomes = yield from resolver.resolve_all(names)
     # one that breaks a rule can be replaced, too, such as a token that has expired
-    there = {
-        name: each
-        for name, each in outcomes.items()
-        if each.value is not None or each.status is ValueStatus.INVALID or getattr(each.error, "is_protected", False)
-    }
+    there = {name: each for name, each in outcomes.items() if each.is_present or each.status is ValueStatus.INVALID}
     wipe(outcomes)
-    dates = yield from resolver.dates({name: _assume_stored(resolver, each) for name, each in there.items()})
+    dates = yield from resolver.dates(there)
     leaked = {leak.ref: leak for leak in leaks if leak.is_open}
     found = []
     for name, outcome in there.items():
@@ -129,14 +125,6 @@ def declared(resolver: Resolver, allowed: Callable[[], bool], name: str) -> Flow
                 return each
             raise NotFoundError(f"{variable} has no value in the current store")
     return None
-
-
-def _assume_stored(resolver: Resolver, outcome: ValueOutcome) -> ValueOutcome:
-    """Make a protected value look resolved: its dates can be read without a prompt."""
-    keeper = resolver.destination(outcome.declaration)
-    if keeper is None or not getattr(outcome.error, "is_protected", False):
-        return outcome
-    return outcome._replace(value=Secret(""), source=keeper.place(outcome.declaration))
 
 
 def _entry(resolver: Resolver, declaration: Declaration) -> Flow[Ref | None]:

@@ -102,7 +102,7 @@ def check_stored(
     for name, outcome in outcomes.items():
         if outcome.status is ValueStatus.MISSING_OPTIONAL and not values[name]:
             warn(f"{name} is empty, so `fw run` leaves it unset in the profile {project.manifest.profiles[-1]}")
-        elif getattr(outcome.error, "is_protected", False):
+        elif outcome.is_protected:
             continue  # the write itself was verified
         elif outcome.status is ValueStatus.FAILED:
             warn(f"`fw run` cannot provide {name} yet; run `fw check` to see why")
@@ -136,7 +136,7 @@ def _deliver(
         names = [name for name in visible(manifest, "run") if name in resolver.dotenv.by_name]
         delivery = Delivery(resolver, Request({}, warn))
         outcomes = yield from resolver.resolve_all(visible(manifest, "run"))
-        protected = {name for name, each in outcomes.items() if getattr(each.error, "is_protected", False)}
+        protected = {name for name, each in outcomes.items() if each.is_protected}
         names = [name for name in names if name not in protected]  # their writes were verified
         required = delivery.excuse(outcomes)
         missing = [name for name, each in required.items() if each.status is ValueStatus.MISSING_REQUIRED]
