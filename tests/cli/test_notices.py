@@ -50,6 +50,7 @@ FOR_COMMAND_LINES += (
     "running/exports/hooks.py",
     "running/exports/powershell_hook.py",
     "stores/aws/identity.py",
+    "leases/google.py",
     "contrib/keyring_command.py",
     "broker/containment/__init__.py",
     "transports/private_network.py",

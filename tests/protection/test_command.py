@@ -7,6 +7,7 @@ import os
 import re
 import shutil
 import subprocess
+import sys
 from base64 import b64decode
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -185,6 +186,31 @@ def test_interrupted_at_each_write_it_finishes_later(fw: Fw, store: Store) -> No
             break
         assert fw("purge", "STRIPE_KEY")[0] == 0
     assert 3 < step < 39
+
+
+_KILLER = """
+import itertools, os, sys
+from factorywager.cli.main import main
+from factorywager.formats.age.keys import Passphrase
+from factorywager.stores.vault.access import VaultAccess
+
+Passphrase.__init__.__defaults__ = (2,)
+write, count, last = VaultAccess.write, itertools.count(), int(sys.argv.pop(1))
+VaultAccess.write = lambda *words, **named: os.kill(os.getpid(), 9) if next(count) == last else write(*words, **named)
+sys.exit(main(sys.argv[1:]))
+"""
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("step", range(6))
+def test_sigkill_before_a_write_loses_nothing(fw: Fw, store: Store, step: int) -> None:
+    arguments = ("protect", "STRIPE_KEY", "--passphrase-file", "phrase")
+    import_project(fw, store)
+    done = subprocess.run([sys.executable, "-c", _KILLER, str(step), *arguments], capture_output=True, timeout=120)
+    assert done.returncode == -9, done.stderr
+    assert reveal(store, *KEY) == VALUE
+    assert fw(*arguments)[0] == 0
+    assert_protected(store)
 
 
 @pytest.mark.long

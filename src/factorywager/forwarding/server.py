@@ -41,7 +41,8 @@ class Server:
         try:
             while True:
                 oldest = next(iter(self._clients.values()), None)
-                ready = {key.fileobj for key, _ in self._selector.select(oldest and oldest.deadline.remaining())}
+                timeout = None if oldest is None else oldest.deadline.remaining()
+                ready = {key.fileobj for key, _ in self._selector.select(timeout)}
                 if stop in ready:
                     return
                 for connection, client in list(self._clients.items()):

@@ -103,7 +103,7 @@ class Checklist:
         for service, each in names.items():
             for name, value in (yield from self._operations.stored().get_readable(service, each)).items():
                 with value.bytes as view:
-                    found[Ref(service, name)] = view[:5] == b"fw://" and is_reference(str(view, "utf-8", "replace"))
+                    found[Ref(service, name)] = bytes(view[:5]) == b"fw://" and is_reference(str(view, "latin-1"))
                 value.wipe()
         return found
 

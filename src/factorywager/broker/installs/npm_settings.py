@@ -10,6 +10,7 @@ from collections.abc import Iterator, Sequence
 from shutil import which
 from typing import Final
 
+from ...model.settings import PREFIX
 from .registries import TOKEN_LENGTH, Registries, Server, has_secret_name, parse_server, remove_logins
 
 _LOGIN: Final = re.compile(r"(?:(//.+):)?(_authToken|_auth|_password)", re.IGNORECASE)
@@ -21,7 +22,7 @@ _OUTSIDE: Final = frozenset(
     "init-module", "keyfile", "local-prefix", "logs-dir", "no-proxy", "noproxy", "prefix", "state-dir", "store-dir",
     "tmp", "userconfig"]
 )  # fmt: skip
-_OF_OTHERS: Final = ("AWS_", "CARGO_", "FACTORYWAGER_", "PIP_", "TWINE_", "UV_")  # variables that are not for npm
+_OF_OTHERS: Final = ("AWS_", "CARGO_", PREFIX, "PIP_", "TWINE_", "UV_")  # variables that are not for npm
 _HUB: Final = "//registry.npmjs.org/"
 # A project may send each public registry the variables that are customary for it.
 _CUSTOMARY: Final = {

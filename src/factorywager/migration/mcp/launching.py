@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from typing import Final
 
-from ...model.settings import BROKER_ENV, VAULT_KEY_FILE, VAULT_PASSPHRASE_FILE
+from ...model.settings import BROKER_ENV, HOME, VAULT_KEY_FILE, VAULT_PASSPHRASE_FILE
 from ...tools.agent_variables import FORWARDED
 from ...tools.integrations.files import startable
 from .configs import McpConfig
@@ -30,7 +30,7 @@ def choose_launcher(config: McpConfig, own_path: str, store: str | None) -> Laun
     if config.agent == "gemini" and (name := VAULT_KEY_FILE.variable) in os.environ:  # it drops names with KEY
         return launcher._replace(env={name: f"${{{name}:-}}"})
     if config.agent == "claude-desktop":  # it passes on little more than HOME and PATH, and expands nothing
-        names = ("XDG_RUNTIME_DIR", "XDG_DATA_HOME", "FACTORYWAGER_HOME", *_KEY_FILES)
+        names = ("XDG_RUNTIME_DIR", "XDG_DATA_HOME", HOME.variable, *_KEY_FILES)
         return launcher._replace(env={name: os.environ[name] for name in names if os.environ.get(name)})
     return launcher
 

@@ -11,6 +11,7 @@ from typing import Final, NamedTuple
 from ...formats import json_editing, toml_editing
 from ...formats.document import Path
 from ...model.reference import SCHEME
+from ...model.settings import HOME, STORE
 from .configs import McpConfig, McpServer
 
 STORE_LOCATORS: Final = (
@@ -18,8 +19,8 @@ STORE_LOCATORS: Final = (
     "DBUS_SESSION_BUS_ADDRESS",
     "XDG_RUNTIME_DIR",
     "XDG_DATA_HOME",
-    "FACTORYWAGER_HOME",
-    "FACTORYWAGER_STORE",
+    HOME.variable,
+    STORE.variable,
 )
 """The variables that decide which store `fw` opens."""
 

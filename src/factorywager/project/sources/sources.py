@@ -123,7 +123,7 @@ class Sources:
         locked: dict[StoreSource, list[ChainWalk]] = {}
         refs: list[Ref] = []
         for walk in walks:
-            error, source = walk.failure, walk.source and self._stores.get(walk.source.name)
+            error, source = walk.failure, self._stores.get(walk.source.name) if walk.source else None
             if source and error is not None and error.is_protected:
                 locked.setdefault(source, []).append(walk)
                 refs += [Ref(error.service, error.name)] if error.service and error.name else []
