@@ -13,14 +13,15 @@ import tempfile
 import threading
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack, suppress
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from ..errors import ArgumentValueError, ConflictError, PlatformError
 from ..transports.files.private import discard, make_directory
 from ..transports.launch import Program, failure
 from .server import Server
 
-assert sys.platform != "win32" or not TYPE_CHECKING  # the commands reject Windows
+if sys.platform == "win32":
+    raise ImportError("this module is for Unix")
 
 SOCKET_NAME: Final = "socket"
 
@@ -41,6 +42,8 @@ class Endpoint:
         directory: created if necessary, and kept afterwards, so that a container's mount stays valid. ``None`` for a
             temporary one.
     """
+
+    path: str
 
     def __init__(self, directory: str | None) -> None:
         temporary = "" if directory is not None else _make_temporary()

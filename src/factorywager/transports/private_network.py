@@ -45,6 +45,10 @@ class PrivateNetwork:
     """
 
     _namespaces: list[int]
+    _channel: socket.socket
+    _output: bytes
+    _child: int
+    _option: str
     sockets: NetworkSockets
     link: socket.socket
 
