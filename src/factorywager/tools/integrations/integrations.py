@@ -181,8 +181,9 @@ class Integrations:
                 journals = [each for each in journals if each.items[0].path in paths]
             if not journals:
                 raise NotFoundError(
-                    f"nothing to undo: {tool} was not set up with this store",
-                    hint="if you set it up with another store, select that store with FACTORYWAGER_STORE",
+                    f"nothing to undo: this store has no undo data for {tool}",
+                    hint="if you set it up with another store, select that store with FACTORYWAGER_STORE. "
+                    "`fw protect` deletes the undo data of a protected token; then edit the tool's settings by hand",
                 )
             back: list[tuple[Journal[IntegratedFile], list[Changed]]] = []
             files: dict[str, bytes | None] = {}
