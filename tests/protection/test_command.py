@@ -349,3 +349,18 @@ def test_set_up_recovery_and_undo_at_a_terminal(command: CommandLine) -> None:
     terminal.type("the second passphrase\n")
     assert terminal.end() == 0
     assert command("get", "token").out == f"{VALUE}\n".encode()
+
+
+def test_the_rotate_hint_repeats_the_service_option(fw: Fw, store: Store) -> None:
+    with Secrets(service=SERVICE) as secrets:
+        secrets.set(KEY.name, VALUE)
+    status, _, said = fw("protect", KEY.name, "--service", SERVICE, "--passphrase-file", "phrase")
+    assert status == 0
+    assert f"rotate {KEY.name} --service {SERVICE}`" in said
+
+
+def test_undoing_an_integration_without_undo_data_mentions_protect(fw: Fw, store: Store) -> None:
+    status, _, said = fw("integrate", "npm", "--undo")
+    assert status == 3
+    assert "no undo data for npm" in said
+    assert "protect` deletes" in said
