@@ -97,6 +97,7 @@ def test_capabilities_are_flows() -> None:
     above |= {"backup"}  # for its commands alone
     above |= {"project_reader.py"}  # on worker threads, in the broker's own process
     above |= {"watch.py", "lease_renewal.py"}  # on threads of `run`, beside its command
+    above |= {"responder.py", "advice.py"}  # only in `ssh`, `forward` and `checkup`, which have no event loop
     below = [path for path in SOURCES if above.isdisjoint(path.relative_to(ROOT / "src" / "factorywager").parts)]
     assert len(below) > 300
     assert [str(path) for path in below if drivers.search(path.read_text())] == []

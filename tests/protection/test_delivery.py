@@ -247,7 +247,7 @@ import asyncio, os, factorywager, factorywager.blocking
 async def main():
     reading = asyncio.gather(*(factorywager.secrets.get("shop", name) for name in ("stripe-key", "signing-key")))
     while not reading.done():
-        await asyncio.sleep(0.01)
+        await asyncio.wait([reading], timeout=0.01)
         if os.path.exists("asked"):
             os.remove("asked")
             print("the loop runs", flush=True)

@@ -36,11 +36,15 @@ WIDER: dict[str, set[str]] = {
         "vault restore: json .restored may be null",  # after --dry-run, which did not exist
     },
     "a3c7766": {
+        'check: json .variables[].status may be "protected"',  # after `protect`, which did not exist
+        'explain: json .status may be "protected"',  # likewise
         'completion: json .shell may be "powershell"',  # only when asked for; it was rejected
         'status: json .found[].why may be "differs"',  # a finding that was missed: a copy has another value
         'status: json .found[].why may be "refused"',  # by the broker, which did not exist
     },
     "5e5f8d5": {
+        'check: json .variables[].status may be "protected"',  # after `protect`, which did not exist
+        'explain: json .status may be "protected"',  # likewise
         'completion: json .shell may be "powershell"',  # only when asked for; it was rejected
         'status: json .found[].why may be "differs"',  # a finding that was missed: a copy has another value
     },

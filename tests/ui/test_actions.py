@@ -42,7 +42,7 @@ _WORDS = {
     "d": "delete GITHUB_TOKEN",
     "a": "rule add GITHUB_TOKEN",
     "C": "check",
-    "u": "checkup",
+    "P": "checkup",
     "x": "doctor",
     "S": "scan . --json",
     "+": "set",

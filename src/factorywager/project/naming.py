@@ -114,7 +114,7 @@ def words(session: Session, ref: Ref) -> str:
     from ..model.shell import quote_argument
     from ..scan.finding import words_of
 
-    is_plain = ref.service == session.service and not ref.name.startswith("-")
+    is_plain = ref.service == session.service and session.options.service is None and not ref.name.startswith("-")
     name = quote_argument(find_declared_variable(session, ref) or ref.name) if is_plain else words_of(*ref)
     return f"{name}{session.store_option}"
 

@@ -132,6 +132,6 @@ ACTIONS: Final = (
     Action(
         "S", "scan", "scan this directory for plaintext copies", lambda on: on.alone("scan . --json"), "asks", False
     ),
-    Action("u", "checkup", "find this computer's plaintext credentials", lambda on: on.alone("checkup"), "asks", False),
+    Action("P", "checkup", "find this computer's plaintext credentials", lambda on: on.alone("checkup"), "asks", False),
     Action("x", "doctor", "diagnose problems with your setup", lambda on: on.alone("doctor"), "asks", False),
 )

@@ -35,7 +35,6 @@ from ...model.home import default_home
 from ...model.ref import describe_store, is_reserved
 from ...model.secret import is_protected
 from ...model.settings import BROKER, BROKER_ENV
-from ...model.shell import quote_argument
 from ...operations.limits import PlannedEntry, require_fit
 from ...project import current
 from ...project.naming import to_change, words
@@ -185,8 +184,6 @@ def _protect(session: Session, options: Options, refs: Sequence[Ref]) -> Result[
         deleted = f", and {'delete' if options.dry_run else 'deleted'} {losses}" if losses else ""
         labels = _list_labels(session, [plan.ref for plan in changed])
         name = words(session, changed[0].ref) if len(changed) == 1 else "NAME"
-        if options.service and changed[0].ref.service == session.service:
-            name += f" --service {quote_argument(session.service)}"
         notes.append(f"{options.done('protected', 'protect').capitalize()} {labels}{deleted}.")
         notes += [f"Not removed: {each}" for each in unreached]
         notes.append(f"To make those copies useless, run `fw rotate {name}`.")

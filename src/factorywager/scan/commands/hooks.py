@@ -130,5 +130,7 @@ def summary(session: Session, report: Report) -> str | None:
         {left.ref for left in report.left_out if left.why not in chosen and (left.is_secret or not left.is_replaced)}
     )
     if unsearched:
-        details.append(f"{format_count(unsearched, 'secret')} skipped, see `fw scan --staged`")
+        protected = len({left.ref for left in report.left_out if left.why == "protected"})
+        why = f", {protected} of them protected" if protected else ""
+        details.append(f"{format_count(unsearched, 'secret')} skipped{why}, see `fw scan --staged`")
     return f"fw scan: {state_outcome(report)} ({'; '.join(details)})."
