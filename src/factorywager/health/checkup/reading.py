@@ -19,6 +19,7 @@ from ...migration.mcp.configs import is_mcp_file, parse_config
 from ...migration.mcp.tokens import find_tokens
 from ...model.home import user_home
 from ...model.op_references import has_op_reference
+from ...model.plurals import format_count
 from ...scan.unknown import secrets_in
 from ...transports.files.reading import text_of
 from .findings import Exposure, Gap, Kind
@@ -80,7 +81,7 @@ def examine_environment(environment: Mapping[str, str]) -> list[Exposure]:
 
 def describe_names(names: Sequence[str]) -> str:
     """One secret by its name, several by their number."""
-    return names[0] if len(names) == 1 and len(names[0]) <= 30 else f"{len(names)} secret{'s' * (len(names) > 1)}"
+    return names[0] if len(names) == 1 and len(names[0]) <= 30 else format_count(len(names), "secret")
 
 
 def _is_exported_secret(name: str, value: str) -> bool:
@@ -95,7 +96,7 @@ def _examine_mcp(source: Source, raw: bytes) -> Iterator[Exposure]:
     for token in find_tokens(parse_config(raw, source.path)):
         by_obstacle.setdefault(token.problem, []).append(token.label)
     for obstacle, names in by_obstacle.items():
-        what = f"{len(names)} MCP token{'s' * (len(names) > 1)}"
+        what = format_count(len(names), "MCP token")
         yield Exposure("mcp", what, (source.path,), tuple(names), obstacle=obstacle)
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from ...chain.verbs.protecting import can_protect
 from ...flow import Flow
+from ...model.plurals import format_count
 from ...model.ref import Ref, is_reserved
 from ...model.reference import Reference
 from ...operations import Operations
@@ -21,4 +22,4 @@ def examine_store(operations: Operations) -> Flow[list[Exposure]]:
         protected.update(Ref(service, name) for name in (yield from operations.find_protected(service)))
     refs = [ref for ref in refs if ref not in protected]
     names = tuple(str(Reference(ref)) for ref in refs)
-    return [Exposure("store", f"{len(refs):,} unprotected secret{'s' * (len(refs) > 1)}", names=names)] if refs else []
+    return [Exposure("store", format_count(len(refs), "unprotected secret"), names=names)] if refs else []

@@ -26,6 +26,7 @@ from ...cli.terminal.progress import of_a_scan
 from ...cli.terminal.width import columns, width, wrapped
 from ...errors import ArgumentValueError, FactoryWagerError
 from ...model.home import user_home
+from ...model.plurals import format_count
 from ...model.ref import describe_store
 from ..checkup.advice import list_fixes
 from ..checkup.findings import Exposure, Fix, Gap, shorten_path
@@ -102,9 +103,9 @@ def _resolve_paths(given: Sequence[str]) -> list[str]:
 
 
 def _summarize(findings: int, files: int, *, is_complete: bool) -> str:
-    checked = f"{files:,} file{'s' * (files != 1)} checked"
+    checked = f"{format_count(files, 'file')} checked"
     if findings:
-        return f"Found plaintext credentials in {findings:,} place{'s' * (findings > 1)} ({checked})."
+        return f"Found plaintext credentials in {format_count(findings, 'place')} ({checked})."
     return f"No plaintext credentials found ({checked}){'' if is_complete else ', but the checkup was incomplete'}."
 
 

@@ -32,6 +32,7 @@ from ...errors import AccessDeniedError, ArgumentValueError, CorruptError, NotFo
 from ...formats.age.keys import PrivateKey
 from ...model import Ref, Secret
 from ...model.home import default_home
+from ...model.plurals import format_count
 from ...model.ref import describe_store, is_reserved
 from ...model.secret import is_protected
 from ...model.settings import BROKER, BROKER_ENV
@@ -221,7 +222,7 @@ def _describe_losses(plans: Sequence[Plan]) -> str:
     for room, one in _SINGULAR.items():
         counts.append((len({each for plan in plans for each in plan.runs.get(room, ())}), "the undo data of ", one))
     counts.append((sum(plan.is_leaked for plan in plans), "", "leak record"))
-    text = " and ".join(f"{before}{count} {noun}{'s' * (count > 1)}" for count, before, noun in counts if count)
+    text = " and ".join(before + format_count(count, noun) for count, before, noun in counts if count)
     return re.sub(r"migration(s?)", r"import\1 or \g<0>", text)
 
 
@@ -269,7 +270,7 @@ def _rekey(session: Session, options: Options) -> Result[Protection]:
                 continue
             session.run(rewrite_entry(session.operations, ref, stored, encrypt_value(public, ref, value)))
             value.wipe()
-    count = f"{len(refs)} protected secret{'' if len(refs) == 1 else 's'}"
+    count = format_count(len(refs), "protected secret")
     notes = [f"{options.done('replaced', 'replace').capitalize()} the key, passphrase and recovery sheet of {count}."]
     added = {way.details["path"] for old in records.active for way in old.ways if "path" in way.details}
     for path in sorted(added - set(map(os.path.abspath, options.add_key))):
