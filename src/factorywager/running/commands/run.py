@@ -17,9 +17,9 @@ requests you allow with `fw rule add`. Add `--contain` to run the command in a s
 With `--sandbox`, a package manager and its install scripts see only the project and the public network, and get no
 secrets: `fw run --sandbox -- npm install`. It needs no manifest (Linux only).
 
-`fw run` replaces itself with the command (exec), except with `--mask`, `--watch`, leases or secrets passed as files.
-If no in-memory file system is available, as on Windows, it asks before writing a secret to a temporary file. To skip
-the prompt, add `--allow-disk` or set `FACTORYWAGER_ALLOW_DISK=1`.
+`fw run` replaces itself with the command (exec), except with `--mask`, `--watch`, a sandbox, leases or secrets passed
+as files. If no in-memory file system is available, as on Windows, it asks before writing a secret to a temporary file.
+To skip the prompt, add `--allow-disk` or set `FACTORYWAGER_ALLOW_DISK=1`.
 """
 
 from __future__ import annotations
