@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import json
+from contextlib import closing
 
 import pytest
 
+from factorywager.stores.vault.store import VaultStore
 from harness.command_line import CommandLine
+from harness.protection import PASSPHRASE, protect, reveal
 from harness.terminal import at_terminal
 
 pytestmark = pytest.mark.long
@@ -73,6 +76,20 @@ def test_a_user_works_through_it_in_two_sittings(fw: CommandLine) -> None:
     assert fw("get", "fw://local.shop/stripe").out == b"made-up-too\n"
     assert (fw("status").status, fw(*ALL, "--yes").status) == (0, 0)
     assert set(read_steps(fw, "--force", "--dry-run").values()) == {"replace"}
+
+
+def test_a_protected_secret_is_ticked_off_after_one_prompt(command: CommandLine) -> None:
+    secret = ("com.factorywager.cli", "jwt-signing-key")
+    with closing(VaultStore()) as store:
+        protect(store, *secret, "made-up-5Tg1")
+        assert read_steps(command, "--yes") == {"jwt-signing-key": "replace"}  # nobody can unlock it
+        terminal = at_terminal(command, *ALL)
+        for question, typed in (("clean?", "y"), ("Passphrase", PASSPHRASE), ("r = rotate", "r")):
+            terminal.expect(question)
+            terminal.type(f"{typed}\n")
+        assert terminal.end() == 0, terminal.screen
+        assert reveal(store, *secret) != "made-up-5Tg1"
+    assert read_steps(command) == {"jwt-signing-key": "done"}
 
 
 def test_a_projects_own_driver_is_used(command: CommandLine) -> None:
