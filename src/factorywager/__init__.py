@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from .model.operation import Caller
     from .stores.memory import MemoryStore
 
-__version__ = "1.4.0.dev0"  # the guide that this implements is v1.3.8
+__version__ = "1.4.0"
 
 _HOME = {
     "AsyncSecrets": ".aio",
