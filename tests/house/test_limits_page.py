@@ -33,6 +33,7 @@ CONSTANTS = {
     "key in such a file": "formats.document:LONGEST_KEY",
     "file of a `file` source": "project.sources.file_source:_LONGEST",
     "template": "running.commands.inject:_LONGEST",
+    "all `compose` values": "model.filters:_LONGEST",
     "team file": "stores.team.file:LONGEST",
     "`stores.toml`": "stores.command.provider:_LONGEST",
     "baseline": "scan.baseline:_BASELINE.longest",

@@ -43,7 +43,8 @@ class BrokeredResolver(Resolver):
         self.check_names(names)
         settings = [name for name in names if not self.is_inherited(name)]
         found = yield from super().resolve_all(settings, mint=mint, ask=ask, callers_first=callers_first, unlock=unlock)
-        return {name: found.get(name) or self._inherit(declared[name]) for name in declared if name in names}
+        listed = set(names)
+        return {name: found.get(name) or self._inherit(declared[name]) for name in declared if name in listed}
 
     def _inherit(self, declaration: Declaration) -> ValueOutcome:
         name = declaration.variable

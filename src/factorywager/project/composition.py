@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ..errors import TooLongError
 from ..model import Secret
 from ..model.filters import check_length
-from .manifest.composing import composed, inputs
+from .manifest.composing import composed, inputs, sort_by_inputs
 from .outcome import ValueOutcome, ValueStatus
 
 if TYPE_CHECKING:
@@ -37,18 +37,17 @@ class Composition:
         texts = {
             name: each.compose for name, each in needed.items() if each.compose is not None and name not in outcomes
         }
-        waiting = {name: set(inputs(text)) for name, text in texts.items()}
+        needs = {name: set(inputs(text)) for name, text in texts.items()}
         size = 0  # of all of them: a value may be made of the one before twice, and that of the one before it
-        while waiting:
-            ready = [name for name, inner in waiting.items() if inner.isdisjoint(waiting)]
-            for name in ready:
-                try:
-                    outcome = self._composed(needed[name], waiting.pop(name), outcomes)
-                    size += 0 if outcome.value is None else len(outcome.value)
-                    check_length(size)
-                except TooLongError as error:
-                    outcome = ValueOutcome(needed[name], ValueStatus.FAILED, None, None, (), error.message, error)
-                outcomes[name] = outcome
+        for name in sort_by_inputs(needs):
+            try:
+                check_length(size)  # once the limit is exceeded, the rest are not built
+                outcome = self._composed(needed[name], needs[name], outcomes)
+                size += 0 if outcome.value is None else len(outcome.value)
+                check_length(size)
+            except TooLongError as error:
+                outcome = ValueOutcome(needed[name], ValueStatus.FAILED, None, None, (), error.message, error)
+            outcomes[name] = outcome
 
     def _composed(
         self, declaration: Declaration, names: Iterable[str], outcomes: Mapping[str, ValueOutcome]

@@ -7,7 +7,7 @@ else is expanded: neither the environment nor a value's own text.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
 from ...model.filters import KNOWN, check_length, filtered, unknown_in
@@ -69,6 +69,24 @@ def inputs(text: str) -> Iterator[str]:
     for part in parse(text):
         if isinstance(part, Input):
             yield part.name
+
+
+def sort_by_inputs(needs: Mapping[str, Iterable[str]]) -> list[str]:
+    """The keys, each after the other keys that it needs.  Those in a cycle, or that depend on one, are omitted."""
+    waiting = dict.fromkeys(needs, 0)
+    needed_by: dict[str, list[str]] = {}
+    for name, needed in needs.items():
+        for one in needed:
+            if one in needs:
+                waiting[name] += 1
+                needed_by.setdefault(one, []).append(name)
+    order = [name for name, count in waiting.items() if not count]
+    for name in order:  # the list grows meanwhile
+        for user in needed_by.get(name, ()):
+            waiting[user] -= 1
+            if not waiting[user]:
+                order.append(user)
+    return order
 
 
 def composed(text: str, values: Mapping[str, str]) -> str:

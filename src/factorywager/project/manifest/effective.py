@@ -12,7 +12,7 @@ from ...model.ref import entry_name
 from ...model.reference import is_reference
 from . import check, dotenv_tables, profiles
 from .compiled import DEFAULT, SCHEMA, Manifest
-from .composing import ComposeError, inputs
+from .composing import ComposeError, inputs, sort_by_inputs
 from .grammar import BUILT_IN, LEASES
 from .merging import EVERY, Layer, MergedManifest, merge
 from .problem import FilePlace, Problem, nearest
@@ -48,6 +48,7 @@ _NO_VALUE: Final = "never put secret values in the manifest"
 _LONGEST_MADE: Final = 4096  # characters or bytes of a generated value; 32 are too many to guess
 
 # Keys of one declaration that exclude each other.
+_SUGGESTIONS: Final = 20  # undeclared inputs that get a "did you mean"; each is compared with every declaration
 _EXCLUSIVE: Final = (("compose", "default"), ("compose", "generate"), ("compose", "name"), ("compose", "from"),
                      ("compose", "field"), ("compose", "encoding"), ("compose", "line"), ("from", "name"),
                      ("from", "generate"), ("line", "generate"))  # fmt: skip
@@ -176,6 +177,7 @@ class _Whole:
         self._merged = merged
         self._tables = merged.tables
         self._secrets = merged.tables["secrets"]
+        self._undeclared = 0
         self._profiles = known
         self._active = active
         self._sources = {*BUILT_IN, *merged.tables["sources"]}
@@ -308,9 +310,9 @@ class _Whole:
             return
         for one in needed:
             if one not in self._secrets:
-                yield Problem(
-                    place, f"{name}: compose refers to {one}, which is not declared", nearest(one, self._secrets)
-                )
+                self._undeclared += 1
+                hint = nearest(one, self._secrets) if self._undeclared <= _SUGGESTIONS else None
+                yield Problem(place, f"{name}: compose refers to {one}, which is not declared", hint)
 
     def _circles(self) -> Iterator[Problem]:
         """Composed values that need each other; iterative, as a chain of them may be long."""
@@ -320,21 +322,9 @@ class _Whole:
                 needs[name] = [one for one in inputs(said.get("compose", "")) if one in self._secrets]
             except ComposeError:
                 needs[name] = []  # reported already
-        waiting = {name: len(needed) for name, needed in needs.items()}
-        needed_by: dict[str, list[str]] = {}
+        unsorted = needs.keys() - set(sort_by_inputs(needs))
         for name, needed in needs.items():
-            for one in needed:
-                needed_by.setdefault(one, []).append(name)
-        ready = [name for name, count in waiting.items() if not count]
-        while ready:
-            name = ready.pop()
-            del waiting[name]
-            for user in needed_by.get(name, ()):
-                waiting[user] -= 1
-                if not waiting[user]:
-                    ready.append(user)
-        for name in waiting:
-            through = sorted(one for one in needs[name] if one in waiting)
+            through = sorted(unsorted.intersection(needed))
             if through:
                 message = f"{name}: compose has a circular reference through {' and '.join(through)}"
                 yield Problem(self._said(name, "compose"), message)

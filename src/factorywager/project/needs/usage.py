@@ -201,10 +201,12 @@ def compared(manifest: Manifest, directory: str, progress: OnProgress = ignore) 
         if name not in known and not is_surrounding(name) and not name.startswith(PREFIX)
         if (own := [each for each in uses if not each.project])
     ]
+    composed = {name for each in manifest.declarations.values() for name in inputs(each.compose or "")}
     unused = {
         name: place
         for name in manifest.declarations
-        if name not in by_name and not is_surrounding(name) and not _is_used_otherwise(manifest, name, by_name)
+        if name not in by_name and name not in composed and not is_surrounding(name)
+        if not _is_used_otherwise(manifest, name, by_name)
         if (place := _own_place(manifest.declared_at(name), directory)) is not None
     }
     return Comparison(undeclared, unused, skipped)
@@ -219,10 +221,7 @@ def _known(manifest: Manifest) -> set[str]:
 def _is_used_otherwise(manifest: Manifest, name: str, read: Iterable[str]) -> bool:
     """Whether a variable is used without being read in source code."""
     declaration = manifest.declarations[name]
-    if declaration.delivery == "never" or (declaration.file is not None and declaration.file.variable in read):
-        return True
-    composed = (each.compose for each in manifest.declarations.values() if each.compose is not None)
-    return any(name in inputs(text) for text in composed)
+    return declaration.delivery == "never" or (declaration.file is not None and declaration.file.variable in read)
 
 
 def _own_place(places: Sequence[str], directory: str) -> str | None:
