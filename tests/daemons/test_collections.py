@@ -283,6 +283,16 @@ def test_an_entry_without_a_value_has_lost_it(keyring: GnomeKeyring, secrets: Ca
     assert secrets.get(SERVICE, "token") == "two"
 
 
+@pytest.mark.filterwarnings("ignore::factorywager.errors.UnreadableWarning")
+def test_a_lost_value_is_still_an_error_after_a_bulk_read(keyring: GnomeKeyring, secrets: Caller) -> None:
+    with keyring.start().raw() as raw:
+        raw.create(ENTRY, b"")
+    for _ in range(2):  # the first read remembers the item
+        assert list(secrets.get_many(SERVICE, ["token"]).unreadable) == ["token"]
+    with pytest.raises(CorruptError, match="the value was lost"):
+        secrets.get(SERVICE, "token")
+
+
 @pytest.mark.long
 def test_an_item_deleted_by_another_program_while_it_is_read(keyring: GnomeKeyring, secrets: Caller) -> None:
     """Deleting and reading in turns as fast as both go: a read gives the value or nothing."""

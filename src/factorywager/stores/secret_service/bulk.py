@@ -67,7 +67,8 @@ def _read_known(conversation: Conversation, service: str, names: Sequence[str]) 
         for name, path in known.items()
         if path in encrypted and still.get(name) == path and (quiet or not paths.changed(path, since))
     }
-    return dict(zip(certain, decrypt_all(link, certain.values()), strict=True))
+    values = zip(certain, decrypt_all(link, certain.values()), strict=True)
+    return {name: value for name, value in values if not value.empty}  # `read_many` reports why one is empty
 
 
 def _read(conversation: Conversation, service: str, found: dict[str, Matches], since: int) -> Flow[Several[Secret]]:

@@ -151,7 +151,8 @@ def read_known(link: SessionLink, ref: Ref, deadline: Deadline) -> Flow[Secret |
         if encrypted is None:
             paths.forget(ref)
         elif paths.find(ref) == path and not paths.changed(path, since) and not paths.unidentified:
-            return decrypt(link, encrypted)
+            secret = decrypt(link, encrypted)
+            return None if secret.empty and link.daemon.empties_values else secret  # `read_many` reports why
     return None
 
 
