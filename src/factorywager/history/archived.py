@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
@@ -65,6 +65,7 @@ class Archived:
         own.update({trait: getattr(store, trait) for trait in _TRAITS if hasattr(store, trait)})
         for ability, method in (
             ("list", self._list),
+            ("list_matching", self._list_matching),
             ("get_many", self._get_many),
             ("set_many", self._set_many),
             ("set_each", self._set_each),
@@ -94,6 +95,13 @@ class Archived:
         infos = yield from self._many.list(service, terms)
         dates = yield from self._dates(terms)
         infos = [info._replace(expires=_expiry(info, dates.get(Ref(info.service, info.name)))) for info in infos]
+        return (yield from self._apply_backdates(infos, terms))
+
+    def _list_matching(self, service: str, accepts: Callable[[str], bool], terms: Terms) -> Flow[list[Info]]:
+        """Without expiry dates: it is for choosing an entry, and reading that one returns its date."""
+        return (yield from self._apply_backdates((yield from self._many.list_matching(service, accepts, terms)), terms))
+
+    def _apply_backdates(self, infos: Sequence[Info], terms: Terms) -> Flow[list[Info]]:
         backdates = yield from self._read_backdates(terms)
         return [_apply_backdate(info, backdates.get(Ref(info.service, info.name))) for info in infos]
 

@@ -11,7 +11,7 @@ from ...model import Ref, Secret
 from ..store import Options, Terms
 from . import messages as api
 from .conversation import Conversation, converse, distrust
-from .items import Matches, choose, delete_item, describe, moment, read_entry, read_known, search, search_service
+from .items import Matches, choose, delete_item, read_entry, read_known, search
 from .link import SessionLinks
 from .prompts import DaemonPrompts
 from .translate import STORE, StaleSessionError, VanishedError
@@ -179,19 +179,15 @@ class SecretServiceStore:
         return (yield from examine(self._links, terms))
 
     def list(self, service: str | None, terms: Terms) -> Flow[Infos]:
-        from ...model import Info
+        from .listing import list_service
 
-        def act(conversation: Conversation) -> Flow[Infos]:
-            matches = yield from search_service(conversation, service)
-            items = yield from describe(conversation.link, matches, terms.deadline)
-            infos: dict[Ref, Info] = {}
-            for item in sorted(items, key=lambda item: item.modified):
-                if item.ref is not None:  # if several items are one entry, the latest describes it
-                    created, modified = moment(item.created), moment(item.modified)
-                    infos[item.ref] = Info(item.ref.service, item.ref.name, STORE, created, modified)
-            return [infos[ref] for ref in sorted(infos)]
+        return self._converse(lambda conversation: list_service(conversation, service), terms)
 
-        return self._converse(act, terms)
+    def list_matching(self, service: str, accepts: Callable[[str], bool], terms: Terms) -> Flow[Infos]:
+        """List the entries with accepted names, faster than `list`.  If there is only one, it has no dates."""
+        from .listing import list_matching
+
+        return self._converse(lambda conversation: list_matching(conversation, service, accepts), terms)
 
     def list_foreign(self, service: str | None, terms: Terms) -> Flow[Foreigners]:
         from .foreign import list_foreign

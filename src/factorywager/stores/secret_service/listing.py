@@ -1,0 +1,48 @@
+"""Listing the entries of a service: all of them with their dates, or only those whose names match."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+
+from ...flow import Flow
+from ...model import Info, Ref
+from .conversation import Conversation
+from .items import describe, identify, moment, search_service
+from .translate import STORE
+
+
+def list_service(conversation: Conversation, service: str | None) -> Flow[list[Info]]:
+    """List the entries of a service, or of all services, sorted by name."""
+    return (yield from _describe_entries(conversation, (yield from search_service(conversation, service))))
+
+
+def list_matching(conversation: Conversation, service: str, accepts: Callable[[str], bool]) -> Flow[list[Info]]:
+    """List the entries with accepted names, and remember their items, so that reading them needs no second search.
+
+    The API only searches for whole names, so every item of the service is asked for its name.  Dates are read only if
+    several entries match: GNOME Keyring looks an item up again for each of its properties.
+    """
+    link = conversation.link
+    since = link.paths.now
+    paths = yield from search_service(conversation, service)
+    found: dict[Ref, list[str]] = {}
+    for path, ref in (yield from identify(link, paths, conversation.deadline)).items():
+        if ref.service == service and accepts(ref.name):
+            found.setdefault(ref, []).append(path)
+    for ref, items in found.items():
+        if len(items) == 1:
+            link.remember(ref, items[0], since)
+    if len(found) <= 1:
+        return [Info(ref.service, ref.name, STORE) for ref in found]
+    infos = yield from _describe_entries(conversation, [path for items in found.values() for path in items])
+    return [info for info in infos if Ref(info.service, info.name) in found]  # an item may have been renamed meanwhile
+
+
+def _describe_entries(conversation: Conversation, paths: Sequence[str]) -> Flow[list[Info]]:
+    items = yield from describe(conversation.link, paths, conversation.deadline)
+    infos: dict[Ref, Info] = {}
+    for item in sorted(items, key=lambda item: item.modified):
+        if item.ref is not None:  # if several items are one entry, the latest describes it
+            created, modified = moment(item.created), moment(item.modified)
+            infos[item.ref] = Info(item.ref.service, item.ref.name, STORE, created, modified)
+    return [infos[ref] for ref in sorted(infos)]
