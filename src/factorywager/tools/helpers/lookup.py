@@ -7,13 +7,15 @@ a project's makes git use another account.
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final
 
+from ...chain import verbs
 from ...errors import AmbiguousError, ArgumentValueError, LockedError, StoreError
 from ...flow import Deadline, Flow
 from ...model import Ref, Secret
 from ...model.named_tuple import NamedTuple
+from ...model.operation import Verb
 from ...model.ref import HELPERS
 from ...model.settings import BROKER, is_sandboxed
 from ...operations import Operations
@@ -21,6 +23,8 @@ from ..registry import ANSWERED
 from .question import FoundCredential, Question, entry_name, place_and_user
 
 if TYPE_CHECKING:
+    from ...model import Info
+    from ...stores.store import Store, Terms
     from ..interfaces import Tool
     from .question import ToolReply
 
@@ -87,9 +91,8 @@ def look_up(operations: Operations, service: str, question: Question) -> Flow[Fo
         StoreError: the store could not be asked, or did not do it.
     """
     if question.act == "list":
-        return FoundCredential(
-            users={place: user for _, place, user in (yield from _all(operations, service, question.tool))}
-        )
+        entries = _rank_entries(question.tool, (yield from operations.list(service)))
+        return FoundCredential(users={entry.place: entry.user for entry in entries})
     entries = yield from _matching(operations, service, question)
     if question.act == "get":
         return (yield from _get(operations, service, question, entries))
@@ -120,7 +123,7 @@ def _matching(operations: Operations, service: str, question: Question) -> Flow[
         return [
             _Entry(entry_name(question.tool, place, user), place, user) for place in question.places for user in users
         ]
-    entries = yield from _all(operations, service, question.tool)
+    entries = yield from _find_entries(operations, service, question.tool, lambda place: place in question.places)
     if question.hidden:
         entries = [entry for entry in entries if entry.user in (question.user, "")]
     return [entry for place in question.places for entry in entries if entry.place == place]
@@ -133,8 +136,7 @@ def _beginning(operations: Operations, service: str, question: Question) -> Flow
         AmbiguousError: there are several.
     """
     begin = question.places[0].encode(errors="surrogateescape")  # the tool cuts between bytes
-    entries = yield from _all(operations, service, question.tool)
-    found = [entry for entry in entries if entry.place.encode().startswith(begin)]
+    found = yield from _find_entries(operations, service, question.tool, lambda place: place.encode().startswith(begin))
     if len(found) > 1:
         raise operations.error(
             AmbiguousError,
@@ -145,8 +147,28 @@ def _beginning(operations: Operations, service: str, question: Question) -> Flow
     return found
 
 
-def _all(operations: Operations, service: str, tool: str) -> Flow[list[_Entry]]:
-    infos = yield from operations.list(service)
+def _find_entries(
+    operations: Operations, service: str, tool: str, accepts_place: Callable[[str], bool]
+) -> Flow[list[_Entry]]:
+    """Return a tool's entries for the accepted places, ranked."""
+
+    def accepts(name: str) -> bool:
+        read = place_and_user(tool, name)
+        return read is not None and accepts_place(read[0])
+
+    def list_matching(store: Store, terms: Terms) -> Flow[list[Info]]:
+        infos: list[Info]
+        if hasattr(store, "list_matching"):
+            infos = yield from store.list_matching(service, accepts, terms)
+            return infos
+        infos = yield from verbs.entries.list_entries(store, terms, service)
+        return [info for info in infos if accepts(info.name)]
+
+    return _rank_entries(tool, (yield from operations.administer(Verb.LIST, list_matching, service)))
+
+
+def _rank_entries(tool: str, infos: list[Info]) -> list[_Entry]:
+    """Return a tool's entries: those for any user first, then the most recently written."""
     infos.sort(key=lambda info: info.modified.timestamp() if info.modified else 0.0, reverse=True)
     entries = []
     for info in infos:
