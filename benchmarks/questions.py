@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 import shutil
 import subprocess
 import sys
@@ -54,33 +53,34 @@ def cases(stack: ExitStack, launcher: Launcher, env: Mapping[str, str], ready: R
     """Ours, and the helpers that come with git and docker, over the same daemon."""
     directory = Path(stack.enter_context(TemporaryDirectory()))
 
-    def asking(key: str, argv: list[str | Path], data: str) -> list[str]:
-        file = directory / key
-        file.write_text(data)
-        return ["/bin/sh", "-c", f"exec {shlex.join(map(str, argv))} < {shlex.quote(str(file))}"]
+    def time_question(starter: Launcher, key: str, who: str, argv: list[str | Path], tool: str) -> Case:
+        """No shell redirects the input: its start would count, and `fw get` is measured without one."""
+        group = {"git": GIT, "docker": DOCKER}.get(tool, OTHERS)
+        return starter.time(key, group, who, [str(word) for word in argv], str(directory / tool))
 
     for tool, question in QUESTIONS.items():
+        (directory / tool).write_text(question.data)
         _run([_BIN / "factorywager", "set", "--quiet", "--service", _SERVICE, question.entry], question.value, env)
-        group = {"git": GIT, "docker": DOCKER}.get(tool, OTHERS)
         words = ["helper", tool, *question.words.split()]
-        if ready is not None and group != OTHERS:
-            argv = asking(f"ready_{tool}", [ready.programs / "fw", *words], question.data)
-            yield ready.time(f"library.ready_{tool}", group, f"fw helper {tool}, ready", argv)
-        argv = asking(tool, [_BIN / "fw", *words], question.data)
-        yield launcher.time(f"library.{tool}_question", group, f"fw helper {tool}", argv)
+        if ready is not None and tool in ("git", "docker"):
+            client = Launcher(ready.env)
+            stack.callback(client.stop)
+            argv = [ready.programs / "fw", *words]
+            yield ready.served(time_question(client, f"library.ready_{tool}", f"fw helper {tool}, ready", argv, tool))
+        yield time_question(launcher, f"library.{tool}_question", f"fw helper {tool}", [_BIN / "fw", *words], tool)
 
     file = directory / "credentials"
     file.write_text("https://alice:made-up@example.com\n")
-    git = ["git", "credential-store", "--file", file, "get"]
-    argv = asking("git_store", git, QUESTIONS["git"].data)
-    yield launcher.time("git_store.question", GIT, "git-credential-store (plain text)", argv)
+    git = [shutil.which("git") or "git", "credential-store", "--file", file, "get"]
+    yield time_question(launcher, "git_store.question", "git-credential-store (plain text)", git, "git")
     program = shutil.which("docker-credential-secretservice")
     if program is None:
         yield Absent("docker-credential-secretservice", "not installed: `apt install golang-docker-credential-helpers`")
         return
     _run([program, "store"], _LOGIN, env)
-    argv = asking("docker_helpers", [program, "get"], "example.com")
-    yield launcher.time("docker_helpers.question", DOCKER, "docker-credential-secretservice", argv)
+    yield time_question(
+        launcher, "docker_helpers.question", "docker-credential-secretservice", [program, "get"], "docker"
+    )
 
 
 def _run(argv: list[str | Path], data: str, env: Mapping[str, str]) -> None:

@@ -26,10 +26,10 @@ if sys.platform == "win32":
             ),
         )
 
-    def run(argv: list[str]) -> tuple[int, int, int]:
+    def run(argv: list[str], stdin: int) -> tuple[int, int, int]:
         """Run one program; returns nanoseconds, peak bytes, and its exit status."""
         began = time.perf_counter_ns()
-        process = subprocess.Popen(argv, stdin=_NULL, stdout=_NULL, stderr=_NULL)  # noqa: S603 - from launcher.py
+        process = subprocess.Popen(argv, stdin=stdin, stdout=_NULL, stderr=_NULL)  # noqa: S603 - from launcher.py
         status = process.wait()
         taken = time.perf_counter_ns() - began
         counters = _Counters(size=ctypes.sizeof(_Counters))
@@ -39,23 +39,24 @@ if sys.platform == "win32":
 
 else:
     _NULL = os.open(os.devnull, os.O_RDWR)
-    _QUIET = [(os.POSIX_SPAWN_DUP2, _NULL, number) for number in (0, 1, 2)]
+    _QUIET = [(os.POSIX_SPAWN_DUP2, _NULL, number) for number in (1, 2)]
 
-    def run(argv: list[str]) -> tuple[int, int, int]:
+    def run(argv: list[str], stdin: int) -> tuple[int, int, int]:
         """Run one program; returns nanoseconds, peak bytes, and its exit status."""
         began = time.perf_counter_ns()
-        pid = os.posix_spawn(argv[0], argv, os.environ, file_actions=_QUIET)
+        pid = os.posix_spawn(argv[0], argv, os.environ, file_actions=[(os.POSIX_SPAWN_DUP2, stdin, 0), *_QUIET])
         _, status, usage = os.wait4(pid, 0)
         return time.perf_counter_ns() - began, usage.ru_maxrss * 1024, os.waitstatus_to_exitcode(status)
 
 
 for line in sys.stdin:
-    directory, count, *argv = line.rstrip("\n").split("\x1f")
+    directory, source, count, *argv = line.rstrip("\n").split("\x1f")
     os.chdir(directory)
     runs = []
     failed = 0
     for _ in range(int(count)):
-        taken, peak, status = run(argv)
+        with open(source, "rb", buffering=0) as file:
+            taken, peak, status = run(argv, file.fileno())
         runs.append([taken, peak])
         failed = failed or status
     answer = f'"error": "exited with status {failed}"' if failed else f'"runs": {runs}'
