@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, cast
 from ...cli.results import Result, Table
 from ...cli.spans import iso, local
 from ...cli.statuses import PERSON
+from ...entries.labels import label_secret
 from ...errors import FactoryWagerError, NotFoundError
 from ...ledger.journal import Journal
 from ...ledger.leaks import known
@@ -20,7 +21,6 @@ from ...project.trust import Trust
 from ..planned import Planned
 from ..planned import plan as planned
 from ..rotated import Rotated
-from .labels import label_secret
 from .report import name_copies, note_of, shown
 
 if TYPE_CHECKING:

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 from ...cli.output import shown as escape
 from ...cli.results import Result, Table
 from ...cli.statuses import PERSON
+from ...entries.labels import label_secret
 from ...errors import CanceledError, FactoryWagerError
 from ...model.plurals import format_count
 from ...model.ref import describe_store
@@ -16,7 +17,6 @@ from ...model.reference import written
 from ...project.naming import find_declared_variable, words
 from ..checklist import Checklist, Step
 from . import revoking
-from .labels import label_secret
 from .report import note_of
 
 if TYPE_CHECKING:

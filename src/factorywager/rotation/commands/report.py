@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, cast
 
 from ...cli.results import Result, Table
 from ...cli.spans import iso_of, local
+from ...entries.labels import label_secret
 from ...errors import CorruptError, FactoryWagerError
 from ...ledger.journal import Journal, Stage
 from ...matching.accesses import holds, secrets_in
@@ -19,7 +20,6 @@ from ...model.shell import quote_argument
 from ...project.team_changes import find_other_copies
 from ..rotated import Rotated, said
 from ..rotations import texts_of
-from .labels import label_secret
 
 if TYPE_CHECKING:
     from ...cli.session import Session

@@ -13,12 +13,12 @@ from typing import TYPE_CHECKING
 from ...cli.options import RehearsedOptions, argument, flag, option
 from ...cli.results import Result
 from ...cli.session import Session
+from ...entries.labels import label_secret
 from ...errors import InteractionRequiredError, NotFoundError
 from ...ledger import leaks
 from ...project.naming import to_change, words
 from ...project.team_changes import choose_session, find_other_copies
 from . import revoking
-from .labels import label_secret
 
 if TYPE_CHECKING:
     from ...model import Ref

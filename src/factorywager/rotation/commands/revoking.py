@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ...cli.output import shown
 from ...detection.tokens import find_all
+from ...entries.labels import label_secret
 from ...errors import ConflictError, FactoryWagerError
 from ...ledger import leaks
 from ...model import Secret
@@ -21,7 +22,6 @@ from ...project.naming import words
 from ...project.team_changes import find_other_copies
 from ...stores.origin import origin
 from .. import revocation
-from .labels import label_secret
 
 if TYPE_CHECKING:
     from ...cli.session import Session

@@ -30,6 +30,7 @@ from ...cli.results import Result
 from ...cli.session import Session
 from ...cli.spans import span
 from ...cli.terminal.secret_input import read_secret
+from ...entries.labels import label_secret
 from ...errors import ArgumentValueError, NotFoundError
 from ...model import Ref, standard_names
 from ...project import current
@@ -41,7 +42,6 @@ from ...transports.timers import AUTO, KINDS
 from ..drivers import DRIVERS, fitting, make
 from ..planned import declared
 from ..rotations import Rotations, Task
-from .labels import label_secret
 from .report import name_copies, name_kept_secrets, note_of, shown
 from .revoking import after_leak, issuer_address
 
