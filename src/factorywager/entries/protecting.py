@@ -15,7 +15,7 @@ from ..flow import Flow
 from ..ledger import leaks
 from ..model import Info, Ref, Secret
 from ..model.operation import Verb
-from ..model.reference import SCHEME
+from ..model.reference import holds_reference
 from ..model.secret import is_protected
 from ..operations import Operations
 from ..operations.checked import overwrite
@@ -55,11 +55,6 @@ class Plan(NamedTuple):
         return len(self.readable) - (not is_protected(self.value))
 
 
-def is_reference(value: Secret) -> bool:
-    with value.bytes as view:
-        return view[: len(SCHEME)] == SCHEME.encode()
-
-
 def plan_protection(operations: Operations, ref: Ref) -> Flow[Plan]:
     """
     Raises:
@@ -69,7 +64,7 @@ def plan_protection(operations: Operations, ref: Ref) -> Flow[Plan]:
     """
     operations = operations.stored()
     value = yield from operations.require(ref)
-    if is_reference(value):
+    if holds_reference(value):
         raise operations.error(
             ArgumentValueError,
             "this secret is a reference to another one",

@@ -11,11 +11,14 @@ every machine.  ``field`` is a JSON pointer (RFC 6901) into the value.  ``#`` is
 
 from __future__ import annotations
 
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from ..errors import CorruptError
 from .named_tuple import NamedTuple
 from .ref import Ref
+
+if TYPE_CHECKING:
+    from .secret import Secret
 
 SCHEME: Final = "fw://"
 LONGEST: Final = 4096  # bytes; a longer value is not taken for a reference
@@ -63,6 +66,12 @@ def written(ref: Ref, provider: str | None = None, field: str | None = None, ver
 def is_reference(text: str) -> bool:
     """Whether a text is meant as a reference, well-formed or not."""
     return text.startswith(SCHEME)
+
+
+def holds_reference(value: Secret) -> bool:
+    """`is_reference` for a stored value, without copying it out of locked memory."""
+    with value.bytes as view:
+        return view[: len(SCHEME)] == SCHEME.encode()
 
 
 def parse(text: str) -> Reference:

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final, Literal
 from ..flow import Flow
 from ..ledger import leaks
 from ..model import Ref, Secret
-from ..model.reference import is_reference
+from ..model.reference import holds_reference
 from ..model.stored_format import StoredFormat
 
 if TYPE_CHECKING:
@@ -102,8 +102,7 @@ class Checklist:
         found = {}
         for service, each in names.items():
             for name, value in (yield from self._operations.stored().get_readable(service, each)).items():
-                with value.bytes as view:
-                    found[Ref(service, name)] = bytes(view[:5]) == b"fw://" and is_reference(str(view, "latin-1"))
+                found[Ref(service, name)] = holds_reference(value)
                 value.wipe()
         return found
 

@@ -26,7 +26,7 @@ from ...cli.output import shown
 from ...cli.results import Result, Table
 from ...cli.session import Session
 from ...entries.labels import label_secret
-from ...entries.protecting import Plan, is_reference, plan_protection, protect_entry, rewrite_entry
+from ...entries.protecting import Plan, plan_protection, protect_entry, rewrite_entry
 from ...entries.purging import ROOMS
 from ...errors import AccessDeniedError, ArgumentValueError, CorruptError, NotFoundError
 from ...formats.age.keys import PrivateKey
@@ -34,6 +34,7 @@ from ...model import Ref, Secret
 from ...model.home import default_home
 from ...model.plurals import format_count
 from ...model.ref import describe_store, is_reserved
+from ...model.reference import holds_reference
 from ...model.secret import is_protected
 from ...model.settings import BROKER, BROKER_ENV
 from ...operations.limits import PlannedEntry, require_fit
@@ -132,7 +133,7 @@ def _select_entries(session: Session, options: Options) -> list[Ref]:
     for service in dict.fromkeys(map(manifest.select_service, manifest.services)):
         found = session.run(session.operations.stored().get_many(service))
         for name, value in sorted(found.items()):
-            if is_reference(value):
+            if holds_reference(value):
                 session.output.warning(f"skipped {label_secret(session, Ref(service, name))}, which is a reference")
             elif not any(manifest.is_entry_of(each, name) for each in settings):
                 refs.append(Ref(service, name))
