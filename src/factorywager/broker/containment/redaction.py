@@ -6,7 +6,6 @@ variable holds a placeholder in the sandbox.  A proxy setting would take precede
 
 from __future__ import annotations
 
-import json
 import re
 from typing import Any, Final
 
@@ -30,8 +29,9 @@ def redact_settings(name: str, text: str) -> str:
         if name.endswith((".toml", "cargo/config")):
             import tomllib
 
-            table = _redact_value("", tomllib.loads(text))
-            return "".join(f"{_write_toml(key)} = {_write_toml(value)}\n" for key, value in table.items())
+            from ...formats.toml_writing import write_document
+
+            return write_document(_redact_value("", tomllib.loads(text)))
         return _redact_maven(text) if name.endswith(".xml") else _redact_lines(text)
     except (ValueError, SyntaxError):
         return ""
@@ -108,14 +108,6 @@ def _redact_value(key: str, value: Any) -> Any:
     if isinstance(value, str):
         return _redact_text(key, value)
     return None if _SECRET_KEY.search(key) else value
-
-
-def _write_toml(value: Any) -> str:
-    if isinstance(value, dict):
-        return "{" + ", ".join(f"{_write_toml(key)} = {_write_toml(each)}" for key, each in value.items()) + "}"
-    if isinstance(value, list):
-        return "[" + ", ".join(map(_write_toml, value)) + "]"
-    return json.dumps(value, ensure_ascii=False) if isinstance(value, (str, bool)) else str(value)
 
 
 def _redact_maven(text: str) -> str:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable, Mapping
 from typing import Any
 
@@ -32,19 +31,17 @@ def write_toml(table: Mapping[str, Any], conceal: Callable[[str, str], str]) -> 
     Args:
         conceal: takes a key and its text, and returns the text to write.
     """
+    from ...formats.toml_writing import write_document
 
-    def list_pairs(table: Mapping[str, Any]) -> list[str]:
-        return [
-            f"{json.dumps(key, ensure_ascii=False)} = {write(key, value)}"
-            for key, value in table.items()
-            if not (has_secret_name(key) and (not isinstance(value, dict) or "value" in value))
-        ]
-
-    def write(key: str, value: object) -> str:
+    def redact(key: str, value: Any) -> Any:
         if isinstance(value, dict):
-            return f"{{ {', '.join(list_pairs(value))} }}"
+            return {
+                name: redact(name, each)
+                for name, each in value.items()
+                if not (has_secret_name(name) and (not isinstance(each, dict) or "value" in each))
+            }
         if isinstance(value, list):
-            return f"[{', '.join(write(key, each) for each in value)}]"
-        return json.dumps(conceal(key, value) if isinstance(value, str) else value, ensure_ascii=False, default=str)
+            return [redact(key, each) for each in value]
+        return conceal(key, value) if isinstance(value, str) else value
 
-    return "".join(f"{pair}\n" for pair in list_pairs(table))
+    return write_document(redact("", dict(table)))
