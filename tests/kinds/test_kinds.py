@@ -118,6 +118,12 @@ def test_a_value_that_is_not(type_: Any, text: str, message: str) -> None:
         read(type_).convert(text)
 
 
+def test_a_regex_that_python_warns_about_is_accepted_silently(recwarn: pytest.WarningsRecorder) -> None:
+    for text in ("[[a]b", "(x|([a&&b]))"):
+        assert read("regex").convert(text).pattern == text
+    assert not recwarn.list
+
+
 def test_every_type_is_tried_with_right_and_wrong_values() -> None:
     def names(cases: list[Any]) -> set[str]:
         return {case[0] if isinstance(case[0], str) else next(iter(case[0])) for case in cases}

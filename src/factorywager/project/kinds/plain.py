@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import warnings
 from collections.abc import Mapping
 from typing import Any, Final, TypeVar
 
@@ -78,6 +79,8 @@ def _enum(text: str, options: Mapping[str, Any]) -> str:
 
 
 def _regex(text: str, options: Mapping[str, Any]) -> re.Pattern[str]:
+    # `re` warns about sets such as `[[a]`, and some warnings quote the value. `catch_warnings` is not thread-safe.
+    warnings.filterwarnings("ignore", module=re.escape(__name__))
     try:
         return re.compile(text)
     except (re.error, RecursionError, OverflowError):
