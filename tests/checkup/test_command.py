@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import json
+import re
+import shlex
 import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -49,6 +52,21 @@ def test_only_unprotected_secrets_are_counted(command: CommandLine, laptop: Path
     vault.close()
     done = command("checkup", "--json")
     assert (done.status, [each["names"] for each in json.loads(done.out)["findings"]]) == (0, [["fw://a/open"]])
+
+
+def test_the_advice_works_for_a_file_whose_secret_is_protected(command: CommandLine, laptop: Path) -> None:
+    (project := laptop / "shop").mkdir()
+    (project / "factorywager.toml").write_text('[project]\nname = "shop"\nservice = "a"\n')
+    (project / ".env").write_text(f"API_TOKEN={VALUE}\n")
+    vault = VaultStore(command.env["FACTORYWAGER_HOME"])
+    protect(vault, "a", "api-token", VALUE)
+    vault.close()
+    [finding] = json.loads(command("checkup", "--json").out)["findings"]
+    assert finding["command"] is None  # it might overwrite a newer value
+    [advice] = re.findall("`(cd .*?)`", " ".join(finding["steps"]))
+    script = f'fw() {{ {shlex.quote(sys.executable)} -m factorywager "$@"; }}; {advice}'
+    subprocess.run(["bash", "-c", script], env=command.env, stdin=subprocess.DEVNULL, check=True)
+    assert command("checkup").status == 0
 
 
 def test_a_locked_store_is_reported(command: CommandLine, laptop: Path) -> None:

@@ -9,13 +9,14 @@ from __future__ import annotations
 import os
 import sys
 import warnings
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import Final
 
 from ...errors import DeadlineError, FactoryWagerError
 from ...flow import Deadline, Flow, blocking
 from ...formats import registry
 from ...migration.importing.finding import USUAL
+from ...model.ref import Ref
 from ...model.shell import quote_argument
 from .findings import Exposure, Fix, shorten_path
 from .rehearsals import Prospect, Rehearsals, spell_path
@@ -60,14 +61,15 @@ _BY_TOOL: Final = {
 }
 
 
-def list_fixes(exposures: Sequence[Exposure], store_option: str = "") -> list[Fix]:
+def list_fixes(exposures: Sequence[Exposure], store_option: str = "", protected: Collection[Ref] = ()) -> list[Fix]:
     """The fixes for these rows, in their order.
 
     Args:
         store_option: `` --store NAME`` if the user has selected a store on the command line.
+        protected: the store's protected secrets.
     """
     stored = [name for each in exposures if each.kind == "store" for name in each.names]
-    adviser = _Adviser(store_option, Rehearsals(stored))
+    adviser = _Adviser(store_option, Rehearsals(stored, protected))
     with warnings.catch_warnings(action="ignore"):  # those of rehearsals
         # A tool's own file has the first claim to an entry.
         fixes = {each: adviser.choose_fix(each) for each in sorted(exposures, key=lambda each: not each.is_in_use)}
@@ -112,6 +114,13 @@ class _Adviser:
         files = [os.path.relpath(file, folder) for file in exposure.files]
         named = [] if set(files) <= set(USUAL) else map(quote_path, files)
         command = " ".join([f"cd {quote_path(folder)} && fw import", *named]) + self._format_options(prospect)
+        if prospect.moves and prospect.protected:  # not automatic, because the stored value may be the newer one
+            return _make_manual(
+                f"A protected value is already stored for {', '.join(prospect.protected)}, and cannot be compared. "
+                f"To overwrite stored values with these, run `{command} --force`. "
+                "Otherwise, delete those lines and run `fw checkup` again.",
+                *prospect.notes,
+            )
         return _settle_fix(Fix(command), prospect, _RETRY)
 
     def _split_project(self, exposure: Exposure, folder: str, clashing: Sequence[str]) -> Fix:

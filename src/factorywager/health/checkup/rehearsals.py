@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import closing
 from typing import Final, NamedTuple
 
@@ -50,6 +50,7 @@ class Prospect(NamedTuple):
         options: arguments without which it would fail, or move too much.
         clashing: dotenv files that cannot be imported with the others, because they disagree on a variable.
         has_steps: whether the notes already say what to do.
+        protected: the variables whose entries are protected, which `fw import` overwrites only with ``--force``.
     """
 
     moves: bool
@@ -57,17 +58,20 @@ class Prospect(NamedTuple):
     options: tuple[str, ...] = ()
     clashing: tuple[str, ...] = ()
     has_steps: bool = False
+    protected: tuple[str, ...] = ()
 
 
 class Rehearsals:
     """Plans one command after another, and remembers the entries that each would store.
 
     Args:
-        stored: references to the entries that the store has now.
+        stored: references to the unprotected entries that the store has now.
+        protected: its other entries.
     """
 
-    def __init__(self, stored: Iterable[str]) -> None:
+    def __init__(self, stored: Iterable[str], protected: Collection[Ref]) -> None:
         self._stored = set(stored)
+        self._protected = protected
         self._claimed: dict[Ref, int] = {}  # the hash of each value
 
     def plan_import(self, exposure: Exposure, folder: str, deadline: Deadline) -> Flow[Prospect]:
@@ -97,7 +101,9 @@ class Rehearsals:
         moves = any(move.is_new and move.found.key in exposure.names for plan in batch.plans for move in plan.moves)
         left = [each for plan in batch.plans for each in plan.left if each.name in exposure.names and each.reason]
         notes = dict.fromkeys(f"`fw import` leaves {each.name}: {each.why}." for each in left)
-        return Prospect(moves, tuple(notes), options)
+        names = {Ref(job.service, each.name): each.found.key for job in batch.jobs for each in job.chosen}
+        protected = () if options else tuple(name for ref, name in names.items() if ref in self._protected)
+        return Prospect(moves, tuple(notes), options, protected=protected)
 
     def plan_mcp_import(self, path: str, deadline: Deadline) -> Flow[Prospect]:
         """Plan `fw import` of an MCP file.  The servers that it cannot fix have a row of their own."""
@@ -150,7 +156,7 @@ class Rehearsals:
         return Prospect(True, tuple(notes))
 
     def _is_stored(self, ref: Ref) -> bool:
-        return str(Reference(ref)) in self._stored
+        return ref in self._protected or str(Reference(ref)) in self._stored
 
     def _claim_entries(self, entries: Mapping[Ref, str]) -> bool:
         """Reserve all these entries, unless an earlier command stores another value in one."""

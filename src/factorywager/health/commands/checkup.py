@@ -35,6 +35,7 @@ from ..checkup.search import search_files
 from ..checkup.store import examine_store
 
 if TYPE_CHECKING:
+    from ...model import Ref
     from .documents import Checkup
 
 _MOST_GAPS: Final = 10
@@ -49,19 +50,21 @@ def run(session: Session, options: Options) -> Result[Checkup]:
     with of_a_scan(session.output) as progress:
         exposures, gaps, files, covers_home = search_files(paths, os.environ, options.timeout, progress)
     store = ""
+    protected: set[Ref] = set()
     if covers_home:
         exposures += examine_environment(os.environ)
         session.stop_asking()
         try:
             with session.output.showing_warnings(mark=False, fallback=""):
-                exposures += session.run(examine_store(session.operations))
+                unprotected, protected = session.run(examine_store(session.operations))
+            exposures += unprotected
         except FactoryWagerError as error:
             gaps.append(Gap(describe_store(session.store), error.message))
         store = describe_store(session.store)
     places = {"environment": "environment", "store": store}
     session.output.progress("checking that each fix would work")
     try:
-        fixes = list_fixes(exposures, session.store_option)
+        fixes = list_fixes(exposures, session.store_option, protected)
     finally:
         session.output.progress(None)
     rows = [(each.files or (places[each.kind],), each, fix) for each, fix in zip(exposures, fixes, strict=True)]
