@@ -80,7 +80,7 @@ nav:  # docs/site.py adds the pages that are not named here
       - Forward secrets over SSH: guides/ssh.md
       - SSH, WSL and headless machines: guides/places.md
       - Test your program: guides/testing.md
-      - Add a store: guides/providers.md
+      - Write a store or driver plugin: guides/providers.md
   - Reference:
       - Command line: reference/cli.md
       - Library: reference/library.md
