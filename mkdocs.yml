@@ -41,6 +41,7 @@ nav:  # docs/site.py adds the pages that are not named here
   - Start:
       - index.md
       - Installation and upgrade: installation.md
+      - Upgrading to 1.4.0: upgrading.md
       - A project with a .env file: start/project.md
       - A Python tool: start/tool.md
       - A team: start/team.md
