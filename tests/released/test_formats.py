@@ -28,6 +28,8 @@ from factorywager.sync import base
 from harness.command_line import CommandLine
 from sync.machines import Machine, fill, held
 
+from .sessions import RELEASES
+
 ROOT = Path(__file__).parents[2]
 SOURCE = ROOT / "src/factorywager"
 PAGE = ROOT / "docs/reference/compatibility.md"
@@ -72,6 +74,19 @@ def test_the_page_has_every_format_with_its_number_and_its_reader() -> None:
     assert made
     assert Counter(made) - Counter(rows) == Counter()
     assert [module for _, module in rows if not any(SOURCE.glob(module))] == []
+
+
+def test_the_page_names_each_released_commit_once() -> None:
+    assert {commit: PAGE.read_text().count(commit) for commit in RELEASES} == dict.fromkeys(RELEASES, 1)
+
+
+def test_each_format_has_a_first_release_from_the_table_of_releases() -> None:
+    page = PAGE.read_text()
+    table = page.partition("| release | commit |")[2].partition("\n\n")[0]
+    releases = {line.split(" | ")[0].strip("| ") for line in table.splitlines()[2:]}
+    since = {line.split(" | ")[3] for line in page.splitlines() if line.endswith(".py` |")}
+    assert since
+    assert since <= releases | {"the next release"}  # for a format that is not released yet
 
 
 # --- the rule -----------------------------------------------------------------------------------
