@@ -1,16 +1,39 @@
-"""What the audit log adds: the same reads, of a user who has turned it on."""
+"""What the audit log adds: the same reads, of a user who has turned it on; and commands that summarize a large log."""
 
 from __future__ import annotations
 
 import subprocess
 import sys
 import tempfile
-from collections.abc import Mapping
-from contextlib import ExitStack
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import ExitStack, closing
+from pathlib import Path
+from unittest import mock
 
+from factorywager.audit import writing
+from factorywager.audit.format.record import drafted
+from factorywager.bench.launcher import Launcher
 from factorywager.bench.measure import Case
 
 GROUP = "one secret, recorded in the audit log"
+STATUS = "`fw status` with the audit log"
+UI = "`fw ui`: loading its data, with the audit log"
+GROUPS = (STATUS, UI)
+
+_RECORDS = 1_000_000
+_DAYS = 89  # all records are within the time that `status` looks at
+_BATCH = 100  # records with the same time
+_PROGRAMS = 10
+_LOAD = """
+from factorywager.cli.reader import read
+from factorywager.cli.registry import load
+from factorywager.ui.source import Source
+source, shown = Source(read(load("ui").Options, [], "fw")), []
+source.gather(shown.append, anew=True)
+source.close()
+assert not any(note.startswith("could not") for note in shown[-1].unknown), shown[-1].unknown
+"""
 
 
 def turned_on(stack: ExitStack, env: Mapping[str, str], store: str) -> dict[str, str]:
@@ -26,3 +49,64 @@ def renamed(case: Case) -> Case:
     """A case of this library as one with the log."""
     _, _, what = case.key.partition(".")
     return case._replace(key=f"library.audited_{what}", group=GROUP)
+
+
+def cases(stack: ExitStack, env: Mapping[str, str], service: str, names: Sequence[str]) -> Iterator[Case]:
+    """`status` and the data of `ui`, as whole processes: with an empty log, and with a million records.
+
+    Args:
+        env: of a user whose Secret Service has these entries.
+    """
+    plain = {**env, "FACTORYWAGER_READY": "0", "FACTORYWAGER_SERVICE": service}
+    empty, large = (turned_on(stack, plain, "secret-service") for _ in range(2))
+    directory = Path(large["FACTORYWAGER_HOME"], "audit")
+    fill_log(directory, service, names)
+    on_empty, on_large = Launcher(empty, "/"), Launcher(large, "/")
+    stack.callback(on_empty.stop)
+    stack.callback(on_large.stop)
+    for key, group, argv in (
+        ("status", STATUS, [str(Path(sys.executable).with_name("fw")), "status"]),
+        ("ui_data", UI, [sys.executable, "-c", _LOAD]),
+    ):
+        first = on_large.time(f"library.{key}_million_first", group, "a million records, first call", argv)
+        yield _without_summaries(first, directory)  # it leaves the summaries for the next case
+        yield on_large.time(f"library.{key}_million", group, "a million records, later calls", argv)
+        yield on_empty.time(f"library.{key}_empty_log", group, "an empty log", argv)
+
+
+def _without_summaries(case: Case, directory: Path) -> Case:
+    def measure(count: int) -> list[float]:
+        samples: list[float] = []
+        for _ in range(count):
+            for path in directory.glob("*.summary"):
+                path.unlink()
+            samples += case.measure(1)
+        return samples
+
+    return case._replace(measure=measure)
+
+
+def fill_log(directory: Path, service: str, names: Sequence[str]) -> None:
+    """Append `_RECORDS` records with the product's writer: every program reads every entry on each of `_DAYS` days."""
+    drafts = [
+        drafted(
+            "get",
+            {"who": f"{program:08x}", "store": "secret-service", "end": "ok", "us": 412},
+            {"service": service, "names": [name]},
+        )
+        for name in names
+        for program in range(_PROGRAMS)
+    ]
+    processes = [drafted("who", {"who": f"{at:08x}", "program": f"program-{at}"}) for at in range(_PROGRAMS)]
+    span, now = _DAYS * 86_400 * 10**9, time.time_ns()
+    moments = (now - span + span * at // _RECORDS for at in range(0, _RECORDS, _BATCH))
+    with closing(writing.Writer(str(directory))) as writer, mock.patch.object(writing, "time_ns") as clock:
+        state, described = writer.state(), 0
+        assert state is not None
+        for batch, moment in enumerate(moments):
+            clock.return_value = moment
+            reads = [drafts[(batch * _BATCH + at) % len(drafts)] for at in range(_BATCH)]
+            state = writer.append(state, reads, "bench")
+            if described != state.segment:
+                described = state.segment
+                state = writer.append(state, processes, "bench")

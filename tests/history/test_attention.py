@@ -13,10 +13,8 @@ from typing import Any
 import pytest
 
 from factorywager.audit import writing
-from factorywager.audit.format.event import AuditEvent
-from factorywager.audit.format.record import Record
 from factorywager.cli.main import main
-from factorywager.health.attention import AttentionReason, attention, unused
+from factorywager.health.attention import AttentionReason, attention, is_use, unused
 from factorywager.model import Info, Ref
 from factorywager.stores.vault import entries
 
@@ -28,13 +26,6 @@ SINCE = NOW - timedelta(days=90)
 
 def _info(name: str, modified: datetime = OLD, expires: datetime | None = None) -> Info:
     return Info(SERVICE, name, "vault", modified, modified, expires)
-
-
-def _event(op: str, days: int, *names: str, by: str | None = None, **of: Any) -> AuditEvent:
-    """One record, so many days ago."""
-    members = {"op": op, "by": by, "of": {"service": SERVICE, "names": names, **of}}
-    moment = int((NOW - timedelta(days=days)).timestamp() * 1e6)
-    return AuditEvent("log", Record(1, moment, op, members), {})
 
 
 def test_the_most_urgent_comes_first() -> None:
@@ -71,20 +62,16 @@ def test_the_most_urgent_comes_first() -> None:
 
 def test_only_a_program_that_uses_a_value_makes_it_used() -> None:
     infos = [_info(name) for name in ("read", "cached", "examined", "listed", "before")] + [_info("new", NOW)]
-    latest = [
-        _event("get", 1, "read"),
-        _event("cached", 2, reads=[[SERVICE, "cached", 7]]),
-        _event("get_many", 3, "examined", by="scan"),
-        _event("list", 4, "listed"),
-    ]
-    found = unused(infos, iter(latest), SINCE, reaches=True)
+    records = [("get", "", "read"), ("cached", "", "cached"), ("get_many", "scan", "examined"), ("list", "", "listed")]
+    used = [Ref(SERVICE, name) for op, command, name in records if is_use(op, command)]
+    found = unused(infos, used, SINCE, reaches=True)
     assert found is not None
     assert {ref.name for ref in found} == {"examined", "listed", "before"}
 
 
 def test_a_young_log_says_nothing_of_what_is_unused() -> None:
-    assert unused([_info("token")], [_event("get", 1, "other")], SINCE, reaches=False) is None
-    assert unused([_info("token")], [_event("get", 1, "token")], SINCE, reaches=False) == {}
+    assert unused([_info("token")], [Ref(SERVICE, "other")], SINCE, reaches=False) is None
+    assert unused([_info("token")], [Ref(SERVICE, "token")], SINCE, reaches=False) == {}
 
 
 def test_a_clock_that_was_wrong_once_makes_nothing_unused(

@@ -11,6 +11,7 @@ imported.
 `identity`     describes this process
 `switching`    turns the log on and off; its first seed, which a store keeps
 `reading`      `LogReader`: the records, with their names
+`summaries`    `summarize_log`: who used which entry when, from new records only; `summary_files`: its cache
 `walking`      `walk`: checks one segment after the other, of a large log several at once
 `verifying`    finds missing and changed records, and compares the log with what others remember of it
 `anchors`      places outside the files that remember the log's end

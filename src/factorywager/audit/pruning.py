@@ -14,6 +14,7 @@ from .format.record import drafted, read, time_of
 from .format.tree import MerkleTree
 from .log import Log
 from .segments import PACKED, Segment, segments
+from .summary_files import remove_orphans
 from .walking import walk
 from .writing import FAILURES
 
@@ -78,6 +79,7 @@ def prune(directory: str, old: Old) -> Flow[None]:
     for segment in old.segments:
         remove(segment.path, FAILURES)
         remove(segment.path + PACKED, FAILURES)  # of one that was killed while it compressed
+    remove_orphans(directory, segments(directory))
 
 
 def pack(directory: str, *, rehearsing: bool = False) -> list[str]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from array import array
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import takewhile
 from time import time
@@ -9,13 +10,14 @@ from typing import Any, Final, NamedTuple
 
 from .format.checking import RecordPlace
 from .format.event import AuditEvent
-from .format.ratchet import RecordKeys, first
+from .format.ratchet import RatchetStep, RecordKeys, first
 from .format.record import CODE, NO_CODE, Record, number_of, read, time_of, whole
-from .segments import Segment, beginning, segments
+from .segments import beginning, segments
 
 HELPING: Final = frozenset({"head", "who"})  # operations of records that only help to read the others
 
 _MOST: Final = 1 << 20  # records of a segment, whatever a line claims: 16 MiB have 150,000
+_NEVER: Final = 2**63 - 1  # stands for any later time that a line claims
 
 
 class AuditEntry(NamedTuple):
@@ -48,13 +50,14 @@ class LogReader:
         """Every record, the latest first.
 
         Args:
-            since: only those from then on, in seconds since 1970; see `_beginning`.
+            since: only those from then on, in seconds since 1970; see `find_window`.
 
         Raises:
             StoreError: the log cannot be read.
         """
         parts = segments(self._directory)
-        first, line = _beginning(parts, since) if since else (0, 0)
+        times = (read_times(part.data().split(b"\n")) for part in parts)
+        first, line = find_window(times, since) if since else (0, 0)
         for at in range(len(parts) - 1, first - 1, -1):
             yield from self._read(parts[at].data(), line if at == first else 0)
 
@@ -82,21 +85,45 @@ class LogReader:
         """The records of one segment from this line on, the latest first."""
         lines = data.split(b"\n")
         begins = beginning(data, self._first) or RecordPlace(self._first, NO_CODE)
-        keys = RecordKeys(begins.step)
-        numbers = range(begins.step.number, begins.step.number + _MOST)
-        processes = {
-            record.members.get("who"): record.members
-            for line in lines
-            if b',"op":"who",' in line and (record := read(line, None)) is not None
-        }
+        keys, processes = LineKeys(begins.step), read_processes(lines)
         for at in range(len(lines) - 1, start - 1, -1):
-            line, number = lines[at], number_of(lines[at])
-            step = keys.at(number) if number is not None and number in numbers else None
+            line, step = lines[at], keys.find_step(lines[at])
             record = read(line, step)
             if record is not None:
                 before = lines[at - 1][CODE] if at else begins.before
                 trusted = step is not None and whole([line], 0, step, before)[0] == 1
-                yield AuditEntry(record, processes.get(record.members.get("who"), {}), trusted)
+                yield AuditEntry(record, processes.get(str(record.members.get("who")), {}), trusted)
+
+
+class LineKeys:
+    """The keys of a segment's lines, in any order.
+
+    Args:
+        step: the keys of the segment's first record.
+    """
+
+    def __init__(self, step: RatchetStep) -> None:
+        self._keys = RecordKeys(step)
+        self._numbers = range(step.number, step.number + _MOST)
+
+    def find_step(self, line: bytes) -> RatchetStep | None:
+        """The keys of the number that a line claims; ``None`` if the segment cannot have that number."""
+        number = number_of(line)
+        return self._keys.at(number) if number is not None and number in self._numbers else None
+
+
+def read_processes(lines: Iterable[bytes]) -> dict[str, Mapping[str, Any]]:
+    """The descriptions of processes among these lines, by the ``who`` of their records."""
+    return {
+        str(record.members.get("who")): record.members
+        for line in lines
+        if b',"op":"who",' in line and (record := read(line, None)) is not None
+    }
+
+
+def read_times(lines: Iterable[bytes]) -> array[int]:
+    """The time that each line claims, as `time_of` returns it."""
+    return array("q", [moment if (moment := time_of(line)) < _NEVER else _NEVER for line in lines])
 
 
 def events(log: str, entries: Iterable[AuditEntry]) -> Iterator[tuple[AuditEvent, bool]]:
@@ -132,21 +159,31 @@ class Clock:
             self._latest = max(self._latest, moment)
         return before
 
+    @property
+    def has_passed(self) -> bool:
+        """Whether no further record can be from before."""
+        return self._latest >= self._since
 
-def reaches(directory: str, since: float) -> bool:
-    """Whether a log has records from before then, in seconds since 1970.
+    def is_past(self, moment: int) -> bool:
+        """Whether this time is earlier than both ``since`` and the present."""
+        return moment < min(self._since, self._now)
 
-    Raises:
-        StoreError: the log cannot be read.
+
+def find_window(times: Iterable[Sequence[int]], since: float) -> tuple[int, int]:
+    """The segment, and its line, where the records since then begin, by `Clock`; both from 0.
+
+    Args:
+        times: of each segment, as `read_times` returns them.
+        since: seconds since 1970.
     """
-    return _beginning(segments(directory), since) != (0, 0)
-
-
-def _beginning(parts: Sequence[Segment], since: float) -> tuple[int, int]:
-    """The segment, and its line, where the records since then begin."""
     clock, found = Clock(since), (0, 0)
-    for at, part in enumerate(parts):
-        for number, line in enumerate(part.data().split(b"\n"), 1):
-            if (moment := time_of(line)) and clock.is_before(moment):
+    for at, moments in enumerate(times):
+        lines: Iterable[tuple[int, int]] = enumerate(moments, 1)
+        if moments and clock.is_past(latest := max(moments)):  # only the last line with that time can matter
+            lines = [(len(moments) - moments[::-1].index(latest), latest)]
+        for number, moment in lines:
+            if moment and clock.is_before(moment):
                 found = (at, number)
+            if clock.has_passed:
+                return found
     return found

@@ -7,7 +7,6 @@ from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Final, NamedTuple
 
-from ..audit.format.event import AuditEvent
 from ..model import Info, Ref
 from ..model.operation import Verb
 
@@ -90,18 +89,20 @@ def attention(
     return sorted(found, key=lambda each: (order.index(each.why), each.ref))
 
 
-def is_use(event: AuditEvent) -> bool:
-    """Whether a program or a person got values, and not a command that only examines them."""
-    return event.record.op in _READS and event.record.members.get("by") not in _EXAMINING
+def is_use(op: str, command: str) -> bool:
+    """Whether an audit record shows that a program or a person got values, and not a command that only examines them.
+
+    Args:
+        command: of the command line; empty for the library.
+    """
+    return op in _READS and command not in _EXAMINING
 
 
-def unused(
-    infos: Sequence[Info], events: Iterable[AuditEvent], since: datetime, *, reaches: bool
-) -> dict[Ref, str] | None:
+def unused(infos: Sequence[Info], used: Iterable[Ref], since: datetime, *, reaches: bool) -> dict[Ref, str] | None:
     """The entries that no program has read since then; ``None`` if the audit log does not go back that far.
 
     Args:
-        events: those that the log has from then on.
+        used: the entries that were read since then.
         since: aware.
         reaches: whether the log has records from before then.
     """
@@ -110,9 +111,7 @@ def unused(
         for info in infos
         if (changed := info.modified or info.created) is None or changed < since
     }
-    for event in events:
-        if is_use(event):
-            left.difference_update(event.refs)
+    left.difference_update(used)
     if left and not reaches:
         return None
     return {ref: f"not read since {since.astimezone():%Y-%m-%d}" for ref in left}

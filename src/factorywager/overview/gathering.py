@@ -254,20 +254,18 @@ class Gathering:
         self.overview = with_copies(self.overview, [finding_document(finding) for finding in report.findings])
 
     def _readers(self) -> Flow[None]:
-        from ..audit.reading import reaches
-        from ..audit.switching import directory
         from ..health.attention import unused
-        from .usage import UsageCounter, log_since
+        from .usage import count_usage, read_activity
 
         since = self.overview.now - self.subject.unused
-        events = yield from log_since(self.subject.another, since.timestamp())
-        if events is None:
+        save = not self.subject.operations.caller.rehearsing
+        activity = yield from read_activity(self.subject.another, since.timestamp(), save=save)
+        if activity is None:
             self._say(f"{UNUSED_NOT_CHECKED}: run `fw audit on` to start tracking usage")
             return
-        counter = UsageCounter(self.overview.now)
-        does_reach = reaches(directory(), since.timestamp())
-        found = unused(self.overview.entries, counter.counting(events), since, reaches=does_reach)
-        self._add(usage=counter.found(), unused=found)
+        usage = count_usage(activity, self.overview.now)
+        found = unused(self.overview.entries, usage, since, reaches=activity.reaches)
+        self._add(usage=usage, unused=found)
         if found is None:
             day = f"{since.astimezone():%Y-%m-%d}"
             self._say(f"{UNUSED_NOT_CHECKED}: the audit log does not go back to {day}")

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Callable, Iterator, Mapping
+from bisect import bisect_right
+from collections import Counter, defaultdict
+from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Final, NamedTuple
 
-from ..audit.format.event import AuditEvent
-from ..audit.reading import LogReader, events
+from ..audit.summaries import Activity, summarize_log
 from ..audit.switching import directory, seed_of
 from ..audit.writing import look
 from ..flow import Flow
@@ -17,7 +17,7 @@ from ..model import Ref
 from ..operations import Operations
 
 DAYS: Final = 90  # that a chart shows
-_DAY: Final = 86_400
+_DAY: Final = 86_400 * 10**6  # microseconds
 
 
 class Usage(NamedTuple):
@@ -44,46 +44,56 @@ class Usage(NamedTuple):
         return found
 
 
-class UsageCounter:
-    """Counts what passes through it.
+def count_usage(activity: Activity, now: datetime) -> dict[Ref, Usage]:
+    """The reads of each entry that has any.
 
     Args:
         now: aware.
     """
+    moment = round(now.timestamp() * 1e6)
+    # A project's entries are read together, so each set of entries is counted once, and then shared out.
+    days: dict[tuple[Ref, ...], dict[int, int]] = defaultdict(dict)
+    programs: dict[tuple[Ref, ...], Counter[str]] = defaultdict(Counter)
+    last: dict[tuple[Ref, ...], tuple[int, int, int, str]] = {}
+    for segment, actions in enumerate(activity.segments):
+        for (op, command, program, refs), (times, lines) in actions.items():
+            if is_use(op, command):
+                _add_days(days[refs], times, moment)
+                programs[refs][program] += len(times)
+                latest = (times[-1], segment, lines[-1], program)
+                last[refs] = max(latest, last.get(refs, latest))
+    sets: dict[Ref, list[tuple[Ref, ...]]] = defaultdict(list)
+    for refs in last:
+        for ref in refs:
+            sets[ref].append(refs)
+    found = {}
+    for ref, every in sets.items():
+        time, _, _, program = max(last[refs] for refs in every)
+        by_day, by_program = Counter[int](), Counter[str]()
+        for refs in every:
+            by_day.update(days[refs])
+            by_program.update(programs[refs])
+        found[ref] = Usage(datetime.fromtimestamp(time / 1e6, UTC), program, by_day, by_program)
+    return found
 
-    def __init__(self, now: datetime) -> None:
-        self._now = now.timestamp()
-        self._last: dict[Ref, tuple[int, str]] = {}
-        self._days: dict[Ref, Counter[int]] = {}
-        self._programs: dict[Ref, Counter[str]] = {}
 
-    def counting(self, found: Iterator[tuple[AuditEvent, bool]]) -> Iterator[AuditEvent]:
-        """The same events, the latest first."""
-        for event, _ in found:
-            if is_use(event):
-                moment = event.record.time
-                day = max(0, int((self._now - moment / 1e6) // _DAY))
-                for ref in event.refs:
-                    if moment > self._last.get(ref, (0, ""))[0]:
-                        self._last[ref] = (moment, event.program)
-                    self._days.setdefault(ref, Counter())[day] += 1
-                    self._programs.setdefault(ref, Counter())[event.program] += 1
-            yield event
-
-    def found(self) -> dict[Ref, Usage]:
-        """What was counted so far."""
-        return {
-            ref: Usage(datetime.fromtimestamp(moment / 1e6, UTC), program, self._days[ref], self._programs[ref])
-            for ref, (moment, program) in self._last.items()
-        }
+def _add_days(days: dict[int, int], times: Sequence[int], now: int) -> None:
+    """Count sorted times by the days that have passed since; a time in the future counts for today."""
+    at = 0
+    while at < len(times):
+        ago = max(0, (now - times[at]) // _DAY)
+        end = bisect_right(times, now - ago * _DAY, at) if ago else len(times)
+        days[ago] = days.get(ago, 0) + end - at
+        at = end
 
 
-def log_since(keeper_of: Callable[[str], Operations], since: float) -> Flow[Iterator[tuple[AuditEvent, bool]] | None]:
-    """The events of the user's audit log from then on, the latest first; ``None`` if there is no log.
+def read_activity(keeper_of: Callable[[str], Operations], since: float, *, save: bool) -> Flow[Activity | None]:
+    """What the user's audit log has recorded from then on; ``None`` if there is no log.
 
     Args:
         keeper_of: the operations on the store of that name, which has the log's key; they are closed here.
         since: seconds since 1970.
+        save: as in `summarize_log`.
 
     Raises:
         StoreError: the log, or its key, cannot be read.
@@ -97,4 +107,4 @@ def log_since(keeper_of: Callable[[str], Operations], since: float) -> Flow[Iter
         seed = yield from seed_of(keeper, state)
     finally:
         keeper.close()
-    return events(state.log, LogReader(path, seed).latest(since))
+    return summarize_log(path, seed, since, save=save)

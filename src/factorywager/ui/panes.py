@@ -88,7 +88,7 @@ def _readers(overview: Overview, ref: Ref, width: int) -> Iterator[list[Piece]]:
     bars = max(8, min(DAYS // 3, width - _LABEL))
     yield [*_fact("reads", "")[:1], (chart(usage, bars), Tone.GOOD)]
     yield _fact("", f"{DAYS} days ago{'today':>{max(6, bars - 11)}}")
-    programs = sorted(usage.programs.items(), key=lambda each: -each[1])
+    programs = sorted(usage.programs.items(), key=lambda each: (-each[1], each[0]))
     for program, times in programs[:3]:
         count = "once" if times == 1 else f"{times:,} times"
         yield from _wrapped(" " * _LABEL, f"{program}, {count}", width, Tone.PLAIN)

@@ -177,7 +177,7 @@ def _hidden(text: str, key: bytes, time: int) -> str:
 def _shown(hidden: str, key: bytes, time: int) -> Mapping[str, Any] | None:
     try:
         of = loads(_mixed(a2b_base64(hidden, strict_mode=True), key, time))
-    except (Error, ValueError, RecursionError):
+    except (Error, ValueError, OverflowError, RecursionError):  # OverflowError: no writer has such a time
         return None
     return of if isinstance(of, dict) else None
 
