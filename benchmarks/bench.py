@@ -51,6 +51,8 @@ class Bench(Cases):
         if self.accepts(auditing.GROUP):
             env = auditing.turned_on(self.stack, own.env, "secret-service")
             self.add(library(env, "secret-service", "get", "cached"), rename=auditing.renamed)
+        if any(map(self.accepts, auditing.GROUPS)):
+            self.add(*auditing.cases(self.stack, own.env, SERVICE, names(50)))
         self._add_many(Keyring(self.stack, 1000))
         for size in (10, 10_000):
             self._add_growth(Keyring(self.stack, size).env, size)

@@ -56,6 +56,8 @@ _LIBRARY = (
     Goal("cached 50, get_many", "", "library.cached_get_many_50", None, 80_000.0, "ns"),
     Goal("one warm get, recorded", "one that is not", "library.audited_get", "library.get", 1.1),
     Goal("cached get, recorded", "one that is not", "library.audited_cached_get", "library.cached_get", 1.3),
+    Goal("fw status, a million audit records", "", "library.status_million", None, 1e9, "ns"),
+    Goal("the data of fw ui, a million audit records", "", "library.ui_data_million", None, 1e9, "ns"),
     Goal("one among 10,000", "one among 10", "library.get_of_10000", "library.get_of_10", 1.3),
     Goal("import factorywager", "an empty interpreter", "library.import", "python.import_nothing", 30e6, "over"),
 )

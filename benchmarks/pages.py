@@ -49,7 +49,7 @@ _LIBRARY: Final = {
     auditing.GROUP: "one secret, with the audit log",
 }
 _MORE: Final = {
-    **{group: group for group in (*vaults.GROUPS, *remote.GROUPS, *brokering.GROUPS)},
+    **{group: group for group in (*vaults.GROUPS, *remote.GROUPS, *brokering.GROUPS, *auditing.GROUPS)},
     hiding.PIPE: "`fw run --mask`: 500 MB of logs through a pipe",
     hiding.SHORT: "`fw run --mask`: 5 MB",
     hiding.TERMINAL: "`fw run --mask`: 20 MB on a terminal",
