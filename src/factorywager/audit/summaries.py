@@ -18,7 +18,7 @@ from typing import Final, NamedTuple
 from ..model import Ref
 from .format.event import AuditEvent
 from .format.ratchet import RatchetStep, first
-from .format.record import read
+from .format.record import Record, read
 from .reading import HELPING, LineKeys, find_window, read_processes, read_times
 from .segments import Segment, beginning, segments
 from .summary_files import Action, Occurrences, Summary, SummaryFiles, remove_orphans
@@ -122,22 +122,44 @@ def _extend_summary(summary: Summary, data: bytes, end: int, start: RatchetStep)
         program = str(members.get("program", ""))
         if programs.setdefault(who, program) != program:  # it applies to the earlier records too
             return _extend_summary(_begin_summary(data, start), data, end, start)
-    keys = LineKeys(summary.step)
-    added: dict[Action, list[tuple[int, int]]] = {}
-    for number, line in enumerate(lines, len(summary.times)):
-        record = None if b',"op":"who",' in line[:64] else read(line, keys.find_step(line))
-        if record is None or record.op in HELPING or not 0 < record.time < _LATEST:
-            continue
-        event = AuditEvent("", record, {"program": programs.setdefault(str(record.members.get("who")), "")})
-        if refs := _list_refs(event):
-            action = Action(record.op, str(record.members.get("by", "")), event.program, refs)
-            added.setdefault(action, []).append((record.time, number))
+    added = _group_records(lines, summary, programs)
     actions = dict(summary.actions)
     for action, pairs in added.items():
         earlier = zip(*actions[action], strict=True) if action in actions else ()
         actions[action] = _pack_occurrences([*earlier, *pairs])
     times = summary.times + read_times(lines)
     return Summary("", end, _hash_prefix(data, end), summary.step, times, actions, Summary.encode_programs(programs))
+
+
+def _group_records(
+    lines: list[bytes], before: Summary, programs: dict[str, str]
+) -> dict[Action, list[tuple[int, int]]]:
+    """The time and line of each record that refers to entries.
+
+    Args:
+        before: of the lines in front of these.
+        programs: of each process; one without a description is added, so that a late description is noticed.
+    """
+    keys = LineKeys(before.step)
+    found: dict[Action, list[tuple[int, int]]] = {}
+    alike: dict[str, list[tuple[int, int]]] = {}  # the same lists: most records repeat an earlier one
+    for number, line in enumerate(lines, len(before.times)):
+        record = None if b',"op":"who",' in line[:64] else read(line, keys.find_step(line))
+        if record is None or record.op in HELPING or not 0 < record.time < _LATEST:
+            continue
+        members = record.members
+        program = programs.setdefault(str(members.get("who")), "")
+        key = repr((record.op, members.get("by", ""), program, members.get("of")))
+        if key not in alike:
+            action = _describe_record(record, program)
+            alike[key] = found.setdefault(action, []) if action.refs else []
+        alike[key].append((record.time, number))
+    return found
+
+
+def _describe_record(record: Record, program: str) -> Action:
+    event = AuditEvent("", record, {"program": program})
+    return Action(record.op, str(record.members.get("by", "")), event.program, _list_refs(event))
 
 
 def _list_refs(event: AuditEvent) -> tuple[Ref, ...]:
