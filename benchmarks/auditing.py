@@ -25,15 +25,6 @@ _RECORDS = 1_000_000
 _DAYS = 89  # all records are within the time that `status` looks at
 _BATCH = 100  # records with the same time
 _PROGRAMS = 10
-_LOAD = """
-from factorywager.cli.reader import read
-from factorywager.cli.registry import load
-from factorywager.ui.source import Source
-source, shown = Source(read(load("ui").Options, [], "fw")), []
-source.gather(shown.append, anew=True)
-source.close()
-assert not any(note.startswith("could not") for note in shown[-1].unknown), shown[-1].unknown
-"""
 
 
 def turned_on(stack: ExitStack, env: Mapping[str, str], store: str) -> dict[str, str]:
@@ -66,7 +57,7 @@ def cases(stack: ExitStack, env: Mapping[str, str], service: str, names: Sequenc
     stack.callback(on_large.stop)
     for key, group, argv in (
         ("status", STATUS, [str(Path(sys.executable).with_name("fw")), "status"]),
-        ("ui_data", UI, [sys.executable, "-c", _LOAD]),
+        ("ui_data", UI, [sys.executable, str(Path(__file__).parent / "workers/ui_data.py")]),
     ):
         first = on_large.time(f"library.{key}_million_first", group, "a million records, first call", argv)
         yield _without_summaries(first, directory)  # it leaves the summaries for the next case
