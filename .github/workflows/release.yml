@@ -24,7 +24,7 @@ jobs:
       - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97  # v7.0.0
         with:
           python-version: "3.13"
-      - run: .ci/release python dist
+      - run: .ci/release python dist "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
       - run: test "v$(python -c 'import sys; sys.path.insert(0, "src"); import factorywager; print(factorywager.__version__)')" = "$GITHUB_REF_NAME"
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f  # v7.0.0
         with:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import subprocess
 import sysconfig
@@ -11,6 +12,7 @@ from pathlib import Path
 import pytest
 
 import factorywager
+from harness.release import read_record
 
 ROOT = Path(__file__).parents[2]
 
@@ -74,6 +76,13 @@ def test_the_installed_library_works(installed: Path) -> None:
 def test_the_installed_programs_work(installed: Path, program: str) -> None:
     assert factorywager.__version__ in _run(installed, program, "version")
     assert "import" in _run(installed, program, "--help")
+
+
+@pytest.mark.long
+def test_the_installed_program_knows_its_build(installed: Path, wheel: Path) -> None:
+    document = json.loads(_run(installed, "fw", "version", "--json"))
+    assert read_record(wheel).items() <= document.items()
+    assert document["native_client"] == (not wheel.name.endswith("-any.whl"))
 
 
 @pytest.mark.long

@@ -1,17 +1,22 @@
-"""Print the version."""
+"""Print the version, the commit that it was built from, and whether it has the native client."""
 
 from __future__ import annotations
 
 import sys
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
+from ... import __path__ as package_path
 from ... import __version__
+from ...errors import DeadlineError, PlatformError
 from ..options import CommonOptions
 from ..results import Result
 from ..session import Session
 
 if TYPE_CHECKING:
     from ...health.commands.documents import Program
+    from ...model.build import Build
+
+_GIT_TIMEOUT: Final = 10  # seconds
 
 
 class Options(CommonOptions):
@@ -19,12 +24,41 @@ class Options(CommonOptions):
 
 
 def run(session: Session, options: Options) -> Result[Program]:
-    return Result(lambda: {"version": __version__, "python": _python(), "platform": sys.platform}, text=text())
+    from ...model.build import find_build
+
+    build = find_build(package_path[0], _run_git)
+    document: Program = {
+        "version": __version__,
+        "python": _python(),
+        "platform": sys.platform,
+        "commit": build.commit,
+        "modified": build.modified,
+        "native_client": build.native_client,
+    }
+    # One line that starts like `--version`, because scripts cut the version out of it.
+    return Result(lambda: document, text=f"{text()} {_describe_build(build)}")
 
 
 def text() -> str:
     """The version of this program, and what runs it."""
     return f"factorywager {__version__} (Python {_python()}, {sys.platform})"
+
+
+def _describe_build(build: Build) -> str:
+    commit = f"commit {build.commit[:12]}" if build.commit else "commit unknown"
+    changes = " with local changes" if build.modified else ""
+    return f"{commit}{changes}, {'native client' if build.native_client else 'pure Python'}"
+
+
+def _run_git(arguments: list[str], environment: dict[str, str]) -> bytes:
+    from ...flow.request import Deadline
+    from ...transports.processes import Command, Run, find
+
+    try:
+        finished = Run(Command([find("git", environment), *arguments], environment), Deadline(_GIT_TIMEOUT)).perform()
+    except (PlatformError, DeadlineError):
+        return b""
+    return finished.output if finished.status == 0 else b""
 
 
 def _python() -> str:

@@ -123,6 +123,9 @@ class Program(TypedDict):
     version: str
     python: str
     platform: str
+    commit: Annotated[str | None, Schema(description="the git commit of the build; null if unknown")]
+    modified: Annotated[bool | None, Schema(description="whether the code differs from that commit; null if unknown")]
+    native_client: Annotated[bool, Schema(description="whether `fw` is the compiled client, which can use the daemon")]
 
 
 class SceneShown(TypedDict):

@@ -1,0 +1,84 @@
+"""`fw version` in a checkout. tests/house/test_package.py and tests/start/test_installers.py have the wheels."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+import factorywager
+from harness.command_line import CommandLine
+from harness.release import commit_all
+
+pytestmark = pytest.mark.external
+
+UNKNOWN = (None, None)
+
+
+@pytest.fixture
+def package(tmp_path: Path) -> Path:
+    """The package's folder in a small project. It has only ``__init__.py``; the modules come from the real one."""
+    folder = tmp_path / "project/src/factorywager"
+    folder.mkdir(parents=True)
+    source = Path(factorywager.__file__)
+    (folder / "__init__.py").write_text(f"{source.read_text()}\n__path__.append({str(source.parent)!r})\n")
+    return folder
+
+
+def _ask_build(package: Path, **variables: str) -> tuple[str | None, bool | None]:
+    env = {**os.environ, "PYTHONPATH": str(package.parent), "PYTHONDONTWRITEBYTECODE": "1", **variables}
+    argv = [sys.executable, "-m", "factorywager", "version", "--json"]
+    document = json.loads(subprocess.check_output(argv, env=env, timeout=60))
+    assert document["native_client"] is False
+    return document["commit"], document["modified"]
+
+
+def test_version_is_one_line_that_starts_like_the_flag(command: CommandLine) -> None:
+    short = command("--version").out.decode()
+    assert re.fullmatch(r"factorywager \S+ \(Python [\d.]+, \w+\)\n", short)
+    build = r" commit (unknown|[0-9a-f]{12}( with local changes)?), pure Python\n"
+    assert re.fullmatch(re.escape(short.strip()) + build, command("version").out.decode())
+
+
+@pytest.mark.parametrize(
+    ("file", "is_change"),
+    [("src/factorywager/__init__.py", True), ("src/factorywager/new.py", True), ("notes.txt", False)],
+)
+def test_a_checkout_reports_its_current_state(package: Path, file: str, is_change: bool) -> None:
+    commit = commit_all(package.parents[1])
+    with (package.parents[1] / file).open("a") as opened:
+        opened.write("# changed\n")
+    assert _ask_build(package) == (commit, is_change)
+
+
+@pytest.mark.parametrize("has_broken_repository", [False, True])
+def test_an_enclosing_repository_does_not_count(package: Path, tmp_path: Path, has_broken_repository: bool) -> None:
+    commit_all(tmp_path)
+    if has_broken_repository:
+        (package.parents[1] / ".git").mkdir()
+    assert _ask_build(package) == UNKNOWN
+
+
+def test_the_repository_of_a_git_hook_does_not_count(package: Path, tmp_path: Path) -> None:
+    commit = commit_all(package.parents[1])
+    (tmp_path / "other").mkdir()
+    (tmp_path / "other/file").touch()
+    commit_all(tmp_path / "other")
+    assert _ask_build(package, GIT_DIR=str(tmp_path / "other/.git")) == (commit, False)
+
+
+def test_without_git_the_commit_is_unknown(package: Path, tmp_path: Path) -> None:
+    commit_all(package.parents[1])
+    assert _ask_build(package, PATH=str(tmp_path)) == UNKNOWN
+
+
+@pytest.mark.parametrize("record", ["", "[]", "{}"])
+def test_a_damaged_record_is_unknown(package: Path, record: str) -> None:
+    commit_all(package.parents[1])
+    (package / "build.json").write_text(record)
+    assert _ask_build(package) == UNKNOWN

@@ -1,0 +1,49 @@
+"""Copies of this project with a known commit, and what their builds contain."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import subprocess
+import zipfile
+from pathlib import Path
+from typing import Any
+
+from .parts import require
+
+ROOT = Path(__file__).parents[2]
+_NEEDED = (
+    "src",
+    "docs/man",
+    "requirements",
+    ".ci",
+    ".gitignore",
+    "pyproject.toml",
+    "hatch_build.py",
+    "README.md",
+    "LICENSE",
+)
+
+
+def copy_project(target: Path) -> Path:
+    """Copy what a build needs from the working tree, with its uncommitted changes."""
+    for name in _NEEDED:
+        if (ROOT / name).is_dir():
+            shutil.copytree(ROOT / name, target / name, ignore=shutil.ignore_patterns("__pycache__"))
+        elif (ROOT / name).exists():
+            shutil.copy(ROOT / name, target)
+    return target
+
+
+def commit_all(folder: Path) -> str:
+    """Make a folder a repository with one commit, and return that commit."""
+    git = [*require("git"), "-C", folder, "-c", "user.name=Made Up", "-c", "user.email=made-up@example.com"]
+    for arguments in (["init", "-q"], ["add", "."], ["commit", "-qm", "Begin"]):
+        subprocess.run([*git, *arguments], check=True, timeout=120)
+    return subprocess.check_output([*git, "rev-parse", "HEAD"], text=True, timeout=60).strip()
+
+
+def read_record(wheel: Path) -> dict[str, Any]:
+    """What `fw version` gets from a wheel."""
+    with zipfile.ZipFile(wheel) as archive:
+        return json.loads(archive.read("factorywager/build.json"))
