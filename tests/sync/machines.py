@@ -39,7 +39,7 @@ _STEPS = {
     Ledger: ("ensure", "begin", "reach"),
     Base: ("move", "write", "mend"),
     Course: ("begin",),
-    Side: ("own", "change", "set_mark"),
+    Side: ("own", "change", "change_many", "set_mark"),
 }
 
 

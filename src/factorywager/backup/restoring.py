@@ -21,10 +21,10 @@ from ..model.home import default_home, user_home
 from ..model.operation import Verb
 from ..model.ref import AUDIT, PROTECTION, VAULT
 from ..model.secret import is_protected
-from ..operations.checked import overwrite
+from ..operations.checked import overwrite, overwrite_many
 from ..project.folders import record_of, service_of
 from ..protection.keys import KeyRecords, read_records
-from ..stores.abilities import Former, KeepsVersions
+from ..stores.abilities import Former, KeepsVersions, RevisesMany
 from ..stores.provider import is_native
 from ..stores.store import Options
 from ..stores.vault.home import Home
@@ -104,7 +104,7 @@ class Restoring:
             self._prepare_protection(store, backup, protection_keys)
         try:
             for (room, service), pieces in groupby(backup.pieces(), _place):
-                for batch in _batches(pieces):
+                for batch in _batches(pieces, None if room == "" and isinstance(store, RevisesMany) else _MOST):
                     if room is None:
                         self._record(batch)
                     elif room:
@@ -204,6 +204,7 @@ class Restoring:
         infos = {info.name: info for info in run(operations.list(service))}
         found = run(operations.get_readable(service, [name for name in names if name in infos]))
         former = former_values(operations, store, service, names)
+        changes = []
         for there in given:
             info, value = infos.get(there.ref.name), found.get(there.ref.name)
             here = None
@@ -211,15 +212,34 @@ class Restoring:
                 present = None if value is None else Former(value, info.modified or info.created)
                 here = WholeEntry(there.ref, present, former.get(info.name, ()), info.created, info.expires)
             made = self._decide(here, there)
-            if made is None:
-                continue
+            if made is not None:
+                changes.append((here, made))
+        if len(changes) > 1 and isinstance(store, RevisesMany):
+            with suppress(FactoryWagerError):  # trying each shows which of them cannot be written
+                self._put_together(service, changes)
+                return
+        for here, made in changes:
             try:
                 self._put(store, here, made)
             except FactoryWagerError as error:
                 if not isinstance(error, StoreError) and not given[1:]:
                     raise
-                self.fates.pop(there.ref, None)
-                self.failed.append(_of_entry(error, store, there.ref))
+                self.fates.pop(made.ref, None)
+                self.failed.append(_of_entry(error, store, made.ref))
+
+    def _put_together(self, service: str, changes: Sequence[tuple[WholeEntry | None, WholeEntry]]) -> None:
+        """Like `_put`, with one write for each expiry date, for a store that keeps no previous versions."""
+        by_expiry: dict[datetime | None, dict[str, Secret]] = {}
+        for here, made in changes:
+            assert made.present is not None
+            if here is None or here.present is None or here.present.value != made.present.value:
+                by_expiry.setdefault(made.expires, {})[made.ref.name] = made.present.value
+        for expires, values in by_expiry.items():
+            if self._rehearses:
+                copies = {name: Secret(value.bytes) for name, value in values.items()}
+                run(self._operations.set_many(service, copies, Options(expires)))
+            else:
+                run(overwrite_many(self._operations, service, values, Options(expires)))
 
     def _put(self, store: Store, here: WholeEntry | None, made: WholeEntry) -> None:
         assert made.present is not None
@@ -291,14 +311,14 @@ def _place(piece: Piece) -> tuple[str | None, str]:
     return (None, "") if isinstance(piece, Folder) else (piece.room, "" if piece.room else piece.whole.ref.service)
 
 
-def _batches(pieces: Iterator[Piece]) -> Iterator[list[Piece]]:
+def _batches(pieces: Iterator[Piece], most: int | None) -> Iterator[list[Piece]]:
     batch: list[Piece] = []
     weight = 0
     for piece in pieces:
         batch.append(piece)
         if isinstance(piece, BackupEntry):
             weight += sum(len(each.value) for each in (*piece.whole.former, piece.whole.present) if each is not None)
-        if len(batch) == _MOST or weight > _HEAVIEST:
+        if len(batch) == most or weight > _HEAVIEST:
             yield batch
             batch, weight = [], 0
     if batch:

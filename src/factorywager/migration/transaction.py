@@ -33,7 +33,7 @@ from ..model.secret import is_protected
 from ..model.shell import quote_argument
 from ..operations import Operations, checked
 from ..operations.limits import PlannedEntry, require_fit
-from ..stores.abilities import CreatesMany, WritesEach
+from ..stores.abilities import CreatesMany, RevisesMany, WritesEach
 from . import drafts, notes
 from .kept import PUBLIC_NAMES, encode_plan
 from .notes import FileNote
@@ -336,7 +336,7 @@ def finish(
 
 
 def _parts(operations: Operations, steps: Sequence[MigrationStep]) -> Flow[Sequence[Sequence[MigrationStep]]]:
-    """The steps, grouped into single changes: one entry, or many new ones if the store can create them together.
+    """The steps, grouped into single changes: one entry, or many if the store can write them together.
 
     New entries come first: one may be the copy of an entry that is about to be overwritten.
     """
@@ -344,15 +344,20 @@ def _parts(operations: Operations, steps: Sequence[MigrationStep]) -> Flow[Seque
     if not isinstance(store, CreatesMany | WritesEach):
         return [[step] for step in sorted(steps, key=lambda step: step.state != "new")]
     new = [step for step in steps if step.state == "new"]
+    if isinstance(store, RevisesMany):
+        return [part for part in (new, [step for step in steps if step.state != "new"]) if part]
     return [new[at : at + _AT_ONCE] for at in range(0, len(new), _AT_ONCE)] + [[s] for s in steps if s.state != "new"]
 
 
 def _write(context: MigrationContext, service: str, part: Sequence[MigrationStep]) -> Flow[None]:
     """Write the entries of one part."""
     operations = context.operations
-    there: Sequence[str] = [step.name for step in part]
+    there = {step.name for step in part}
+    if len(part) > 1 and part[0].state != "new":
+        yield from checked.overwrite_many(operations, service, {step.name: step.value for step in part})
+        return
     if len(part) > 1:
-        there = yield from _create_together(context, service, part)
+        there = set((yield from _create_together(context, service, part)))
     for step in part:
         if step.name not in there:
             continue

@@ -13,6 +13,7 @@ from ..ledger.journal import Journal
 from ..ledger.ledger import Ledger
 from ..ledger.records import Records
 from ..model import Ref, Secret
+from ..stores.abilities import RevisesMany
 from ..stores.store import Options
 from . import notes
 from .kept import keep_move
@@ -186,6 +187,8 @@ def take_back(
     for heir, own in inherited.values():
         yield from _inherit(ledger, heir, own, formers)
     protected = (yield from ledger.records.read_protected(journal)).values()
+    is_one_file = isinstance((yield from context.operations.serving(context.operations.terms())), RevisesMany)
+    together: dict[datetime | None, dict[str, Secret]] = {}  # by expiry date
     done = 0
     for verdict in verdicts:
         former = formers.get(verdict.name)
@@ -195,13 +198,19 @@ def take_back(
             operations, ref = context.operations, Ref(service, verdict.name)
             if ref in protected and not (yield from operations.exists(ref)):  # deleted since
                 operations = operations.protecting()
-            yield from operations.set(ref, former, options)
+            if is_one_file and ref not in protected:
+                together.setdefault(options.expires, {})[ref.name] = former
+            else:
+                yield from operations.set(ref, former, options)
         if verdict.outcome != "removed":
             done += 1
             context.progress(Progress(Phase.TAKING_BACK, done, len(verdicts)))
+    for date, values in together.items():
+        yield from context.operations.set_many(service, values, Options(date))
     removed = [verdict.name for verdict in verdicts if verdict.outcome == "removed"]
-    for at in range(0, len(removed), _AT_ONCE):
-        part = removed[at : at + _AT_ONCE]
+    size = max(len(removed), 1) if is_one_file else _AT_ONCE
+    for at in range(0, len(removed), size):
+        part = removed[at : at + size]
         yield from context.operations.delete_many(service, part)
         for _ in part:
             done += 1

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 
 from ..errors import ConflictError, PlatformError
 from ..flow import Flow
@@ -64,6 +64,25 @@ def overwrite(operations: Operations, ref: Ref, value: Secret, options: Options 
         raise operations.error(
             PlatformError, "verification failed: the store returned a different value from the one written", ref
         )
+
+
+def overwrite_many(
+    operations: Operations, service: str, values: Mapping[str, Secret], options: Options = PLAIN
+) -> Flow[None]:
+    """Like `overwrite`, with one write and one read for all.
+
+    .. versionadded:: 1.4
+    """
+    yield from operations.set_many(service, {name: Secret(value.bytes) for name, value in values.items()}, options)
+    stored = yield from operations.stored().get_many(service, list(values))
+    wrong = [
+        name
+        for name, value in values.items()
+        if name not in stored or not _is_same(operations, Ref(service, name), stored[name], value)
+    ]
+    if wrong:
+        message = "verification failed: the store returned a different value from the one written"
+        raise operations.error(PlatformError, message, Ref(service, wrong[0]))
 
 
 def _is_same(operations: Operations, ref: Ref, stored: Secret, value: Secret) -> bool:

@@ -188,6 +188,25 @@ class Revises(Protocol):
         ...
 
 
+@runtime_checkable
+class RevisesMany(Protocol):
+    """Is `Revises`, and keeps all secrets in one file. Every read and write processes the whole file, so callers
+    combine as many as they can.
+
+    .. versionadded:: 1.4
+    """
+
+    def revise_many(
+        self, service: str, changes: Mapping[str, tuple[Secret | None, str | None]], terms: Terms
+    ) -> Flow[dict[str, str | None]]:
+        """Like `Revises.revise`, for a value and a revision per name. Either all changes are made, or none.
+
+        Raises:
+            ConflictError, CorruptError: its ``name`` is set if one secret is the cause.
+        """
+        ...
+
+
 def revised(store: str, ref: Ref) -> ConflictError:
     """Return the error that `Revises.revise` raises when the revision has changed.
 

@@ -10,6 +10,7 @@
 `applied.SyncAttempt`   a run that is under way, so that one that was killed in vain is known
 `syncs.Syncs`           plans, applies, undoes, under one lock
 `execution.Execution`   makes the changes of a plan, and writes down what is in step
+`undoing`               restores the entries that a run has changed
 ======================  =============================================================================================
 
 Three fingerprints tell what happened to an entry: here, there, and last time.  The last one is written after each

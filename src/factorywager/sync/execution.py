@@ -2,36 +2,29 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from itertools import groupby
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias, TypeVar
 
-from ..errors import (
-    AccessDeniedError,
-    ArgumentError,
-    ConflictError,
-    CorruptError,
-    DeadlineError,
-    FactoryWagerError,
-    StoreError,
-    TooLongError,
-)
+from ..errors import ArgumentError, ConflictError, DeadlineError, FactoryWagerError, StoreError, TooLongError
 from ..flow import Flow
 from ..ledger.journal import Stage
 from ..stores.remote import each
 from .applied import Applied
 from .merging import Action, EntryChange, LastInStep
-from .side import ABSENT, Side, SideState
+from .side import ABSENT, OF_ONE, Side, SideState
 
 if TYPE_CHECKING:
     from ..ledger.ledger import Ledger
+    from ..model import Secret
     from ..operations import Operations
     from .base import Base
     from .pairing import Pairing
 
-# Errors that concern one entry; any other concerns all that follow as well.
-OF_ONE: Final = (ConflictError, AccessDeniedError, CorruptError, TooLongError, ArgumentError)
+T = TypeVar("T")
+_Ended: TypeAlias = tuple[dict[str, T | FactoryWagerError], StoreError | None]
+
 _AT_ONCE: Final = 32  # changes between two records of the entries in step; the next run finds those of a killed one
 _ORDER: Final = (Action.PULL, Action.PUSH, Action.DELETE_HERE, Action.DELETE_THERE)
 
@@ -98,6 +91,13 @@ class Execution:
         Args:
             now: seconds since 1970.
         """
+        try:
+            return (yield from self._run(plan, now))
+        finally:
+            self._here.discard_ahead()
+            self._there.discard_ahead()
+
+    def _run(self, plan: Plan, now: int) -> Flow[SyncOutcome]:
         todo = sorted((change for change in plan.changes if change.goes), key=lambda each: _ORDER.index(each.action))
         done: list[EntryChange] = []
         failed: dict[str, FactoryWagerError] = {}
@@ -105,6 +105,10 @@ class Execution:
             return SyncOutcome(plan, done, failed, None)
         known = yield from self._base.read()
         items, kept = [], {}
+        for side in (self._here, self._there):
+            yield from side.read_ahead(
+                [each.name for each in todo if self._target(each) is side and each.sides[0] != ABSENT]
+            )
         for number, change in enumerate(todo):
             target = self._target(change)
             before, after = change.sides
@@ -122,44 +126,60 @@ class Execution:
             if before != ABSENT and (former := (yield from target.get(change.name))) is not None:
                 kept[str(number)] = former
         journal = yield from self._ledger.begin(items, kept, now)
-        for planned in _batches(todo):
-            failed |= _find_orphaned(planned, failed)
-            some = [change for change in planned if change.name not in failed]
-            ended, failure = yield from self._bring_all(some)
-            in_step: dict[str, LastInStep | None] = {}
-            for change in some:
-                state = ended.get(change.name)
-                if isinstance(state, SideState):
-                    goes_there = change.action.goes_there
-                    in_step[change.name] = known_of(*((change.here, state) if goes_there else (state, change.there)))
-                    done.append(change)
-                elif state is not None:
-                    failed[change.name] = state
-            yield from self._base.mend(in_step)
-            if failure is not None:
-                return SyncOutcome(plan, done, failed, failure)  # the next run finds the changes that were made
+        for _, alike in groupby(todo, lambda change: change.action):  # all new values are there before any deletion
+            changes = list(alike)
+            is_one_file = yield from self._target(changes[0]).is_one_file()
+            yield from self._source(changes[0]).read_ahead([change.name for change in changes])
+            for planned in [changes] if is_one_file else _split(changes):
+                failed |= _find_orphaned(planned, failed)
+                some = [change for change in planned if change.name not in failed]
+                bring = self._bring_together(some) if is_one_file else self._try_each(some, self._bring)
+                ended, failure = yield from bring
+                yield from self._record(some, ended, done, failed)
+                if failure is not None:
+                    return SyncOutcome(plan, done, failed, failure)  # the next run finds the changes that were made
         yield from self._ledger.reach(journal, Stage.DONE)
         return SyncOutcome(plan, done, failed, None)
+
+    def _record(
+        self,
+        changes: Sequence[EntryChange],
+        ended: Mapping[str, SideState | FactoryWagerError],
+        done: list[EntryChange],
+        failed: dict[str, FactoryWagerError],
+    ) -> Flow[None]:
+        """Add the changes that were tried to ``done`` or ``failed``, and remember the entries that are in step."""
+        in_step: dict[str, LastInStep | None] = {}
+        for change in changes:
+            state = ended.get(change.name)
+            if isinstance(state, SideState):
+                goes_there = change.action.goes_there
+                in_step[change.name] = known_of(*((change.here, state) if goes_there else (state, change.there)))
+                done.append(change)
+            elif state is not None:
+                failed[change.name] = state
+        yield from self._base.mend(in_step)
+
+    def _source(self, change: EntryChange) -> Side:
+        return self._here if change.action.goes_there else self._there
 
     def _target(self, change: EntryChange) -> Side:
         return self._there if change.action.goes_there else self._here
 
-    def _bring_all(
-        self, changes: Sequence[EntryChange]
-    ) -> Flow[tuple[Mapping[str, SideState | FactoryWagerError], StoreError | None]]:
-        """Bring several of one kind: at once, if the target is far away and writes only from a known state.
+    def _try_each(self, changes: Sequence[EntryChange], step: Callable[[EntryChange], Flow[T]]) -> Flow[_Ended[T]]:
+        """Take a step for several of one kind: at once, if that is slow and the target writes only from a known state.
 
         Returns:
             The outcome of each, by name; and the error that concerns all, after which the others were not tried.
         """
         by_name = {change.name: change for change in changes}
-        ended: dict[str, SideState | FactoryWagerError] = {}
+        ended: dict[str, T | FactoryWagerError] = {}
         failures: list[StoreError] = []
 
         def one(name: str) -> Flow[None]:
             if not failures:
                 try:
-                    ended[name] = yield from self._bring(by_name[name])
+                    ended[name] = yield from step(by_name[name])
                 except OF_ONE as error:
                     ended[name] = error
                 except StoreError as error:
@@ -175,18 +195,54 @@ class Execution:
                 yield from one(name)
         return dict(ended), failures[0] if failures else None
 
+    def _bring_together(self, changes: Sequence[EntryChange]) -> Flow[_Ended[SideState]]:
+        """Bring several of one kind in one write; the result is that of `_try_each`."""
+        ended: dict[str, SideState | FactoryWagerError] = {}
+        ready: dict[str, tuple[Secret | None, SideState]] = {}
+        failure = None
+        try:
+            for some in _split(changes):  # each has a timeout of its own
+                fetched, failure = yield from self._try_each(some, self._fetch)
+                for change in some:
+                    if isinstance(found := fetched.get(change.name), FactoryWagerError):
+                        ended[change.name] = found
+                    elif change.name in fetched:
+                        ready[change.name] = found, change.sides[0]
+                if failure is not None:
+                    break
+            if ready:
+                ended |= yield from self._target(changes[0]).change_many(ready)
+        except StoreError as error:
+            failure = failure or error
+        finally:
+            for value, _ in ready.values():
+                if value is not None:
+                    value.wipe()
+        return ended, failure
+
     def _bring(self, change: EntryChange) -> Flow[SideState]:
         """Give one side the value of the other one.
 
         Raises:
             ConflictError: one of them has changed since the plan was made.
         """
-        target = self._target(change)
-        source = self._here if target is self._there else self._there
-        before, wanted = change.sides
+        value = yield from self._fetch(change)
+        try:
+            return (yield from self._target(change).change(change.name, value, change.sides[0]))
+        finally:
+            if value is not None:
+                value.wipe()
+
+    def _fetch(self, change: EntryChange) -> Flow[Secret | None]:
+        """Read the value to write, and prepare the target for it.
+
+        Raises:
+            ConflictError: it has changed since the plan was made.
+        """
+        source, target = self._source(change), self._target(change)
         value = yield from source.get(change.name)  # also before a deletion: a list may lack what is there
         try:
-            if (None if value is None else self._ledger.fingerprints.of_value(value)) != wanted.fingerprint:
+            if (None if value is None else self._ledger.fingerprints.of_value(value)) != change.sides[1].fingerprint:
                 raise self._operations.error(
                     ConflictError,
                     "the secret was changed by another process",
@@ -197,15 +253,18 @@ class Execution:
                 yield from target.check_limits(change.name, value)
             if change.action is Action.PUSH:
                 yield from target.own(change.name, self._pairing.identity)
-            return (yield from target.change(change.name, value, before))
-        finally:
+        except BaseException:
             if value is not None:
                 value.wipe()
+            raise
+        return value
 
 
 def find_rejected(plan: Plan, here: Side, there: Side) -> Flow[dict[str, FactoryWagerError]]:
     """The changes that would fail because their target cannot hold the name or value; nothing is written."""
     rejected: dict[str, FactoryWagerError] = {}
+    for source, action in ((here, Action.PUSH), (there, Action.PULL)):
+        yield from source.read_ahead([each.name for each in plan.changes if each.action is action and each.goes])
     for change in plan.changes:
         if change.action not in (Action.PUSH, Action.PULL) or not change.goes:
             continue
@@ -228,11 +287,8 @@ def _find_orphaned(
     return {change.name: failed[change.renamed or ""] for change in changes if change.renamed in failed}
 
 
-def _batches(changes: Sequence[EntryChange]) -> Iterator[Sequence[EntryChange]]:
-    """Changes of one kind each, deletions last: all new values are there before anything is deleted."""
-    for _, alike in groupby(changes, lambda change: change.action):
-        some = list(alike)
-        yield from (some[at : at + _AT_ONCE] for at in range(0, len(some), _AT_ONCE))
+def _split(changes: Sequence[EntryChange]) -> list[Sequence[EntryChange]]:
+    return [changes[at : at + _AT_ONCE] for at in range(0, len(changes), _AT_ONCE)]
 
 
 def known_of(here: SideState, there: SideState) -> LastInStep | None:

@@ -3,10 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
+from contextlib import suppress
 from datetime import datetime
 from typing import Final, NamedTuple, TypeVar, cast
 
-from ..errors import AccessDeniedError, ConflictError, CorruptError
+from ..errors import (
+    AccessDeniedError,
+    ArgumentError,
+    ConflictError,
+    CorruptError,
+    FactoryWagerError,
+    StoreError,
+    TooLongError,
+)
 from ..flow import Flow
 from ..ledger.fingerprints import Fingerprints
 from ..model import Ref, Secret
@@ -14,7 +23,7 @@ from ..model.operation import Verb
 from ..model.secret import is_protected
 from ..operations import Operations
 from ..operations.limits import PlannedEntry, require_fit
-from ..stores.abilities import KnowsOwners, KnowsRights, Lists, Remote, Revises, revised
+from ..stores.abilities import KnowsOwners, KnowsRights, Lists, Remote, Revises, RevisesMany, revised
 from ..stores.fields import ANY_OWNER
 from ..stores.provider import is_alone
 from ..stores.remote import LooksUp, each
@@ -54,6 +63,8 @@ class SideNames(NamedTuple):
 
 ABSENT: Final = SideState()
 
+# Errors that concern one entry; any other concerns all that follow as well.
+OF_ONE: Final = (ConflictError, AccessDeniedError, CorruptError, TooLongError, ArgumentError)
 _UNREADABLE: Final = (AccessDeniedError, ConflictError, CorruptError)  # for which an entry is not absent
 
 
@@ -74,6 +85,7 @@ class Side:
         self._prefix = prefix
         self._keys: dict[str, str] = {}
         self._names: dict[str, str] = {}
+        self._ahead: dict[str, Secret | None] = {}
         self._marked = marked if is_alone(operations.name) else None  # no other user reads it there
 
     @property
@@ -129,8 +141,9 @@ class Side:
         if not (yield from self.revises()):
             held = yield from self._read(None)
             late = [name for name, state in known.items() if held.get(name, ABSENT).fingerprint != state.fingerprint]
-            others = {name: state for name, state in held.items() if name not in late}
-            return others | (yield from self._read(late))
+            for name in late:
+                held.pop(name, None)
+            return held | (yield from self._read(late))
         found = yield from self.operations.administer(
             Verb.LIST, lambda store, terms: cast("Revises", store).revisions(self.service, terms), self.service
         )
@@ -147,7 +160,27 @@ class Side:
         return same | {name: _since(state, revisions.get(name), known.get(name)) for name, state in values.items()}
 
     def get(self, name: str) -> Flow[Secret | None]:
-        return self.operations.get(self.ref(name))
+        if name in self._ahead:
+            return self._ahead.pop(name)
+        return (yield from self.operations.get(self.ref(name)))
+
+    def read_ahead(self, names: Sequence[str]) -> Flow[None]:
+        """If the store is one file, read these entries together; the next `get` of each returns that value."""
+        self.discard_ahead()
+        if not names or not (yield from self.is_one_file()):
+            return
+        keys = {name: self.ref(name).name for name in names}
+        with suppress(StoreError):  # `get` reports it for each entry
+            found = yield from self.operations.get_readable(self.service, list(keys.values()))
+            if not found:  # then only `get` checks the file for damage, which may hide these entries
+                yield from self.operations.get(self.ref(names[0]))
+            self._ahead = {name: found.get(key) for name, key in keys.items() if key not in found.unreadable}
+
+    def discard_ahead(self) -> None:
+        """Wipe the values of `read_ahead` that were not used."""
+        while self._ahead:
+            if (value := self._ahead.popitem()[1]) is not None:
+                value.wipe()
 
     def check_limits(self, name: str, value: Secret) -> Flow[None]:
         """Raise the error for a name or value that its store cannot hold."""
@@ -181,6 +214,41 @@ class Side:
         if (yield from self._fingerprint(ref)) != after:
             raise revised(self.store, ref)
         return SideState(after, after)
+
+    def change_many(
+        self, changes: Mapping[str, tuple[Secret | None, SideState]]
+    ) -> Flow[dict[str, SideState | FactoryWagerError]]:
+        """Like `change`, in one write to a store that `is_one_file`.  Either all are deletions, or none is.
+
+        Returns:
+            The new state of each entry, or its error of `OF_ONE`.
+        """
+        names = {self.ref(name).name: name for name in changes}
+        left = {key: (changes[name][0], changes[name][1].revision) for key, name in names.items()}
+        verb = Verb.DELETE_MANY if all(value is None for value, _ in left.values()) else Verb.SET_MANY
+        ended: dict[str, SideState | FactoryWagerError] = {}
+        while left:
+            try:
+                revisions = yield from self.operations.administer(
+                    verb,
+                    lambda store, terms: cast("RevisesMany", store).revise_many(self.service, left, terms),
+                    self.service,
+                    *left,
+                )
+            except OF_ONE as error:  # nothing was written; try again without the entry that was the cause
+                for key in [error.name] if error.name is not None and error.name in left else list(left):
+                    ended[names[key]] = error
+                    del left[key]
+            else:
+                for key, (value, _) in left.items():
+                    after = None if value is None else self._prints.of_value(value)
+                    ended[names[key]] = SideState(revisions[key], after)
+                break
+        return ended
+
+    def is_one_file(self) -> Flow[bool]:
+        """Whether every read and write processes the whole store."""
+        return isinstance((yield from self._serving()), RevisesMany)
 
     @property
     def keeps_marks(self) -> bool:
@@ -289,6 +357,7 @@ class Side:
     def _each(self, names: list[str]) -> Flow[dict[str, SideState]]:
         """One by one: some may be read, and others not."""
         found = {}
+        yield from self.read_ahead(names)
         for name in names:
             try:
                 value = yield from self.get(name)

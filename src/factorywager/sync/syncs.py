@@ -20,11 +20,12 @@ from ..rotation.rotated import ROOM as ROTATIONS
 from .applied import ROOM, Applied, SyncAttempt
 from .base import Base, check_number
 from .course import DOUBTFUL, Course
-from .execution import OF_ONE, Execution, Plan, SyncOutcome, find_rejected, known_of
+from .execution import Execution, Plan, SyncOutcome, find_rejected, known_of
 from .merging import Action, Consent, EntryChange, LastInStep, decide_all, hold, merge, name_anew
 from .pairing import Pairing
 from .side import ABSENT, Side, SideState
 from .spellings import ProjectNames, Spellings, hold_twins, pair_spellings, translate_consent
+from .undoing import restore_entries
 
 _NONE: Final = Consent()
 
@@ -181,25 +182,7 @@ class Syncs:
             sides = self._sides(ledger.fingerprints)
             look = yield from self._compare(base, *sides, journal.items)
             yield from _remember(base, look, {item.name for item in journal.items})
-            held = look.here, look.there
-            outcomes = []
-            failure: FactoryWagerError | None = None
-            for number, item in enumerate(journal.items):
-                now = held[item.there].get(item.name, ABSENT)
-                restored = now.fingerprint == item.before and not now.unreadable
-                if now.fingerprint == item.after != item.before and not now.unreadable:
-                    former = yield from ledger.kept(journal, str(number))
-                    try:
-                        yield from sides[item.there].change(item.name, former, now)
-                        restored = True
-                    except ConflictError:  # it was changed since the look
-                        restored = False
-                    except OF_ONE as error:
-                        failure = failure or error
-                        continue
-                if restored:
-                    yield from base.write(item.name, item.known)
-                outcomes.append((item, restored))
+            outcomes, failure = yield from restore_entries(ledger, journal, base, sides, (look.here, look.there))
             if failure is not None:  # the run can be undone again, and keeps no other from beginning
                 yield from ledger.reach(journal, Stage.DONE)
                 raise failure

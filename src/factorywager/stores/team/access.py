@@ -63,6 +63,7 @@ class TeamAccess:
         self._make_keeper = keeper
         self._keeper: Choice | None = None
         self._opened: tuple[tuple[bytes, ...], Mapping[str, LockedBuffer], str] | None = None
+        self._parsed: tuple[bytes, Book] | None = None  # the file as it was last read, still encrypted
         self._seen: str | None = None  # the name of the key that this user's store remembers
         self.after_fork()
         forks.reset_in_child(self)
@@ -83,9 +84,7 @@ class TeamAccess:
         Raises:
             UnavailableError: there is no file.
         """
-        path = self.path
-        raw: bytes = yield Work(lambda: place.read(path), terms.deadline)
-        book = decode(raw)
+        _, book = yield from self._read_book(self.path, terms)
         return bool(book.damaged) or not book.lines.keys().isdisjoint(names)
 
     def read(self, terms: Terms) -> Flow[OpenTeam]:
@@ -97,8 +96,7 @@ class TeamAccess:
             AuthenticationError: the team's key does not follow from the one that this user has seen.
         """
         path = self.path
-        raw: bytes = yield Work(lambda: place.read(path), terms.deadline)
-        book = decode(raw)
+        raw, book = yield from self._read_book(path, terms)
         if self._opened is None or self._opened[0] != book.envelopes:
             identities = yield from self.identities(terms)
             keys, public = yield Work(lambda: _keys(book, identities), terms.deadline)
@@ -262,6 +260,14 @@ class TeamAccess:
         self.forget()
         if self._keeper is not None:
             self._keeper.close()
+
+    def _read_book(self, path: str, terms: Terms) -> Flow[tuple[bytes, Book]]:
+        """Read the file, and parse it if it has changed."""
+        raw: bytes = yield Work(lambda: place.read(path), terms.deadline)
+        parsed = self._parsed
+        if parsed is None or parsed[0] != raw:
+            parsed = self._parsed = raw, decode(raw)
+        return parsed
 
     def _locked(self, path: str, terms: Terms) -> Flow[ExitStack]:
         """The right to write, first among the callers in this process: they are woken, and other processes must try."""

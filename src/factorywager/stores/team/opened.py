@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 from typing import Final
 
 from ...errors import AccessDeniedError, CorruptError
-from ...model import Ref, Secret
+from ...model import Secret
 from ...model.locked import LockedBuffer
 from ...model.named_tuple import NamedTuple
 from .file import FILE, STORE, Book, Names, TeamLine, damage, enclosed, following, seal, unseal
@@ -107,17 +107,6 @@ class OpenTeam(NamedTuple):
             except CorruptError:
                 found.append(f"{'/'.join(names)} is damaged")
         return found
-
-    def check_absent(self, ref: Ref) -> None:
-        """
-        Raises:
-            CorruptError: an entry that seems to be missing may be a damaged line.
-        """
-        found = self.damage()
-        if found:
-            error = damage(f"the secret is missing or damaged: {found[0]}")
-            error.service, error.name = ref
-            raise error
 
     def replacing(self, line: TeamLine, value: memoryview = _NOTHING) -> TeamLine:
         """The line, sealed, as one that replaces what is there of the same names; it records its writer, and the

@@ -58,6 +58,7 @@ class TeamStore:
         from ..registry import open_own
 
         self._access = TeamAccess(place, settings, keeper or open_own)
+        self._damage: tuple[bytes, Sequence[str]] = (b"", ())  # the file that was last searched, and the result
 
     def close(self) -> None:
         self._access.close()
@@ -85,7 +86,7 @@ class TeamStore:
         opened = yield from self._access.read(terms)
         line = _entry(opened, ref)
         if line is None:
-            opened.check_absent(ref)
+            self._check_absent(opened, ref)
             return None
         return value_of(opened, line)
 
@@ -109,7 +110,7 @@ class TeamStore:
     def exists(self, ref: Ref, terms: Terms) -> Flow[bool]:
         opened = yield from self._access.read(terms)
         if _entry(opened, ref) is None:
-            opened.check_absent(ref)
+            self._check_absent(opened, ref)
             return False
         return True
 
@@ -129,7 +130,7 @@ class TeamStore:
                 if line is not None:
                     found[ref.name] = value_of(opened, line)
                 elif names is not None:
-                    opened.check_absent(ref)
+                    self._check_absent(opened, ref)
             except _OF_ONE_ENTRY as error:
                 found.unreadable[ref.name] = error
         return found
@@ -142,7 +143,8 @@ class TeamStore:
     ) -> Flow[Sequence[str]]:
         def change(opened: OpenTeam) -> tuple[Book, Sequence[str]]:
             there = [name for name in values if _entry(opened, Ref(service, name)) is not None]
-            fresh = {name: value for name, value in values.items() if name not in there}
+            taken = {*there}
+            fresh = {name: value for name, value in values.items() if name not in taken}
             return _with(opened, service, fresh, options), there
 
         return (yield from self._access.write(change, terms))
@@ -166,16 +168,28 @@ class TeamStore:
         return found
 
     def revise(self, ref: Ref, value: Secret | None, revision: str | None, terms: Terms) -> Flow[str | None]:
-        def change(opened: OpenTeam) -> tuple[Book, str | None]:
-            line = _entry(opened, ref)
-            if (None if line is None else line.identity) != revision:
-                raise revised(STORE, ref)
-            if value is None:
-                return _without(opened, [ref])[0], None
-            book = _with(
-                opened, ref.service, {ref.name: value}, Options(None if line is None else moment(line.expires))
-            )
-            return book, book.lines[tuple(ref)][0].identity
+        return (yield from self.revise_many(ref.service, {ref.name: (value, revision)}, terms))[ref.name]
+
+    def revise_many(
+        self, service: str, changes: Mapping[str, tuple[Secret | None, str | None]], terms: Terms
+    ) -> Flow[dict[str, str | None]]:
+        def change(opened: OpenTeam) -> tuple[Book, dict[str, str | None]]:
+            before = {}
+            for name, (_, revision) in changes.items():
+                line = before[name] = _entry(opened, Ref(service, name))
+                if (None if line is None else line.identity) != revision:
+                    raise revised(STORE, Ref(service, name))
+            lines, me = [], opened.me()
+            for name, (value, _) in changes.items():
+                line = before[name]
+                if value is not None:
+                    with value.bytes as view:
+                        new = TeamLine((service, name), by=me, expires=None if line is None else line.expires)
+                        lines.append(opened.replacing(new, view))
+                elif line is not None:
+                    lines.append(opened.replacing(TeamLine((service, name), by=me, gone=True)))
+            written = {line.names[1]: line.identity for line in lines if not line.gone}
+            return opened.book.replacing(lines), {name: written.get(name) for name in changes}
 
         return (yield from self._access.write(change, terms))
 
@@ -215,6 +229,20 @@ class TeamStore:
         watch = SnapshotWatch(STORE, look)
         yield from watch.start()
         return watch
+
+    def _check_absent(self, opened: OpenTeam, ref: Ref) -> None:
+        """
+        Raises:
+            CorruptError: an entry that seems to be missing may be a damaged line.
+        """
+        raw, found = self._damage
+        if raw != opened.raw:
+            found = opened.damage()
+            self._damage = opened.raw, found
+        if found:
+            error = damage(f"the secret is missing or damaged: {found[0]}")
+            error.service, error.name = ref
+            raise error
 
 
 def _warn_of(opened: OpenTeam) -> None:
