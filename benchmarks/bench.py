@@ -15,6 +15,7 @@ import prompts
 import questions
 import remote
 import running
+import scaling
 from projects import VALUES, Projects
 from readiness import MEMORY as WAITING
 from readiness import NOT_COMPILED, Ready
@@ -58,6 +59,8 @@ class Bench(Cases):
             self._add_growth(Keyring(self.stack, size).env, size)
         self._add_processes(own)
         self._add_vaults()
+        if any(map(self.accepts, scaling.GROUPS)):
+            self.add(*scaling.cases(self.stack))
         if any(map(self.accepts, brokering.GROUPS)):
             self.add(*brokering.cases(self.stack))
         if any(map(self.accepts, remote.GROUPS)):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import scaling
 from judge import Goal
 from questions import QUESTIONS
 
@@ -104,4 +105,4 @@ _BROKER = (
     Goal("fw run --broker, the broker's peak memory", "", "library.brokered_memory", None, 40 * 2**20, "ns"),
 )
 
-GOALS = (*_READY, *_COMMANDS, *_LIBRARY, *_BROKER, *_OTHER_STORES)
+GOALS = (*_READY, *_COMMANDS, *_LIBRARY, *_BROKER, *_OTHER_STORES, *scaling.GOALS)

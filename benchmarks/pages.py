@@ -15,6 +15,7 @@ import prompts
 import questions
 import remote
 import running
+import scaling
 import vaults
 from judge import markdown
 from readiness import MEMORY as WAITING
@@ -49,7 +50,9 @@ _LIBRARY: Final = {
     auditing.GROUP: "one secret, with the audit log",
 }
 _MORE: Final = {
-    **{group: group for group in (*vaults.GROUPS, *remote.GROUPS, *brokering.GROUPS, *auditing.GROUPS)},
+    **{
+        group: group for group in (*vaults.GROUPS, *remote.GROUPS, *brokering.GROUPS, *scaling.GROUPS, *auditing.GROUPS)
+    },
     hiding.PIPE: "`fw run --mask`: 500 MB of logs through a pipe",
     hiding.SHORT: "`fw run --mask`: 5 MB",
     hiding.TERMINAL: "`fw run --mask`: 20 MB on a terminal",

@@ -1,0 +1,92 @@
+"""How two commands scale: the time for four times as many secrets is at most four times as long if they are linear."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import subprocess
+import sys
+import time
+from collections.abc import Iterator
+from contextlib import ExitStack
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Final
+
+from judge import Goal
+
+from factorywager.bench.measure import Case, CaseError
+
+GROUPS = SYNC, COMPOSE = ("scaling: the first sync to a team file", "scaling: a chain of composed values")
+
+_SMALL, _LARGE = _SIZES = (500, 2000)
+GOALS: Final = tuple(
+    Goal(f"{what}, {_LARGE:,}", f"{_SMALL}", f"library.{key}_{_LARGE}", f"library.{key}_{_SMALL}", _LARGE / _SMALL)
+    for key, what in (("team_sync", "first fw sync apply to a team file"), ("compose", "fw check, composed values"))
+)
+
+_HEAD: Final = '[project]\nname = "com.example.scaling"\n'
+_FILL: Final = """
+import sys
+from factorywager.blocking import Secrets
+Secrets().set_many("com.example.scaling", {f"key-{n}": f"made-up-value-{n}" for n in range(int(sys.argv[1]))})
+"""
+
+
+def cases(stack: ExitStack) -> Iterator[Case]:
+    """Whole processes without the daemon, on a vault."""
+    for size in _SIZES:
+        for make in (_make_sync, _make_chain):
+            root = Path(stack.enter_context(TemporaryDirectory(prefix="fw-scaling-")), "user")
+            root.joinpath("project").mkdir(parents=True, mode=0o700)
+            yield make(root, size)
+
+
+def _make_sync(root: Path, size: int) -> Case:
+    root.joinpath("project/factorywager.toml").write_text(_HEAD)
+    _run_python(root, "-c", _FILL, str(size))
+    _run_fw(root, "team", "init", "alice")
+    _run_fw(root, "allow")
+    unsynced = shutil.copytree(root, root.with_name("unsynced"))
+
+    def sample() -> float:
+        shutil.rmtree(root)
+        shutil.copytree(unsynced, root)
+        taken = _run_fw(root, "sync", "apply", "--yes")
+        if root.joinpath("project/factorywager.team").read_text().count('{"service":') != size:
+            raise CaseError("the sync did not write every secret")
+        return taken
+
+    return Case(f"library.team_sync_{size}", SYNC, f"{size:,} secrets", lambda n: [sample() for _ in range(n)], size)
+
+
+def _make_chain(root: Path, size: int) -> Case:
+    chain = "".join(f'[secrets.V{n}]\ncompose = "${{V{n - 1}}}"\n' for n in range(1, size))
+    root.joinpath("project/factorywager.toml").write_text(f'{_HEAD}[secrets.V0]\ndefault = "value"\n{chain}')
+
+    def measure(count: int) -> list[float]:
+        return [_run_fw(root, "check") for _ in range(count)]
+
+    return Case(f"library.compose_{size}", COMPOSE, f"{size:,} values", measure, size)
+
+
+def _run_fw(root: Path, *arguments: str) -> float:
+    return _run_python(root, "-m", "factorywager", *arguments)
+
+
+def _run_python(root: Path, *arguments: str) -> float:
+    """Return the time from start to exit, in nanoseconds."""
+    env = {"PATH": os.defpath, "HOME": str(root), "FACTORYWAGER_STORE": "vault", "FACTORYWAGER_READY": "0"}
+    began = time.perf_counter_ns()
+    done = subprocess.run(  # noqa: S603 - our own argument list
+        [sys.executable, *arguments],
+        cwd=root / "project",
+        env=env,
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    if done.returncode:
+        raise CaseError(done.stderr)
+    return time.perf_counter_ns() - began
