@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Final
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from ..errors import FactoryWagerError
+from ..stores.secret_service.link import SessionLink
 from ..transports.files.lock import FileLock
 from ..transports.files.private import make_directory
 from ..transports.keyctl import leave_session
@@ -24,6 +25,7 @@ from ..transports.libc import create_memory_file, end_with_parent
 
 assert sys.platform == "linux" or not TYPE_CHECKING  # mypy skips the rest for other systems
 
+from ..stores.secret_service.handover import PathHandover  # noqa: E402
 from .caller import READ_AT_START, read_context, variables  # noqa: E402
 from .worker import ANSWERED, REFUSED, answer  # noqa: E402
 
@@ -91,6 +93,7 @@ def _listen(listening: socket.socket, idle: float, is_reachable: Callable[[], bo
     os.set_blocking(reports, False)
     os.set_blocking(reporting, False)
     AESGCM(bytes(16)).encrypt(bytes(12), b"", None)  # OpenSSL takes 4 ms to get ready at its first use
+    SessionLink.handover = PathHandover()
     listening.listen(128)
     until, refusals_left = time.monotonic() + idle, 1
     while refusals_left > 0:

@@ -24,6 +24,7 @@ from ..errors import StoreError
 from ..flow import Flow
 from ..model.home import default_home, state_directory
 from ..model.operation import Operation
+from ..stores.secret_service.link import SessionLink
 from ..transports.files.descriptor import WRITING
 from ..transports.launch import Program, places
 from ..transports.libc import leave_no_dump
@@ -69,6 +70,7 @@ def answer(connection: socket.socket, own: tuple[Any, ...], proof: bytes, report
         return
 
     def report() -> None:
+        _hand_over_paths()
         os.write(reports, f"{ANSWERED} {' '.join(sys.modules.keys() - known)}\n".encode())
 
     _Answer(connection, report).give(caller)
@@ -76,7 +78,15 @@ def answer(connection: socket.socket, own: tuple[Any, ...], proof: bytes, report
 
 def leave() -> NoReturn:
     """Leave the rest to the client."""
-    os._exit(0)
+    try:
+        _hand_over_paths()
+    finally:
+        os._exit(0)
+
+
+def _hand_over_paths() -> None:
+    if SessionLink.handover is not None:
+        SessionLink.handover.hand_over()
 
 
 class _Answer(Output):

@@ -27,6 +27,8 @@ from .items import (
 from .states import MOST_LISTINGS
 from .translate import VanishedError, checked
 
+_MANY_NAMES = 16  # from here on, one more search that turns out to be useless adds little
+
 
 def read_service(conversation: Conversation, service: str, names: Sequence[str] | None) -> Flow[Several[Secret]]:
     """Values by name, of these names or of all; absent ones are left out."""
@@ -38,12 +40,15 @@ def read_service(conversation: Conversation, service: str, names: Sequence[str] 
             if paths.unchanged(since):  # otherwise an entry may have moved to an item that was already listed
                 break
         return (yield from _read(conversation, service, found, since))
+    yield from conversation.link.recall_paths(service, len(names), conversation.deadline)
     known = yield from _read_known(conversation, service, names)
     values = Several(known)
     rest = [name for name in names if name not in known]
     if rest:
         since = paths.now
-        found = yield from search_names(conversation, service, rest)
+        found = yield from _search_small_service(conversation, service, rest)
+        if found is None:
+            found = yield from search_names(conversation, service, rest)
         others = yield from _read(conversation, service, found, since)
         values.update(others)
         values.unreadable = others.unreadable
@@ -100,6 +105,30 @@ def _read(conversation: Conversation, service: str, found: dict[str, Matches], s
         if len(found[name].all) == 1:
             link.remember(Ref(service, name), path, since)
     return values
+
+
+def _search_small_service(
+    conversation: Conversation, service: str, names: Sequence[str]
+) -> Flow[dict[str, Matches] | None]:
+    """As `search_names`, with one search for the whole service; ``None`` if that does not save calls or is uncertain.
+
+    A profile's service is asked for all of a project's names, and usually has few of them.
+    """
+    link = conversation.link
+    if len(names) < _MANY_NAMES or not link.daemon.orders_signals:
+        return None
+    since = link.paths.now
+    matches = Matches(*api.found((yield from conversation.ask(api.search(api.attributes_of_service(service))))))
+    if matches.locked or sum(link.paths.ref(path) is None for path in matches.unlocked) >= len(names):
+        return None
+    wanted, found = set(names), dict[str, Matches]()
+    for path, ref in (yield from identify(link, matches.unlocked, conversation.deadline)).items():
+        if ref.service == service and ref.name in wanted:
+            found.setdefault(ref.name, Matches([], [])).unlocked.append(path)
+    missing = [api.attributes(Ref(service, name)) for name in names if name not in found]
+    if missing and (yield from reveal_hidden(conversation, *missing)):
+        return None
+    return found if link.paths.unchanged(since) else None
 
 
 def search_names(conversation: Conversation, service: str, names: Sequence[str]) -> Flow[dict[str, Matches]]:

@@ -9,7 +9,7 @@ import os
 from _weakref import ref
 from _weakrefset import WeakSet  # see `flow.forks`
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, ClassVar
 
 from ...errors import PlatformError, UnavailableError
 from ...flow import Deadline, Flow, Inside, Lock
@@ -31,6 +31,7 @@ from .translate import NO_DAEMON_HINT, NO_SUCH_OBJECT, STORE, StaleSessionError,
 if TYPE_CHECKING:
     from asyncio import AbstractEventLoop
 
+    from .handover import PathHandover
     from .session_key import SessionKey
 
 # Calls sent together; half of what may be unanswered, so that others can send as well.
@@ -47,7 +48,10 @@ class SessionLink:
         daemon: which program it is.
         paths: which item is which entry, as far as it is known.
         reads: reads that wait to be sent together.
+        handover: has the paths that earlier processes found; only the workers of our own daemon set it.
     """
+
+    handover: ClassVar[PathHandover | None] = None
 
     def __init__(self, life: Life, bus: Bus, session: str, key: SessionKey, owner: str | None, daemon: Daemon) -> None:
         self.life = life
@@ -96,6 +100,11 @@ class SessionLink:
         """Remember an entry's only item, as it was at ``since``, if the daemon's signals are sure to end that."""
         if self.daemon.orders_signals:
             self.paths.remember(ref, path, since)
+
+    def recall_paths(self, service: str, count: int, deadline: Deadline) -> Flow[None]:
+        """Before looking up ``count`` entries of a service, learn their paths from earlier processes."""
+        if self.handover is not None:
+            yield from self.handover.recall_paths(self, service, count, deadline)
 
     def default_collection(self, deadline: Deadline) -> Flow[str | None]:
         """Path of the collection that new entries go to; ``None`` if the daemon has none.

@@ -25,13 +25,15 @@ def list_matching(conversation: Conversation, service: str, accepts: Callable[[s
     link = conversation.link
     since = link.paths.now
     paths = yield from search_service(conversation, service)
-    found: dict[Ref, list[str]] = {}
+    yield from link.recall_paths(service, len(paths), conversation.deadline)
+    entries: dict[Ref, list[str]] = {}
     for path, ref in (yield from identify(link, paths, conversation.deadline)).items():
-        if ref.service == service and accepts(ref.name):
-            found.setdefault(ref, []).append(path)
-    for ref, items in found.items():
+        if ref.service == service:
+            entries.setdefault(ref, []).append(path)
+    for ref, items in entries.items():
         if len(items) == 1:
             link.remember(ref, items[0], since)
+    found = {ref: items for ref, items in entries.items() if accepts(ref.name)}
     if len(found) <= 1:
         return [Info(ref.service, ref.name, STORE) for ref in found]
     infos = yield from _describe_entries(conversation, [path for items in found.values() for path in items])

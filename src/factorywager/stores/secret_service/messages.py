@@ -39,6 +39,7 @@ _SCHEMA_ATTRIBUTE: Final = "xdg:schema"
 SIGNALS: Final = f"type='signal',sender='{BUS_NAME}',interface='{_COLLECTION}'"
 # GNOME Keyring sends no signals for the items of a collection that is deleted.
 COLLECTION_SIGNALS: Final = f"type='signal',sender='{BUS_NAME}',interface='{_SERVICE}'"
+ALL_SIGNALS: Final = f"type='signal',sender='{BUS_NAME}'"
 OWNER_CHANGED: Final = (
     "type='signal',sender='org.freedesktop.DBus',interface='org.freedesktop.DBus',"
     f"member='NameOwnerChanged',arg0='{BUS_NAME}'"
@@ -105,6 +106,14 @@ def greeting() -> MethodCall:
     registration, and once it is answered, registering the client comes next.
     """
     return read_alias("")
+
+
+def greet_owner(owner: str) -> MethodCall:
+    """`greeting` for one daemon, by its unique name: it does not start another.
+
+    Unlike ``Peer.Ping``, it is answered by the thread that changes items and sends the signals.
+    """
+    return MethodCall(ROOT, owner, _SERVICE, "ReadAlias", "s", ("default",))
 
 
 def open_session(public_key: bytes) -> MethodCall:

@@ -67,6 +67,11 @@ class KnownPaths:
         """The entry that a known path is."""
         return self._refs.get(path)
 
+    def list_known(self) -> list[tuple[str, Ref]]:
+        """Return every known path with its entry."""
+        with self._lock:
+            return list(self._refs.items())
+
     def unchanged(self, since: int) -> bool:
         """Whether no item has changed after this position."""
         return since >= self._latest

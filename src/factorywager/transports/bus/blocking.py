@@ -115,6 +115,10 @@ class BlockingBus(Bus):
         finally:
             self._writing.release()
 
+    def fileno(self) -> int:
+        """Return the socket's descriptor, to pass the connection on to another process."""
+        return self._socket.fileno()
+
     def close(self) -> None:
         self._end(closed())
 

@@ -1,0 +1,142 @@
+"""`PathHandover`: passes the paths of keyring items from one short-lived process to the next.
+
+Searching for an entry costs GNOME Keyring more than twice as much as reading it, so the daemon's workers
+(docs/adr/0030-ready.md) share what they have found.  They share names and object paths, never a value or a session key.
+
+The paths travel with a *listener*: a bus connection that subscribed to the keyring's signals before the paths were
+found, and that nobody reads in between.  The next process calls the keyring over it.  The keyring sends the signals of
+a change before any later reply (`Daemon.orders_signals`), so if the reply is the first message, nothing has changed.
+From then on, the process hears of changes on its own connection (`KnownPaths`).
+
+GNOME Keyring reloads a replaced file without a signal, so the metadata of its files must be unchanged too.
+"""
+
+from __future__ import annotations
+
+import marshal
+import os
+import socket
+import sys
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any, Final
+
+from ...errors import StoreError
+from ...flow import Deadline, Flow
+from ...model import Ref
+from ...model.home import data_home
+from ...model.named_tuple import NamedTuple
+from ...transports.bus.blocking import BlockingBus
+from ...transports.bus.opening import turns
+from ...transports.bus.requests import Call, Connect
+from ...transports.bus.wire import conversation as dbus
+from . import messages as api
+
+assert sys.platform == "linux" or not TYPE_CHECKING  # mypy skips the rest for other systems
+
+if TYPE_CHECKING:
+    from .link import SessionLink
+
+_FEWEST: Final = 4  # entries; searching for fewer takes no longer than the check
+_LARGEST: Final = 1 << 17  # bytes of a message, about 2,000 entries; Linux's default buffer has 208 KiB
+
+
+class _Found(NamedTuple):
+    """What a listener vouches for.
+
+    Attributes:
+        keyring: identifies the keyring's process and the state of its files.
+        default: the default collection.  Only its items are handed over: unlocking another collection sends no signal
+            if PAM does it, and may reveal a duplicate, which the default collection's item wins against.
+        services: for each service, the paths by name.  The service that was used last comes last.
+    """
+
+    keyring: tuple[Any, ...]
+    default: str | None
+    services: dict[str, dict[str, str]]
+
+
+class PathHandover:
+    """A queue that forked processes share.  A process that takes the listener out of it has it for itself."""
+
+    def __init__(self) -> None:
+        self._sending, self._receiving = socket.socketpair(socket.AF_UNIX, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK)
+        self._link: SessionLink | None = None
+        self._held: tuple[BlockingBus, _Found] | None = None
+
+    def recall_paths(self, link: SessionLink, service: str, count: int, deadline: Deadline) -> Flow[None]:
+        """Tell a link where a service's entries are, as far as earlier processes found them and nothing has changed.
+
+        Args:
+            count: how many entries the caller would search for.
+        """
+        if count < _FEWEST or not link.daemon.orders_signals:
+            return
+        if self._link is None:
+            self._link = link
+            with suppress(StoreError, OSError):  # the caller searches, and reports what is wrong with the keyring
+                self._held = yield from self._obtain_listener(link, deadline)
+        if self._held is not None and self._link is link:
+            services = self._held[1].services
+            services[service] = services.pop(service, {})
+            for name, path in services[service].items():
+                link.remember(Ref(service, name), path, since=0)
+
+    def hand_over(self) -> None:
+        """Leave the listener and all known paths for the next process."""
+        held, self._held = self._held, None
+        if held is None or self._link is None or not self._link.paths.unchanged(since=0):
+            return
+        listener, (keyring, default, services) = held
+        for path, ref in self._link.paths.list_known():
+            if api.collection_of(path) == default:
+                services.setdefault(ref.service, {})[ref.name] = path
+        while len(message := marshal.dumps((keyring, default, services))) > _LARGEST and services:
+            del services[next(iter(services))]
+        with suppress(OSError):
+            self._take_listener()  # of a process that ran at the same time: one is enough
+            socket.send_fds(self._sending, [message], [listener.fileno()])
+
+    def _obtain_listener(self, link: SessionLink, deadline: Deadline) -> Flow[tuple[BlockingBus, _Found] | None]:
+        """Return the previous listener if it has heard nothing, or else a new one."""
+        files = _describe_files()
+        if not files or link.owner is None:
+            return None  # the keyring keeps its files elsewhere
+        keyring = (os.environ.get("DBUS_SESSION_BUS_ADDRESS"), link.owner, link.daemon.pid, files)
+        taken = self._take_listener()
+        if taken is not None and taken[1].keyring == keyring and (yield from _is_quiet(taken[0], link.owner, deadline)):
+            return taken
+        listener: BlockingBus = yield Connect(deadline)
+        for calls in turns([dbus.hello(), dbus.add_match(api.OWNER_CHANGED), dbus.add_match(api.ALL_SIGNALS)]):
+            if any(map(dbus.error_name, (yield Call(listener, calls, deadline)))):
+                return None
+        default = yield from link.default_collection(deadline)
+        return None if listener.router.torn else (listener, _Found(keyring, default, {}))
+
+    def _take_listener(self) -> tuple[BlockingBus, _Found] | None:
+        try:
+            message, descriptors, _, _ = socket.recv_fds(self._receiving, _LARGEST, 1)
+        except BlockingIOError:
+            return None
+        if not descriptors:  # this process has too many open files
+            return None
+        connection = socket.socket(fileno=descriptors[0])
+        connection.setblocking(False)
+        return BlockingBus(connection), _Found(*marshal.loads(message))  # noqa: S302 - written by `hand_over`
+
+
+def _is_quiet(listener: BlockingBus, owner: str, deadline: Deadline) -> Flow[bool]:
+    """Whether the keyring has sent no signal so far."""
+    listener.router.hear(owner)
+    try:
+        (reply,) = yield Call(listener, [api.greet_owner(owner)], deadline)
+    except StoreError:
+        return False
+    return dbus.error_name(reply) is None and listener.router.position == 1 and not listener.router.torn
+
+
+def _describe_files() -> list[tuple[str, int, int, int]]:
+    """Return the metadata that changes with GNOME Keyring's directory and files; nothing if there are no files."""
+    directory = f"{data_home(os.environ)}/keyrings"
+    names = sorted(os.listdir(directory))
+    found = {name: os.stat(f"{directory}/{name}") for name in (".", *names)} if names else {}
+    return [(name, each.st_ino, each.st_size, each.st_ctime_ns) for name, each in found.items()]
