@@ -103,9 +103,15 @@ def test_what_is_not_served(ready: Ready, words: tuple[str, ...]) -> None:
 
 
 def test_a_program_that_inherits_files(ready: Ready) -> None:
-    """`run` gives npm its configuration in a file of its own."""
-    (ready.directory / "npm").symlink_to("/bin/true")
-    assert ready.refused("run", "./npm").status == 0
+    """`run` gives npm its logins in a file that is open, if there are any."""
+    npm = ready.directory / "npm"
+    npm.write_text('#!/bin/sh\n[ "$1" = config ] && echo /no/npmrc || cat "${npm_config_globalconfig-/dev/null}"\n')
+    npm.chmod(0o755)
+    reference = {"TOKEN": "fw://com.factorywager.cli/token"}
+    assert ready.plain("run", "./npm", env=reference) == (0, b"", "")
+    assert ready.served("run", "./npm", env=reference).status == 0
+    login = {**reference, "npm_config_//registry.example/:_authToken": "made-up-token"}
+    assert b"_authToken=" in ready.refused("run", "./npm", env=login).out
 
 
 def test_a_command_that_writes_is_left_to_the_plain_program(ready: Ready) -> None:

@@ -399,8 +399,12 @@ class Session:
         """A deadline of ``--timeout`` seconds."""
         return Deadline(self.options.timeout)
 
-    def become(self, program: Program) -> NoReturn:
-        """End this run as the program that it was for; raises what `launch.replace` does."""
+    def become(self, program: Program, *, inherits_files: bool = False) -> NoReturn:
+        """End this run as the program that it was for; raises what `launch.replace` does.
+
+        Args:
+            inherits_files: whether the program needs files that this process has open.
+        """
         from ..transports.launch import replace
 
         replace(program)

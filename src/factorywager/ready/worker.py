@@ -48,7 +48,6 @@ _LONGEST: Final = 5  # seconds; SIGALRM ends what takes longer
 _PIECE: Final = struct.Struct("@II")  # kind, and size or exit status
 _STATUS, _ARGUMENTS, _VARIABLES = 0, 3, 4
 
-_WITH_FILES: Final = (b"npm", b"npx", b"pnpm", b"pnpx")  # `run` leaves them open files
 _HARMLESS: Final = ("os.listdir", "os.scandir", "os.putenv", "os.unsetenv", "os.getxattr")
 _PLUGINS: Final = "factorywager.stores.plugins"  # every installed provider is loaded through it
 
@@ -174,9 +173,9 @@ class _ReadingSession(Session):
         """The daemon never holds a key: the plain program prompts and decrypts."""
         self.unlocker.ask = lambda *_: leave()
 
-    def become(self, program: Program) -> NoReturn:
+    def become(self, program: Program, *, inherits_files: bool = False) -> NoReturn:
         """Have the client execute it."""
-        if os.path.basename(program.argv[0]) in _WITH_FILES:
+        if inherits_files:
             leave()
         found = next((place for place in places(program) if os.path.isfile(place) and os.access(place, os.X_OK)), None)
         if found is None:

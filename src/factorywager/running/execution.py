@@ -26,7 +26,7 @@ def carry_out(plan: RunPlan, resources: RunResources) -> int:
         if becomes_it:
             if resources.of_npm is not None:
                 resources.of_npm.hand_over()
-            session.become(program)
+            session.become(program, inherits_files=resources.of_npm is not None)
         return _supervise(plan, program, resources)
     except NotStartedError as error:
         session.output.failure(str(error), error.hint)
