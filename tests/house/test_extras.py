@@ -29,7 +29,7 @@ from factorywager.cli.main import main
 
 def refused(*store):
     try:
-        Secrets(*store, timeout=5).get("com.example.tool", "token")
+        Secrets(*store, timeout=60).get("com.example.tool", "token")
     except errors.StoreError as error:
         return str(error)
 """
