@@ -13,6 +13,7 @@ if TYPE_CHECKING:
     from typing import NamedTuple as NamedTuple  # noqa: PLC0414 - exported
 else:
     from collections import _tuplegetter  # what namedtuple's own fields are; a property reads four times as slowly
+    from itertools import takewhile
 
     class _Signature:
         """The parameters of a constructor, for `help` and `inspect`."""
@@ -45,8 +46,11 @@ else:
         __signature__ = _Signature()
 
         def __new__(cls, /, *values, **named):
-            if named or len(values) != len(cls._fields):
+            missing = len(cls._fields) - len(values)
+            if named or not 0 <= missing <= len(cls._last_defaults):
                 values = _completed(cls, values, named)
+            elif missing:
+                values += cls._last_defaults[-missing:]
             return tuple.__new__(cls, values)
 
         @classmethod
@@ -84,6 +88,8 @@ else:
             namespace["__slots__"] = ()
             namespace["_fields"] = namespace["__match_args__"] = fields
             namespace["_field_defaults"] = defaults
+            last = takewhile(defaults.__contains__, reversed(fields))
+            namespace["_last_defaults"] = tuple(defaults[field] for field in last)[::-1]
             return type(name, (_Fields,), namespace)
 
     NamedTuple = type.__new__(_Declared, "NamedTuple", (), {})

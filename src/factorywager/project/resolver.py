@@ -14,6 +14,7 @@ one deadline.  Only a store is asked again, for the missing values under their v
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import cached_property
@@ -32,6 +33,7 @@ from ..flow import Deadline, Flow
 from ..model import Secret
 from ..model.fields import InvalidError
 from ..model.settings import FORWARDED
+from ..model.utf8 import is_utf8
 from ..operations import Operations
 from . import requirement
 from .delivery import check_declared
@@ -51,6 +53,8 @@ if TYPE_CHECKING:
     from .project import Project
     from .sources.store_source import StoreSource
 
+_REFERENCE = re.compile(b"fw://")
+_NUL = re.compile(b"\0")
 _SOON = 14 * 86_400  # seconds before a token's end
 _PROFILES_WITHOUT_DEFAULTS = frozenset({"prod", "production"})  # a secret has no default there
 
@@ -443,10 +447,8 @@ def _warn_of_op(outcome: ValueOutcome, value: Secret) -> None:
 
 def _may_refer(value: Secret) -> bool:
     """Whether a value contains a reference; no copy of it is made."""
-    import re
-
     with value.bytes as view:
-        return re.search(b"fw://", view) is not None
+        return _REFERENCE.search(view) is not None
 
 
 def _bytes(value: Secret) -> bytes:
@@ -473,7 +475,5 @@ def _not_allowed(outcome: ValueOutcome) -> ValueOutcome:
 
 def _is_ordinary(value: Secret) -> bool:
     """Whether it is text without a NUL; no copy of it is made."""
-    from ..model.utf8 import is_utf8
-
     with value.bytes as view:
-        return 0 not in view and is_utf8(view)
+        return _NUL.search(view) is None and is_utf8(view)

@@ -102,18 +102,17 @@ class Declaration:
     Args:
         variable: the environment variable.
         said: its keys, after merging and with all defaults.
+
+    Attributes:
+        entry: the entry's name in the project's service.
     """
 
-    __slots__ = ("said", "variable")
+    __slots__ = ("entry", "said", "variable")
 
     def __init__(self, variable: str, said: Mapping[str, Any]) -> None:
         self.variable = variable
         self.said = said
-
-    @property
-    def entry(self) -> str:
-        """The entry's name in the project's service."""
-        return str(self.said.get("name") or entry_name(self.variable))
+        self.entry = str(said.get("name") or entry_name(variable))
 
     @property
     def kept_as(self) -> str | None:
@@ -215,7 +214,12 @@ class Manifest:
 
         A part of a repository gets the entries of the repository, and no other part gets its own.
         """
-        return self._profiled(self.document["services"][self.document["homes"].get(variable, 1) - 1 :])
+        return self._services_by_home[self.document["homes"].get(variable, 1) - 1].copy()
+
+    @cached_property
+    def _services_by_home(self) -> list[list[str]]:
+        services = self.document["services"]
+        return [self._profiled(services[home:]) for home in range(len(services))]
 
     def home_of(self, variable: str) -> str:
         """The service to which a new entry of a declaration goes: that of the project that declares it."""

@@ -138,7 +138,8 @@ class StoreSource:
                 here = [each for each in left.values() if service in self._services(each)]
                 if here:
                     yield from self._of_service(operations, service, here, answer, failures)
-                    left = {name: each for name, each in left.items() if name not in answer.values | failures}
+                    done = answer.values | failures
+                    left = {name: each for name, each in left.items() if name not in done}
         except BaseException:
             for value in answer.values.values():
                 value.wipe()
