@@ -148,4 +148,3 @@ def test_github_masks_before_it_sets() -> None:
     assert text == "A<<delimiter-0123\n1\n2\ndelimiter-0123\nB<<delimiter-0123\n\ndelimiter-0123\n"
     with pytest.raises(ArgumentValueError, match="A: "):
         github.variables({"A": "1\nx\n2"}, "x")
-    assert github.too_short({"A": "long enough\n{\n", "B": "long enough"}) == ["A"]

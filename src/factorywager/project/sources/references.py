@@ -47,7 +47,7 @@ def replace_all(operations: Operations, walks: Iterable[ChainWalk], may_reach: C
             if error is not None:
                 _fail(walk, error)
             else:
-                _replace(operations, walk, text, wanted[walk], read)
+                _replace(walk, text, wanted[walk], read)
     finally:
         for value in read.values.values():
             value.wipe()
@@ -88,7 +88,7 @@ def _error(
     return None
 
 
-def _replace(operations: Operations, walk: ChainWalk, text: str, wanted: list[Reference], read: ReadReferences) -> None:
+def _replace(walk: ChainWalk, text: str, wanted: list[Reference], read: ReadReferences) -> None:
     assert walk.value is not None
     if text.startswith(SCHEME) and len(wanted) == 1 and "|" not in text and str(wanted[0]) == text:
         value = read.values[wanted[0]]

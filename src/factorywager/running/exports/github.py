@@ -6,14 +6,10 @@ ones would mask the first line and print the rest.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping
-from typing import Final
 
 from .export import refused
 from .quoting import lines
-
-_SHORTEST_LINE: Final = 4  # characters; the runner masks every line, and a shorter one hides half the log
 
 
 def masks(values: Mapping[str, str]) -> str:
@@ -39,15 +35,6 @@ def variables(values: Mapping[str, str], delimiter: str) -> str:
                 "run the command again to use a new delimiter",
             )
     return "".join(f"{name}<<{delimiter}\n{value}\n{delimiter}\n" for name, value in values.items())
-
-
-def too_short(values: Mapping[str, str]) -> list[str]:
-    """The variables with a line that is too short to be masked without hiding half the log."""
-    return [
-        name
-        for name, value in values.items()
-        if any(0 < len(line.strip()) < _SHORTEST_LINE for line in re.split("[\r\n]+", value))
-    ]
 
 
 def _data(value: str) -> str:

@@ -12,8 +12,6 @@ from .link import SessionLink, SessionLinks
 from .translate import StaleSessionError, VanishedError
 from .writes import way_to_default
 
-_PATIENCE = 5.0  # seconds for a daemon's program to print its version
-
 
 def examine(links: SessionLinks, terms: Terms) -> Flow[list[Diagnosis]]:
     """Findings from the bus upwards; stops at the first thing that hides the rest."""
