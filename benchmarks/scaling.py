@@ -19,10 +19,14 @@ from factorywager.bench.measure import Case, CaseError
 
 GROUPS = SYNC, COMPOSE = ("scaling: the first sync to a team file", "scaling: a chain of composed values")
 
-_SMALL, _LARGE = _SIZES = (500, 2000)
+_SECRETS: Final = (100, 400)
+_VALUES: Final = (400, 1600)
 GOALS: Final = tuple(
-    Goal(f"{what}, {_LARGE:,}", f"{_SMALL}", f"library.{key}_{_LARGE}", f"library.{key}_{_SMALL}", _LARGE / _SMALL)
-    for key, what in (("team_sync", "first fw sync apply to a team file"), ("compose", "fw check, composed values"))
+    Goal(f"{what}, {large:,}", f"{small:,}", f"library.{key}_{large}", f"library.{key}_{small}", large / small)
+    for key, what, (small, large) in (
+        ("team_sync", "first fw sync apply to a team file", _SECRETS),
+        ("compose", "fw check with chained compose values", _VALUES),
+    )
 )
 
 _HEAD: Final = '[project]\nname = "com.example.scaling"\n'
@@ -35,8 +39,8 @@ Secrets().set_many("com.example.scaling", {f"key-{n}": f"made-up-value-{n}" for 
 
 def cases(stack: ExitStack) -> Iterator[Case]:
     """Whole processes without the daemon, on a vault."""
-    for size in _SIZES:
-        for make in (_make_sync, _make_chain):
+    for make, sizes in ((_make_sync, _SECRETS), (_make_chain, _VALUES)):
+        for size in sizes:
             root = Path(stack.enter_context(TemporaryDirectory(prefix="fw-scaling-")), "user")
             root.joinpath("project").mkdir(parents=True, mode=0o700)
             yield make(root, size)
