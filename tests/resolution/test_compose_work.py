@@ -64,7 +64,8 @@ def test_nothing_is_composed_after_the_size_limit(monkeypatch: pytest.MonkeyPatc
 
 def test_unused_variables_are_found_in_linear_time(tmp_path: Path) -> None:
     small, large = (manifest(_make_chain(size)) for size in (50, 200))
-    compared(small, str(tmp_path))
+    for each in (small, large):  # the first call fills caches
+        compared(each, str(tmp_path))
     calls = [_count_calls(lambda each=each: compared(each, str(tmp_path))) for each in (small, large)]
     assert calls[1] < 4.2 * calls[0]
 
