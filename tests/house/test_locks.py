@@ -49,7 +49,10 @@ def test_everything_in_a_lock_has_a_hash(lock: str) -> None:
         ("lowest", [*USED, *FOR_TESTS, "hatchling"]),
         ("quick", [*SETTINGS["project"]["dependencies"], *EXTRAS["test-quick"], "hatchling"]),
         ("users", USED),
-        ("release", ["hatchling", "build", "uv", "auditwheel", "twine", "ziglang", "cyclonedx-bom", "pypi-attestations"]),
+        (
+            "release",
+            ["hatchling", "build", "uv", "auditwheel", "twine", "ziglang", "cyclonedx-bom", "pypi-attestations"],
+        ),
     ],
 )
 def test_a_lock_has_all_that_is_needed_as_it_is_allowed(lock: str, texts: list[str]) -> None:
