@@ -57,7 +57,10 @@ def stamp(shell: int, environment: Mapping[str, str] = os.environ) -> str:
         raise UnavailableError("cannot store the shell hook's timestamp: no home directory found")
     path = os.path.join(state, "hook", f"stamp-{shell}")
     make_directory(os.path.dirname(path))
-    write_over(path, b"", 0o600)
+    try:
+        os.utime(path)  # writing it again would wait for the disk twice at every prompt
+    except OSError:
+        write_over(path, b"", 0o600)
     return path
 
 
