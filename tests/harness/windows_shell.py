@@ -20,6 +20,7 @@ _PROMPT: Final = "[cmd]>"
 _ROWS: Final = 1000  # Wine redraws the whole console when it scrolls
 _SKIPPED_COLUMNS: Final = re.compile(r"\x1b\[(\d+)C")  # how Wine writes spaces
 _CONTROLS: Final = re.compile(r"\x1b\[[0-9;?]*[a-zA-Z]|\x1b\][^\x07]*\x07")
+_PROGRESS: Final = re.compile(r"[^\n]*\r(?=[^\r\n])")  # a slow command shows a line, and then overwrites it
 _UNFINISHED: Final = re.compile(r"(?:\x1b(?:\[[0-9;?]*|\][^\x07]*)?|\r)\Z")
 
 
@@ -85,7 +86,7 @@ class WindowsShell(Shell):
             terminal.type(f"{question.answer}\r")
         assert terminal.expect(until, _PROMPT) == until, terminal.screen
         echoed_rows = (len(_PROMPT) + len(line)) // SIZE[0] + 1
-        return terminal.screen[begin:].rpartition(until)[0].split("\n", echoed_rows)[-1]
+        return _PROGRESS.sub("", terminal.screen[begin:].rpartition(until)[0].split("\n", echoed_rows)[-1])
 
     def _run_git(self, line: str) -> Shown:
         directory = self._enter("cd").strip().removeprefix("Z:").replace("\\", "/")
