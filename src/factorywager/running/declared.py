@@ -116,7 +116,7 @@ def declared(
         for name, outcome in outcomes.items():
             if outcome.value is None:
                 continue
-            with outcome.value.lease() as view:
+            with outcome.value.bytes as view:
                 text = bytes(view)
             variable, file = spelled(name), outcome.declaration.file
             if file is None:

@@ -6,7 +6,7 @@ It is a JSON document with typed views, so that it can be cached and read again 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from functools import cached_property
+from functools import cached_property, lru_cache
 from typing import TYPE_CHECKING, Any, Final
 
 from ...model.named_tuple import NamedTuple
@@ -43,6 +43,9 @@ class SourceLink(NamedTuple):
 
     source: str
     goes_on: bool = False
+
+
+_link_to = lru_cache(maxsize=64)(SourceLink)  # most declarations have the same chain
 
 
 class File(NamedTuple):
@@ -105,14 +108,16 @@ class Declaration:
 
     Attributes:
         entry: the entry's name in the project's service.
+        file: the file in which the value is delivered, if any.
     """
 
-    __slots__ = ("entry", "said", "variable")
+    __slots__ = ("entry", "file", "said", "variable")
 
     def __init__(self, variable: str, said: Mapping[str, Any]) -> None:
         self.variable = variable
         self.said = said
         self.entry = str(said.get("name") or entry_name(variable))
+        self.file = self._describe_file(said["as"]) if said.get("as") is not None else None
 
     @property
     def kept_as(self) -> str | None:
@@ -154,7 +159,7 @@ class Declaration:
     def chain(self) -> list[SourceLink]:
         """The sources that are asked, in order."""
         return [
-            SourceLink(each) if isinstance(each, str) else SourceLink(each["source"], each.get("on_failure") == "next")
+            _link_to(each) if isinstance(each, str) else SourceLink(each["source"], each.get("on_failure") == "next")
             for each in self.said["chain"]
         ]
 
@@ -163,12 +168,7 @@ class Declaration:
         """The type, as `kinds.registry.read` takes it."""
         return self.said.get("type", "string")
 
-    @property
-    def file(self) -> File | None:
-        """The file in which the value is delivered."""
-        said = self.said.get("as")
-        if said is None:
-            return None
+    def _describe_file(self, said: Mapping[str, Any]) -> File:
         name = said.get("file") or self.entry
         return File(name, int(said.get("mode", "0400"), 8), said.get("variable") or self.variable)
 

@@ -55,8 +55,12 @@ class StoreSource:
     def place(self, declaration: Declaration) -> str:
         if declaration.kept_as is not None:
             return f"{self.name} ({self.operations.name}: {declaration.kept_as})"
-        refs = self.refs(declaration) if self.operations.name in _READ_WHOLE else self.list_usual_refs(declaration)
-        return f"{self.name} ({self.operations.name}: {', '.join(map(str, refs))})"
+        store, entry = self.operations.name, self._entry(declaration)
+        if store in _READ_WHOLE:
+            entries = [str(ref) for ref in self.refs(declaration)]
+        else:
+            entries = [f"{service}/{entry}" for service in self._services(declaration)]
+        return f"{self.name} ({store}: {', '.join(entries)})"
 
     def refs(self, declaration: Declaration) -> list[Ref]:
         """The entries that may hold its value, strongest first; in a service, the variable's name comes last."""
@@ -109,6 +113,9 @@ class StoreSource:
         """The other spelling of its entry's name."""
         return None if declaration.named_in(self.name) else self._manifest.variable_names.get(declaration.entry)
 
+    def _find_variables(self, declarations: Sequence[Declaration]) -> dict[str, str]:
+        return {each.variable: other for each in declarations if (other := self._find_variable(each))}
+
     def _entry(self, declaration: Declaration) -> str:
         return declaration.named_in(self.name) or declaration.entry
 
@@ -157,16 +164,12 @@ class StoreSource:
         """Read the values that stronger services do not have."""
         check_reachable(operations, service)
         names = {each.variable: self._entry(each) for each in wanted}
-        others = {each.variable: other for each in wanted if (other := self._find_variable(each))}
         at_once = operations.name in _READ_WHOLE
-        asked = [*names.values(), *(others.values() if at_once else ())]
-        found = yield from operations.get_readable(service, list(dict.fromkeys(asked)))
+        others = self._find_variables(wanted) if at_once else {}
+        found = yield from operations.get_readable(service, list(dict.fromkeys([*names.values(), *others.values()])))
         try:
-            missing = {
-                variable: other
-                for variable, other in others.items()
-                if names[variable] not in found and names[variable] not in found.unreadable
-            }
+            answered = found.keys() | found.unreadable.keys()
+            missing = self._find_variables([each for each in wanted if names[each.variable] not in answered])
             if missing and not at_once:
                 with suppress(AccessDeniedError):  # a policy may allow only the usual names
                     more = yield from operations.get_readable(service, list(dict.fromkeys(missing.values())))

@@ -22,7 +22,6 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ...errors import StoreError
 from ...flow import Deadline, Flow
-from ...model import Ref
 from ...model.home import data_home
 from ...model.named_tuple import NamedTuple
 from ...transports.bus.blocking import BlockingBus
@@ -78,8 +77,7 @@ class PathHandover:
         if self._held is not None and self._link is link:
             services = self._held[1].services
             services[service] = services.pop(service, {})
-            for name, path in services[service].items():
-                link.remember(Ref(service, name), path, since=0)
+            link.paths.adopt(service, services[service])
 
     def hand_over(self) -> None:
         """Leave the listener and all known paths for the next process."""

@@ -8,7 +8,7 @@ that has been heard, and a path that is still known then is still that entry.  `
 from __future__ import annotations
 
 import threading
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from ...model import Ref
 from ...transports.bus.wire import conversation as dbus
@@ -100,6 +100,14 @@ class KnownPaths:
                 self._paths[ref] = path
                 self._refs[path] = ref
                 self.unidentified.discard(path)
+
+    def adopt(self, service: str, paths: Mapping[str, str]) -> None:
+        """Keep a service's paths by name, which were valid when this link connected, unless an item has changed."""
+        refs = {path: Ref._make((service, name)) for name, path in paths.items()}
+        with self._lock:
+            if self.unchanged(since=0):
+                self._refs |= refs
+                self._paths.update(zip(refs.values(), refs, strict=True))
 
     def forget(self, ref: Ref) -> None:
         with self._lock:
