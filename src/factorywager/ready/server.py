@@ -39,6 +39,7 @@ _PRELOADED: Final = sys.stdlib_module_names | {"factorywager", "apsw", "cryptogr
 
 _POPULATE_READ: Final = 22  # asm-generic/mman-common.h, since Linux 5.14
 _POPULATE_WRITE: Final = 23
+_STEP: Final = 1 << 19  # bytes that are copied between two checks for a caller
 
 
 def serve(path: str, idle: float = IDLE) -> None:
@@ -101,8 +102,7 @@ def _listen(listening: socket.socket, idle: float, is_reachable: Callable[[], bo
         if os.fork() == 0:
             try:
                 end_with_parent()
-                if not select.select([listening], [], [], 0)[0]:
-                    _own_memory()
+                _own_memory(lambda: bool(select.select([listening], [], [], 0)[0]))
                 if _wait_for_caller(listening, until, is_reachable) and _installed() == installed:
                     connection = listening.accept()[0]
                     os.write(taking, b"\n")
@@ -132,18 +132,23 @@ def _wait_for_caller(listening: socket.socket, until: float, is_reachable: Calla
     return False
 
 
-def _own_memory() -> None:
+def _own_memory(has_caller: Callable[[], bool]) -> None:
     """Copy now what Linux would copy page by page after a fork, and map the pages of libraries (madvise(2)).
 
-    It halves the time of an answer.
+    It halves the time of an answer, but takes longer than it saves, so it stops as soon as a caller is waiting.
     """
+    if has_caller():
+        return
     advise = ctypes.CDLL(None).madvise
     with open("/proc/self/maps") as maps:
         for line in maps:
             span, access = line.split(maxsplit=2)[:2]
             start, end = (int(each, 16) for each in span.split("-"))
             advice = _POPULATE_WRITE if "w" in access else _POPULATE_READ
-            advise(ctypes.c_size_t(start), ctypes.c_size_t(end - start), advice)
+            for at in range(start, end, _STEP):
+                if has_caller():
+                    return
+                advise(ctypes.c_size_t(at), ctypes.c_size_t(min(_STEP, end - at)), advice)
 
 
 def _proof() -> bytes:
