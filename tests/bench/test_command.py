@@ -129,7 +129,7 @@ def test_the_projects_benchmarks_measure_or_name_everything(tmp_path: Path) -> N
     optional |= {"dotenvx.process", "dotenvx.memory", "varlock.process", "varlock.memory"}
     optional |= {"pykeepass.get", "pykeepass.get_1000", "pass.process", "pass.get_1000"}
     optional |= {"hvac.get", "hvac.get_50", "hvac.process", "hvac.memory"}
-    optional |= {"fnox.command", "fnox.process", "mise.process"}
+    optional |= {"fnox.command", "fnox.process", "mise.process", "direnv_enter"}
     for goal in document["goals"]:
         assert {goal["key"], goal["other"]} - {None} <= measured | optional, goal
         assert (goal["value"] is None) == (not {goal["key"], goal["other"]} - {None} <= measured)
