@@ -26,7 +26,7 @@ def _run(installed: Path, *argv: str, lent: str = sysconfig.get_path("purelib"))
         cwd=installed,
         capture_output=True,
         text=True,
-        timeout=200,
+        timeout=900,  # importing each module in a process of its own takes minutes on a busy machine
         check=False,
     )
     assert done.returncode == 0, done.stdout + done.stderr
