@@ -46,9 +46,8 @@ def read_service(conversation: Conversation, service: str, names: Sequence[str] 
     rest = [name for name in names if name not in known]
     if rest:
         since = paths.now
-        found = yield from _search_small_service(conversation, service, rest)
-        if found is None:
-            found = yield from search_names(conversation, service, rest)
+        listed = yield from _search_small_service(conversation, service, rest)
+        found = (yield from search_names(conversation, service, rest)) if listed is None else listed
         others = yield from _read(conversation, service, found, since)
         values.update(others)
         values.unreadable = others.unreadable

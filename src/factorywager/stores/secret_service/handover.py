@@ -30,7 +30,8 @@ from ...transports.bus.requests import Call, Connect
 from ...transports.bus.wire import conversation as dbus
 from . import messages as api
 
-assert sys.platform == "linux" or not TYPE_CHECKING  # mypy skips the rest for other systems
+if sys.platform != "linux":
+    raise ImportError("the daemon runs only on Linux")
 
 if TYPE_CHECKING:
     from .link import SessionLink
