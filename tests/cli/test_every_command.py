@@ -76,7 +76,7 @@ def _brought(heard: Heard) -> bool:
     heard = [each for each in heard if each[1] not in (reserved.VAULT, reserved.SYNCS)]
     return [each for each in heard if each[0] not in ("list", "get_many")] == [
         ("get", "p", ("token",)),
-        ("set", "p", ("token",)),
+        ("set_many", "p", ("token",)),
     ]
 
 
@@ -88,7 +88,7 @@ def _opened(heard: Heard) -> bool:
 def _taken_back(heard: Heard) -> bool:
     """What a run has written there is deleted."""
     heard = [each for each in heard if each[1] != reserved.SYNCS]
-    return [each for each in heard if each[0] in ("set", "delete")] == [("delete", "p", ("token",))]
+    return [each for each in heard if each[0].startswith(("set", "delete"))] == [("delete_many", "p", ("token",))]
 
 
 def _set_up(heard: Heard) -> bool:
