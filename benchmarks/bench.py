@@ -127,7 +127,9 @@ class Bench(Cases):
         words: list[str | Path] = ["get", "--service", SERVICE, NAME]
         if ready is not None:
             self.add(
-                ready.time("library.ready_command", COMMAND_LINE, "fw get, ready", [ready.programs / "fw", *words])
+                ready.time(
+                    "library.ready_command", COMMAND_LINE, "fw get, with the daemon", [ready.programs / "fw", *words]
+                )
             )
         self._add_program(launcher, "library", "fw get", [_BIN / "fw", *words])
         if (_BIN / "keyring").exists():

@@ -49,7 +49,7 @@ class _Server(GitServer):
 
 
 def cases(stack: ExitStack, env: Mapping[str, str], ready: Ready | None) -> Iterator[Case]:
-    """git's own file of logins, and our helper with and without the process that is ready."""
+    """git's own file of logins, and our helper with and without the daemon."""
     for key, group in (("near", NEAR), ("far", FAR)):
         directory = Path(stack.enter_context(TemporaryDirectory(prefix="fw-fetch-")))
         server = _Server(directory, _DELAYS[group])
@@ -66,7 +66,7 @@ def cases(stack: ExitStack, env: Mapping[str, str], ready: Ready | None) -> Iter
         stack.callback(launcher.stop)
         if ready is not None:
             helper = shlex.quote(str(ready.programs / _PLAIN.name))
-            yield ready.time(f"library.ready_fetch_{key}", group, "fw, ready", _git(helper, "fetch"), clone)
+            yield ready.time(f"library.ready_fetch_{key}", group, "fw, with the daemon", _git(helper, "fetch"), clone)
         yield launcher.time(f"library.fetch_{key}", group, "fw", _git(plain, "fetch"))
         yield launcher.time(f"git_store.fetch_{key}", group, "credential.helper=store", _git(store, "fetch"))
 

@@ -10,13 +10,13 @@ from judge import Goal
 from questions import QUESTIONS
 
 _READY = (
-    Goal("fw get, ready", "secret-tool lookup", "library.ready_command", "secret_tool.command", 1.0),
-    Goal("fw get, ready", "fnox get", "library.ready_command", "fnox.command", 1.0),
-    Goal("fw run with 50 secrets, ready", "fnox exec", "library.ready_run_50", "fnox.process", 1.0),
-    Goal("fw run with 50 secrets, ready", "fw get", "library.ready_run_50", "library.ready_command", 1.5),
-    Goal("fw run with 50 secrets, ready", "mise x", "library.ready_run_50", "mise.process", 2.0),
-    Goal("fw run with 200 secrets, ready", "with 50", "library.ready_run_200", "library.ready_run_50", 1.7),
-    Goal("fw helper git, ready", "fw get", "library.ready_git", "library.ready_command", 1.2),
+    Goal("fw get, with the daemon", "secret-tool lookup", "library.ready_command", "secret_tool.command", 1.0),
+    Goal("fw get, with the daemon", "fnox get", "library.ready_command", "fnox.command", 1.0),
+    Goal("fw run with 50 secrets, with the daemon", "fnox exec", "library.ready_run_50", "fnox.process", 1.0),
+    Goal("fw run with 50 secrets, with the daemon", "fw get", "library.ready_run_50", "library.ready_command", 1.5),
+    Goal("fw run with 50 secrets, with the daemon", "mise x", "library.ready_run_50", "mise.process", 2.0),
+    Goal("fw run with 200 secrets, with the daemon", "with 50", "library.ready_run_200", "library.ready_run_50", 1.7),
+    Goal("fw helper git, with the daemon", "fw get", "library.ready_git", "library.ready_command", 1.2),
     Goal("a prompt, nothing has changed", "", "library.ready_prompt_same", None, 2e6, "ns"),
     Goal("a prompt, in a project with 50 secrets", "direnv", "library.ready_prompt_enter", "direnv_enter", 1.0),
     Goal("a prompt, out of the project again", "", "library.ready_prompt_leave", None, 20e6, "ns"),

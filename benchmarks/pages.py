@@ -33,6 +33,7 @@ _ROOT: Final = Path(__file__).parents[1]
 _COMMANDS: Final = {
     COMMAND_LINE: "`fw get`",
     running.TIME: "`fw run` with 50 secrets",
+    running.MORE: "`fw run` with 200 secrets",
     questions.GIT: "git credential lookup",
     questions.DOCKER: "Docker credential lookup",
     fetching.NEAR: "`git fetch` with nothing to fetch",
@@ -73,6 +74,13 @@ _HEADLINE: Final = (
     ),
     ("`fw run` with 50 secrets, without a daemon", "library.run_50.process", "fnox without a daemon", "fnox.process"),
 )
+_RATIOS: Final = (
+    ("`fw run` with 50 secrets", "library.ready_run_50", "`fw get`", "library.ready_command"),
+    ("`fw run` with 50 secrets", "library.ready_run_50", "`mise x` (plain text)", "mise.process"),
+    ("`fw run` with 200 secrets", "library.ready_run_200", "`fw run` with 50 secrets", "library.ready_run_50"),
+    ("shell hook: entering a project", "library.ready_prompt_enter", "direnv (plain text)", "direnv_enter"),
+    ("git credential lookup", "library.ready_git", "`fw get`", "library.ready_command"),
+)
 _UNSEEN: Final = frozenset(
     {"imports.command", "imports.memory", "library.audited_cached_get", "library.audited_cached_get_many_50"}
 )
@@ -90,12 +98,12 @@ def terminal(results: Sequence[Measurement]) -> str:
 def write(results: Sequence[Measurement]) -> None:
     """Rewrite docs/performance.svg, and the text between each ``<!-- NAME -->`` and ``<!-- end of NAME -->``."""
     _ROOT.joinpath("docs/performance.svg").write_text(picture(results))
+    figures = {result.case.key: result.undisturbed for result in results}
     parts = {
         "machine": report.machine_line() + "\n",
-        "headline": _headline({result.case.key: result.undisturbed for result in results}),
-        "commands": _table(
-            results, _COMMANDS, {"with the daemon": _is_ready, "without": _is_plain, "others": _is_other}
-        ),
+        "headline": _compare(_HEADLINE, figures),
+        "ratios": _compare(_RATIOS, figures),
+        "commands": _table(results, _COMMANDS, _COMMAND_COLUMNS),
         "library": _table(results, _LIBRARY, {"this library": report.is_ours, "others": _is_other}),
         "more": _table(results, _MORE, {"FactoryWager": report.is_ours, "others": _is_other}),
     }
@@ -112,11 +120,9 @@ def write(results: Sequence[Measurement]) -> None:
         page.write_text(text)
 
 
-def _headline(figures: Mapping[str, float]) -> str:
-    """The README's table."""
-    rows = [
-        [task, peer, f"{figures[ours] / figures[theirs]:.2g} {report.TIMES}"] for task, ours, peer, theirs in _HEADLINE
-    ]
+def _compare(pairs: Iterable[tuple[str, str, str, str]], figures: Mapping[str, float]) -> str:
+    """A table of ratios."""
+    rows = [[task, peer, f"{figures[ours] / figures[theirs]:.2g} {report.TIMES}"] for task, ours, peer, theirs in pairs]
     return markdown(["task", "compared with", "time"], rows)
 
 
@@ -160,6 +166,18 @@ def _is_plain(result: Measurement) -> bool:
 
 def _is_other(result: Measurement) -> bool:
     return not report.is_ours(result)
+
+
+def _has_daemon(result: Measurement) -> bool:
+    return result.case.key.startswith("fnox_daemon.")
+
+
+_COMMAND_COLUMNS: Final = {
+    "`fw` with its daemon": _is_ready,
+    "others with a daemon": _has_daemon,
+    "`fw` without it": _is_plain,
+    "others without one": lambda result: _is_other(result) and not _has_daemon(result),
+}
 
 
 def _pictured(results: Sequence[Measurement]) -> list[Measurement]:

@@ -44,7 +44,7 @@ def cases(stack: ExitStack, env: Mapping[str, str], ready: Ready | None, others:
         project(directory, 50, env, 'deliver = "shell"\n')
         own = Project([str(ready.programs / "fw")], ready.env, directory)
         own.do("allow")
-        worker = shell("library.ready_prompt", "fw, ready", own, ["hook", "bash"])
+        worker = shell("library.ready_prompt", "fw, with the daemon", own, ["hook", "bash"])
         if isinstance(worker, Worker):
             worker.cases = [ready.served(case) for case in worker.cases]
         yield worker

@@ -66,7 +66,9 @@ def cases(stack: ExitStack, launcher: Launcher, env: Mapping[str, str], ready: R
             client = Launcher(ready.env)
             stack.callback(client.stop)
             argv = [ready.programs / "fw", *words]
-            yield ready.served(time_question(client, f"library.ready_{tool}", f"fw helper {tool}, ready", argv, tool))
+            yield ready.served(
+                time_question(client, f"library.ready_{tool}", f"fw helper {tool}, with the daemon", argv, tool)
+            )
         yield time_question(launcher, f"library.{tool}_question", f"fw helper {tool}", [_BIN / "fw", *words], tool)
 
     file = directory / "credentials"

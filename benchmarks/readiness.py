@@ -1,4 +1,4 @@
-"""`Ready`: the client of an installation from source, and a process that is ready to answer it."""
+"""`Ready`: the client of an installation from source, and the daemon that answers it."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ from factorywager.bench.measure import Absent, Case, CaseError
 from harness.process import eventually
 from harness.ready_client import install, plain_calls, servers
 
-MEMORY: Final = "memory of the process that is ready"
-NOT_COMPILED: Final = Absent("the process that is ready", "not compiled: `apt install gcc`")
+MEMORY: Final = "memory of the daemon"
+NOT_COMPILED: Final = Absent("the daemon", "not compiled: `apt install gcc`")
 
 _LESSONS: Final = 5  # calls after which the server has the modules that a command needs
 _TRIES: Final = 3  # for a turn in which the server did not answer each call

@@ -41,7 +41,7 @@ def cases(stack: ExitStack, env: Mapping[str, str], ready: Ready | None, others:
         project(directory, size, env)
         if ready is not None:
             words: Sequence[str | Path] = [ready.programs / "fw", "run", "--", "true"]
-            yield ready.time(f"library.ready_run_{size}", group, "fw run, ready", words, directory)
+            yield ready.time(f"library.ready_run_{size}", group, "fw run, with the daemon", words, directory)
         who = "fw run" if size == 50 else f"fw run, {size} secrets"
         yield from both(f"library.run_{size}", group, who, Project([str(_BIN / "fw")], env, directory), "run")
 
