@@ -124,7 +124,7 @@ def test_the_broker_puts_a_token_into_requests(cluster: Namespace, tmp_path: Pat
         done = shop.behind("sh", "-c", script, env=cluster.environment)
         shown, answer = done.out.decode().splitlines()
         assert not cluster.accepts(shown)
-        assert shown.count(".") != 2
+        assert shown.count(".") == 2  # the placeholder is a JWT too
         assert answer == '{"login": "ada"}', done.err
         assert cluster.read_secrets() == {}
     finally:
