@@ -80,6 +80,7 @@ def test_an_agent_starts_the_written_command_and_uses_every_tool(shop: WindowsSh
     stored = {each["name"]: each["stored"] for each in listed}
     assert stored == {"GITHUB_TOKEN": True, "STRIPE_KEY": False, "DATABASE_URL": True}
     assert asked == "STRIPE_KEY is stored"
+    assert isinstance(answer, dict), answer
     assert (answer["status"], answer["text"]) == (200, '{"login": "ada"}')
     assert shop.services.seen == [("GET", shop.host, "/user")]
     *masked, placeholder, first, second = drop_wine_notices(leak["output"]).split("\n")
@@ -108,7 +109,7 @@ def test_integrate_fails_for_a_server_that_an_agent_cannot_start(shop: WindowsSh
     assert (done.status, "factorywager.exe is not in PATH" in done.err) == (17, True), done
     write_launchers(tmp_path / "Scripts", shop.python)
     with (tmp_path / "sitecustomize.py").open("a") as file:
-        file.write("import sys; sys.modules['mcp'] = None\n")
+        file.write("import sys; sys.modules['h11'] = None\n")
     done = shop.fw("integrate", "claude")
     assert (done.status, "without the `agents` extra" in done.err) == (10, True), done
     assert not (shop.root / ".mcp.json").exists()

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 from time import sleep
@@ -33,12 +32,11 @@ def cancelable_read(child: Child, patience: float) -> Read:
     Args:
         patience: seconds that may pass without a byte; then reading raises `PlatformError`.
     """
-    wait = patience if os.name == "nt" else _WAIT  # on Windows a read that is given up may lose what comes later
     silence = Deadline(patience)
 
     def read(into: memoryview) -> int | None:
         nonlocal silence
-        count = child.read(into, Deadline(wait))
+        count = child.read(into, Deadline(_WAIT))
         if count is not None:
             silence = Deadline(patience)
         elif silence.passed:

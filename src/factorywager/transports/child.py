@@ -16,7 +16,7 @@ from types import TracebackType
 from typing import IO, TYPE_CHECKING, Final, Literal
 
 from ..flow.request import Deadline
-from .files.descriptor import read_into, readable
+from .files.descriptor import make_reader, readable
 from .start import start
 
 if TYPE_CHECKING:
@@ -79,6 +79,7 @@ class Child:
             self._job.adopt(int(getattr(self._process, "_handle")))  # noqa: B009 - only there on Windows
         assert self._process.stdout is not None
         self._output: IO[bytes] = self._process.stdout
+        self._read_output = make_reader(self._output.fileno())
         self._watch = _watch(self._process.pid)
         try:
             if self._watch is None:
@@ -123,7 +124,7 @@ class Child:
         """
         output = self._output.fileno()
         if self._watch is None or sys.platform == "win32":
-            return read_into(output, into, deadline)
+            return self._read_output(into, deadline)
         ready = readable([output, self._watch], deadline)
         if ready == [self._watch]:
             ready = readable([output], Deadline(0))  # written between the two looks of one poll(2)

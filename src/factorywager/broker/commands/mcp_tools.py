@@ -79,7 +79,7 @@ class AgentTools:
                     f"timed out after {timeout:g} s without a response; the server may have received the request",
                     hint=_MORE_TIME,
                 ) from None
-            raise PlatformError(output) from None  # it was not sent
+            raise PlatformError(output or f"the request failed: its process exited with status {status}") from None
         if "error" in answer:
             raise PlatformError(answer["error"])
         if status:

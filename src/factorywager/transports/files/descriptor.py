@@ -11,7 +11,6 @@ from typing import Final, Literal, TypeAlias
 from ...errors import (
     CLOSE_FILES,
     AccessDeniedError,
-    DeadlineError,
     NotFoundError,
     PlatformError,
     StorageFullError,
@@ -164,7 +163,6 @@ BYTE_ORDER_MARK: Final = b"\xef\xbb\xbf"  # of UTF-8
 
 _LONGEST_WAIT: Final = 1.0  # seconds; Python handles a signal that comes just before a wait only after it
 _SELECTABLE: Final = 1024  # select(2) refuses descriptors from there on (FD_SETSIZE)
-_LONGEST_WINDOWS_READ: Final = 1 << 16  # bytes; more than a pipe holds there
 
 
 def written(text: bytes | bytearray | memoryview, size: int) -> tuple[int, int]:
@@ -252,8 +250,19 @@ def ends_at(descriptor: int, offset: int) -> bool:
     return not os.pread(descriptor, 1, offset)
 
 
+def make_reader(descriptor: int) -> Callable[[memoryview, Deadline], int | None]:
+    """A function like `read_into` that can be called again after a timeout."""
+    if sys.platform == "win32":
+        from .threaded_reader import ThreadedReader
+
+        return ThreadedReader(lambda into: read_now(descriptor, into)).read_into
+    return lambda into, deadline: read_into(descriptor, into, deadline)
+
+
 def read_into(descriptor: int, into: memoryview, deadline: Deadline) -> int | None:
     """Read what is there, at most what fits.
+
+    On Windows, the first data after a timeout is lost.  To try again after one, use `make_reader`.
 
     Returns:
         The number of bytes; 0 at the end; ``None`` if nothing came before the deadline.
@@ -262,7 +271,7 @@ def read_into(descriptor: int, into: memoryview, deadline: Deadline) -> int | No
         OSError: it cannot be read.
     """
     if sys.platform == "win32":
-        return _read_in_thread(descriptor, into, deadline)
+        return make_reader(descriptor)(into, deadline)
     return os.readv(descriptor, [into]) if readable([descriptor], deadline) else None
 
 
@@ -286,21 +295,6 @@ def poller(descriptors: list[int]) -> Callable[[float | None], list[int]]:
     for descriptor in descriptors:
         poll.register(descriptor, select.POLLIN)
     return lambda seconds: [each for each, _ in poll.poll(None if seconds is None else seconds * 1000)]
-
-
-def _read_in_thread(descriptor: int, into: memoryview, deadline: Deadline) -> int | None:
-    """Windows' select() works on sockets only, so read on a thread, into a buffer that a late read may still fill."""
-    from ...flow.request import Abandonable
-    from ...model.locked import LockedBuffer
-
-    buffer = LockedBuffer(min(len(into), _LONGEST_WINDOWS_READ))
-    try:
-        size = Abandonable(lambda: read_now(descriptor, buffer.view), deadline).perform()
-    except DeadlineError:
-        return None
-    into[:size] = buffer.view[:size]
-    buffer.wipe()
-    return size
 
 
 def fill_standard(number: int, path: str = os.devnull) -> None:
