@@ -14,11 +14,11 @@ import pytest
 import yaml
 
 from contrib.index import PACKAGE, Index
-from factorywager.errors import ConflictError
+from factorywager.errors import ConflictError, CorruptError
 from factorywager.model.reference import parse
 from factorywager.model.references import references
 from factorywager.tools.helpers.aws import keys_of
-from factorywager.tools.integrations import aws, cargo, kubectl, npm
+from factorywager.tools.integrations import aws, cargo, docker, kubectl, npm
 from factorywager.tools.integrations.difference import taken_back
 from harness.parts import require
 
@@ -125,6 +125,18 @@ def test_docker_s_login_is_the_one_that_docker_would_send(place: Place) -> None:
     done_by(place, "docker")
     assert place.helpers.get("docker:carol@example.com") == "made-up-2"
     assert place.helpers.get("docker:bob@example.org") == "made-up-3"
+
+
+@pytest.mark.parametrize("auth", ["carol:made-up", "bWFkZS11cA==", "YTpiYw", "YTpiü", 7])
+def test_an_auth_that_docker_rejects_is_not_moved(auth: object) -> None:
+    with pytest.raises(CorruptError, match=r"config\.json: `auth` for example\.com is not"):
+        docker.change(["config.json"], [json.dumps({"auths": {"example.com": {"auth": auth}}})], [], "")
+
+
+@pytest.mark.parametrize("key", ["YTpiY", "YTpiü"])
+def test_a_kubectl_key_that_is_not_base64_is_not_moved(key: str) -> None:
+    with pytest.raises(CorruptError, match="of user a is not valid base64"):
+        kubectl.change(["config"], [f"users:\n- name: a\n  user:\n    client-key-data: {key}\n"], [], "")
 
 
 @pytest.mark.long

@@ -109,6 +109,10 @@ def test_what_only_looks_like_a_credential_is_left(found: Found) -> None:
     assert wrong == [], f"seed {SEED}"
 
 
+def test_a_kubernetes_secret_may_have_values_that_are_not_ascii(found: Found) -> None:
+    assert found("kind: Secret\nstringData:\n  city: Düsseldorf\n  one: Vx8Rm2Kq9TzL4Nw7\n")
+
+
 def test_a_kubernetes_secret_is_read_whatever_its_names_are(found: Found) -> None:
     def manifest(kind: str, value: str) -> str:
         return f"apiVersion: v1\ndata:\n  SHOP: {base64.b64encode(value.encode()).decode()}\nkind: {kind}\n"

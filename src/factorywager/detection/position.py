@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import re
 from base64 import b64decode
-from binascii import Error
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from functools import cached_property
@@ -132,7 +131,7 @@ def _values(data: bytes, part: re.Match[bytes], last: int) -> Iterator[tuple[int
 
 def _is_secret(text: str) -> bool:
     """Whether a value, which may be in base64, is more than a word or a setting."""
-    with suppress(Error, UnicodeDecodeError):
+    with suppress(ValueError):  # not base64, not ASCII, or no text within
         text = b64decode(text, validate=True).decode().strip()
     if known(text) is not None:
         return True

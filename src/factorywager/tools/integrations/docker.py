@@ -5,9 +5,10 @@ from __future__ import annotations
 import json
 from base64 import b64decode
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import Any, Final
 
-from ...errors import ConflictError
+from ...errors import ConflictError, CorruptError
 from ..helpers.question import entry_name, place_and_user
 from .change import Exists, LoginCall, ToolChange, ToolLogin, json_object, taken, written_json
 
@@ -39,7 +40,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         # as for docker, the host itself counts more than a URL: what is stored last does
         for key, login in sorted(logins.items(), key=lambda each: each[0] == registry):
             if isinstance(login, dict) and _host(key) == registry:
-                values |= _moved(registry, login)
+                values |= _moved(registry, login, paths[0])
     if helpers == document.get("credHelpers") and not values:
         return ToolChange(texts)
     added = [registry for registry in helpers if registry not in (document.get("credHelpers") or {})]
@@ -84,12 +85,24 @@ def _kept(path: str, store: str, registry: str) -> ConflictError:
     return error
 
 
-def _moved(registry: str, login: dict[str, Any]) -> dict[str, str]:
+def _moved(registry: str, login: dict[str, Any], path: str) -> dict[str, str]:
     """The login that docker keeps in the file without a helper; with one, it leaves an empty object there."""
     user, password = login.pop("username", ""), login.pop("password", "")
     if auth := login.pop("auth", None):  # it counts more than the two (docker/cli, config/configfile)
-        user, _, password = b64decode(auth).decode("utf-8", "surrogateescape").partition(":")
+        user, password = _decode_auth(auth, registry, path)
     token = login.pop("identitytoken", None)
     if token:
         return {entry_name("docker", registry, "<token>"): token}  # docker-credential-helpers has this name for it
     return {entry_name("docker", registry, user): password} if password else {}
+
+
+def _decode_auth(auth: object, registry: str, path: str) -> tuple[str, str]:
+    """The user name and password in ``auth``.  Like docker, this allows only base64 and line breaks."""
+    with suppress(ValueError):
+        if isinstance(auth, str):
+            plain = b64decode(auth.replace("\r", "").replace("\n", ""), validate=True)
+            user, password = plain.decode("utf-8", "surrogateescape").split(":", 1)
+            return user, password
+    raise CorruptError(
+        f"{path}: `auth` for {registry} is not USER:PASSWORD in base64", hint="fix or remove that entry, then try again"
+    )

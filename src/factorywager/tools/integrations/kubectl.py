@@ -12,7 +12,7 @@ from base64 import b64decode
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from ...errors import NotFoundError
+from ...errors import CorruptError, NotFoundError
 from ..helpers.question import entry_name
 from .change import Exists, LoginCall, ToolChange, ToolLogin, directories, taken
 
@@ -83,7 +83,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
                 raise taken(paths[at], f"user {name} uses an unsupported kind of credentials")
             continue
         if said:
-            values[entry_name("kubectl", name)] = _value(said)
+            values[entry_name("kubectl", name)] = _value(said, name, paths[at])
         else:
             entry = entry_name("kubectl", name)
         plugin = "".join(f"{indent}    {line}\n" for line in _PLUGIN.format(name=json.dumps(name)).splitlines())
@@ -138,11 +138,16 @@ def _users(text: str) -> Iterator[re.Match[str]]:
     return _USER.finditer(text, *section.span()) if section else iter(())
 
 
-def _value(said: Mapping[str, str]) -> str:
+def _value(said: Mapping[str, str], name: str, path: str) -> str:
     """A token, or a certificate and its key in PEM, as `tools.helpers.kubectl` reads it.
 
     The key is the last, so that a reference in its place has an end.
     """
     if "token" in said:
         return said["token"]
-    return "".join(b64decode(said.get(key, "")).decode("ascii", "replace") for key in _PLAIN[1:])
+    try:
+        return "".join(b64decode(said.get(key, "")).decode("ascii", "replace") for key in _PLAIN[1:])
+    except ValueError:
+        raise CorruptError(
+            f"{path}: the certificate or key of user {name} is not valid base64", hint="fix the file, then try again"
+        ) from None
