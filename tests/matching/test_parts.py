@@ -16,9 +16,11 @@ from urllib.parse import parse_qsl, quote, unquote, urlsplit
 import pytest
 import yaml
 from dotenv import dotenv_values
-from hypothesis import given, settings
+from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
+from factorywager.detection.indirect_values import instruction
+from factorywager.detection.names import is_setting
 from factorywager.errors import ArgumentValueError
 from factorywager.matching.accesses import following
 from factorywager.matching.parts import LONGEST, MOST_MARKS, parts
@@ -264,6 +266,7 @@ def test_its_own_reader_sees_the_new_secret_and_nothing_else(writer: str, data: 
     write, read = WRITERS[writer]
     plain = st.text("abcdefXYZ0123456789!%+-_.", min_size=8, max_size=30)
     old, new = data.draw(plain.filter(str.isalnum) if writer in SIMPLE else PASSWORDS), data.draw(PASSWORDS)
+    assume(not is_setting(old) and instruction(old) is None)  # a path such as `./key.json` is no secret
     text = write(old)
     part = next((part for part in parts(text) if part.text == old), None)
     assert part is not None, text

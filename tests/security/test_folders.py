@@ -115,7 +115,7 @@ def _run(home: Path, folder: Path, arguments: Sequence[str], *, stdin: bytes = b
 def traps(tmp_path: Path) -> Iterator[Path]:
     """Where traps are set; rm(1) removes them, because Python's own ways cannot remove 2,000 folders in one another."""
     yield tmp_path
-    subprocess.run(["rm", "-rf", tmp_path], check=True, timeout=_MOST_SECONDS)
+    subprocess.run(["rm", "-rf", tmp_path], check=True)
 
 
 def _set_trap(kind: str, tmp_path: Path, seed: int, *, large: bool) -> Place:

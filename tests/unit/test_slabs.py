@@ -369,10 +369,10 @@ def test_a_child_uses_none_of_its_parents_slots(fresh: None) -> None:
     assert bytes(held.view) == b"needle"
 
 
-def _threads(turns: int) -> None:
+def _threads(turns: int, seed: int = 0) -> None:
     def use(number: int) -> None:
         mark = bytes([number + 1])
-        chance = random.Random(number)
+        chance = random.Random(seed + number)
         for _ in range(turns):
             size = chance.choice([1, 16, 100, 4096, 5000, 20_000])
             buffers = [LockedBuffer(size) for _ in range(chance.choice([1, 1, 70]))]
@@ -408,7 +408,8 @@ def test_threads_never_share_a_slot(fresh: None, impatient: None) -> None:
 
 @pytest.mark.long
 def test_threads_never_share_a_slot_for_long(fresh: None, impatient: None) -> None:
-    _threads(often(4_000))
+    for first in range(0, often(40) * 6, 6):  # in rounds: `in_threads` gives up on a thread after two minutes
+        _threads(100, first)
     _nothing_is_lost()
 
 

@@ -147,12 +147,12 @@ def test_prove_searches_the_folders_of_windows_and_is_complete(wine: Wine, tmp_p
         "from factorywager.cli.main import program\n"
         "program()\n"
     )
-    line = ["-c", code, "prove", "--json", "--places", "all", wine.path(project), wine.path(roaming), wine.path(home)]
-    done = wine.python(*line, env=env)
+    line = ["-c", code, "prove", "--json", "--places", "all", "--service", "com.example.places"]  # the store is shared
+    done = wine.python(*line, wine.path(project), wine.path(roaming), wine.path(home), env=env)
     assert done.status == 20, done
     report = json.loads(done.out)
     assert sorted(each["place"] for each in report["scan"]["found"]) == ["editor", "history"]
-    assert (report["complete"], report["scan"]["passed_over"]) == (True, [])
+    assert (report["complete"], report["scan"]["passed_over"]) == (True, []), json.dumps(report["scan"])
     assert not {"process", "journal"} & set(report["plan"]["places"])
 
 
