@@ -24,7 +24,7 @@ _READY = (
 
 _COMMANDS = (
     Goal("fw get", "keyring get", "library.command", "keyring.command", 0.25),
-    Goal("fw get", "an empty Python", "library.command", "python.process", 2.5),
+    Goal("fw get", "Python with only the imports", "library.command", "imports.command", 1.5),
     Goal("fw get, peak memory", "keyring get", "library.memory", "keyring.memory", 0.7),
     *(Goal(f"fw helper {tool}", "fw get", f"library.{tool}_question", "library.command", 1.3) for tool in QUESTIONS),
     Goal("fw run with 50 secrets", "fw get", "library.run_50.process", "library.command", 1.5),

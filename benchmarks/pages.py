@@ -99,10 +99,11 @@ def write(results: Sequence[Measurement]) -> None:
     """Rewrite docs/performance.svg, and the text between each ``<!-- NAME -->`` and ``<!-- end of NAME -->``."""
     _ROOT.joinpath("docs/performance.svg").write_text(picture(results))
     figures = {result.case.key: result.undisturbed for result in results}
+    medians = {result.case.key: result.median for result in results}
     parts = {
         "machine": report.machine_line() + "\n",
-        "headline": _compare(_HEADLINE, figures),
-        "ratios": _compare(_RATIOS, figures),
+        "headline": _compare(_HEADLINE, {"time": figures}),
+        "ratios": _compare(_RATIOS, {"first decile": figures, "median": medians}),
         "commands": _table(results, _COMMANDS, _COMMAND_COLUMNS),
         "library": _table(results, _LIBRARY, {"this library": report.is_ours, "others": _is_other}),
         "more": _table(results, _MORE, {"FactoryWager": report.is_ours, "others": _is_other}),
@@ -120,10 +121,13 @@ def write(results: Sequence[Measurement]) -> None:
         page.write_text(text)
 
 
-def _compare(pairs: Iterable[tuple[str, str, str, str]], figures: Mapping[str, float]) -> str:
-    """A table of ratios."""
-    rows = [[task, peer, f"{figures[ours] / figures[theirs]:.2g} {report.TIMES}"] for task, ours, peer, theirs in pairs]
-    return markdown(["task", "compared with", "time"], rows)
+def _compare(pairs: Iterable[tuple[str, str, str, str]], columns: Mapping[str, Mapping[str, float]]) -> str:
+    """A table of ratios, with a column for each set of figures."""
+    rows = [
+        [task, peer, *(f"{figures[ours] / figures[theirs]:.2g} {report.TIMES}" for figures in columns.values())]
+        for task, ours, peer, theirs in pairs
+    ]
+    return markdown(["task", "compared with", *columns], rows)
 
 
 # --- tables -----------------------------------------------------------------------------------
