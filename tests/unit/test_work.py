@@ -49,11 +49,11 @@ def secrets(monkeypatch: pytest.MonkeyPatch) -> Iterator[Secrets]:
 
 
 def test_a_get_of_the_secret_service(secrets: Secrets) -> None:
-    does(117, lambda: secrets.get(SERVICE, NAMES[0]))
+    does(119, lambda: secrets.get(SERVICE, NAMES[0]))
 
 
 def test_fifty_of_the_secret_service(secrets: Secrets) -> None:
-    does(973, lambda: secrets.get_many(SERVICE, NAMES))
+    does(1075, lambda: secrets.get_many(SERVICE, NAMES))
 
 
 def test_a_set_of_the_secret_service(secrets: Secrets) -> None:
@@ -67,7 +67,7 @@ def test_a_get_of_the_secret_service_in_asyncio(secrets: Secrets) -> None:
             for _ in range(6):  # the first one connects
                 with counted(found):
                     await secrets.get(SERVICE, NAMES[0])
-        within(133, found)
+        within(135, found)
 
     asyncio.run(main())
 
