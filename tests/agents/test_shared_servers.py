@@ -22,7 +22,7 @@ def _converse(machine: Workstation, line: str) -> str:
     def read_screen() -> str:
         return machine.check(*tmux, "capture-pane", "-p")
 
-    machine.check(*tmux, "new", "-d", "-x", "150", "-y", "40", f"{line}; read")
+    machine.check(*tmux, "new", "-d", "-x", "150", "-y", "40", f"{line}; echo exit status $?; read _")
     try:
         if line.endswith("agents"):  # it lists the sessions, and takes no prompt as an argument
             eventually(lambda: "Inactive" in read_screen(), "the list", within=60)
