@@ -127,13 +127,18 @@ def test_docker_s_login_is_the_one_that_docker_would_send(place: Place) -> None:
     assert place.helpers.get("docker:bob@example.org") == "made-up-3"
 
 
-@pytest.mark.parametrize("auth", ["carol:made-up", "bWFkZS11cA==", "YTpiYw", "YTpiü", 7])
+@pytest.mark.parametrize("auth", ["carol:made-up", "bWFkZS11cA==", "YTpiYw", "YTpiü", "Om1hZGUtdXA=", 7])
 def test_an_auth_that_docker_rejects_is_not_moved(auth: object) -> None:
     with pytest.raises(CorruptError, match=r"config\.json: `auth` for example\.com is not"):
         docker.change(["config.json"], [json.dumps({"auths": {"example.com": {"auth": auth}}})], [], "")
 
 
-@pytest.mark.parametrize("key", ["YTpiY", "YTpiü"])
+def test_nuls_around_a_password_are_dropped_as_docker_does() -> None:
+    config = json.dumps({"auths": {"example.com": {"auth": b64encode(b"carol:made-up\0").decode()}}})
+    assert list(docker.change(["config.json"], [config], [], "").values.values()) == ["made-up"]
+
+
+@pytest.mark.parametrize("key", ["YTpiY", "YTpiü", "YTpi!Yw=="])
 def test_a_kubectl_key_that_is_not_base64_is_not_moved(key: str) -> None:
     with pytest.raises(CorruptError, match="of user a is not valid base64"):
         kubectl.change(["config"], [f"users:\n- name: a\n  user:\n    client-key-data: {key}\n"], [], "")

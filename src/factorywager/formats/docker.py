@@ -47,14 +47,14 @@ def _auth(file: str) -> re.Pattern[str]:
 
 def _values(document: Document, auth: re.Pattern[str]) -> Iterator[tuple[str, str]]:
     for key, value in json.scalars(document).items():
-        account = _account(value) if auth.fullmatch(key) else None
+        account = decode_auth(value) if auth.fullmatch(key) else None
         yield key, value if account is None else account[1]
 
 
 def _decoded(found: Found, auth: re.Pattern[str]) -> Found:
     if not auth.fullmatch(found.key):
         return found._replace(secret=True) if found.key.endswith(_SECRETS) else found
-    account = _account(found.value)
+    account = decode_auth(found.value)
     if account is None:  # docker would refuse the whole file for any other text there
         return without_places(found) if found.value else found
     user, password = account
@@ -68,7 +68,7 @@ def _writer(user: str, write: Callable[[str], bytes]) -> Callable[[str], bytes]:
     return lambda password: encoded(f"{user}:{password}")
 
 
-def _account(value: str) -> tuple[str, str] | None:
+def decode_auth(value: str) -> tuple[str, str] | None:
     """User and password of an ``auth``, as in docker's `decodeAuth`; ``None`` for a text that it refuses, or for bytes.
 
     Line breaks in it are skipped, the user ends at the first colon and is not empty, and NULs around the password are

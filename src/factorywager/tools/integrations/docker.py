@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import json
-from base64 import b64decode
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from typing import Any, Final
 
 from ...errors import ConflictError, CorruptError
@@ -89,20 +87,20 @@ def _moved(registry: str, login: dict[str, Any], path: str) -> dict[str, str]:
     """The login that docker keeps in the file without a helper; with one, it leaves an empty object there."""
     user, password = login.pop("username", ""), login.pop("password", "")
     if auth := login.pop("auth", None):  # it counts more than the two (docker/cli, config/configfile)
-        user, password = _decode_auth(auth, registry, path)
+        user, password = _read_auth(auth, registry, path)
     token = login.pop("identitytoken", None)
     if token:
         return {entry_name("docker", registry, "<token>"): token}  # docker-credential-helpers has this name for it
     return {entry_name("docker", registry, user): password} if password else {}
 
 
-def _decode_auth(auth: object, registry: str, path: str) -> tuple[str, str]:
-    """The user name and password in ``auth``.  Like docker, this allows only base64 and line breaks."""
-    with suppress(ValueError):
-        if isinstance(auth, str):
-            plain = b64decode(auth.replace("\r", "").replace("\n", ""), validate=True)
-            user, password = plain.decode("utf-8", "surrogateescape").split(":", 1)
-            return user, password
+def _read_auth(auth: object, registry: str, path: str) -> tuple[str, str]:
+    """The user name and password in ``auth``."""
+    from ...formats.docker import decode_auth
+
+    if isinstance(auth, str) and (account := decode_auth(auth)) is not None:
+        return account
     raise CorruptError(
-        f"{path}: `auth` for {registry} is not USER:PASSWORD in base64", hint="fix or remove that entry, then try again"
+        f"{path}: `auth` for {registry} is not USER:PASSWORD in base64-encoded UTF-8",
+        hint="fix or remove that entry, then try again",
     )

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import json
 import re
-from base64 import b64decode
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
@@ -145,9 +144,12 @@ def _value(said: Mapping[str, str], name: str, path: str) -> str:
     """
     if "token" in said:
         return said["token"]
-    try:
-        return "".join(b64decode(said.get(key, "")).decode("ascii", "replace") for key in _PLAIN[1:])
-    except ValueError:
+    from ...formats.manifests import of_base64
+
+    certificate, key = (of_base64(said.get(field, "")) for field in _PLAIN[1:])
+    if certificate is None or key is None:
         raise CorruptError(
-            f"{path}: the certificate or key of user {name} is not valid base64", hint="fix the file, then try again"
-        ) from None
+            f"{path}: the certificate or key of user {name} is not valid base64 of a PEM text",
+            hint="fix the file, then try again",
+        )
+    return certificate + key
