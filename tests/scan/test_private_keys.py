@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.detection.private_keys import list_keys
+from factorywager.scan.unknown import secrets_in
 from harness.command_line import CommandLine
 
 pytestmark = pytest.mark.external
@@ -40,6 +41,19 @@ def test_a_security_keys_handle_is_hardware_backed() -> None:
     body = b"openssh-key-v1\0" + pack(b"none", b"none", b"") + struct.pack(">I", 1) + pack(public, bytes(64))
     key = b"-----BEGIN OPENSSH " + b"PRIVATE KEY-----\n" + encodebytes(body)
     assert [each.protection for each in list_keys(key)] == ["hardware"]
+
+
+@pytest.mark.parametrize("newline", [b"\n", b"\r\n", b"\n    ", b"\\n"])
+def test_a_line_of_a_key_is_not_reported_as_a_token(newline: bytes, tmp_path: Path) -> None:
+    token = b"EAAA" + b"Qm7xT2vKp9Lr4Zs8Wd3Nf6Hj1Bc5Yg0Ue2Ia7Oq"
+    *lines, footer = _generate_key(tmp_path / "key").splitlines()
+    inside, after = (
+        [hit.kind for hit in secrets_in(newline.join([*lines[:3], *rest]))]
+        for rest in ([token, footer], [footer, token])
+    )
+    assert inside == ["private key"]
+    if newline.isspace():
+        assert sorted(after) == ["Square token", "private key"]
 
 
 @pytest.mark.long

@@ -19,6 +19,8 @@ _FOOTER: Final = re.compile(rb"-----END |-----BEGIN |Private-MAC:")
 _NOT_BASE64: Final = re.compile(rb"\\+[rn]|[^A-Za-z0-9+/]")  # a key in source code has escapes and quotes
 # No cipher and the type of a security key, or a cipher whose name is not `none`.
 _OPENSSH: Final = re.compile(rb"(?s)openssh-key-v1\0{4}(?:\x04none\0{3}\x04none\0{7}\x01.{8}(?P<device>sk-)|[^\x04])")
+# What follows a header: fields such as Proc-Type, then only base64 up to the footer.
+_BODY: Final = re.compile(rb"\s*+(?:[A-Za-z-]++: [^\n]*+\s*+)*+((?:[A-Za-z0-9+/=\s]|\\++[rn])*+)-----END ")
 _PUTTY_CIPHER: Final = re.compile(rb"Encryption: aes")
 
 
@@ -50,6 +52,14 @@ def inspect_key(data: bytes, begin: int) -> PrivateKey | None:
 def list_keys(data: bytes) -> list[PrivateKey]:
     """Every key in a text."""
     return [key for header in _HEADER.finditer(data) if (key := inspect_key(data, header.start())) is not None]
+
+
+def is_in_key(data: bytes, at: int) -> bool:
+    """Whether a position is in the base64 of a PEM or OpenSSH key."""
+    begin = data.rfind(b"-----BEGIN ", max(0, at - LONGEST_KEY), at)
+    header = None if begin < 0 else _HEADER.match(data, begin)
+    body = None if header is None else _BODY.match(data, header.end(), begin + LONGEST_KEY)
+    return body is not None and body.start(1) <= at < body.end(1)
 
 
 def _find_protection(label: bytes | None, text: bytes, body: bytes) -> Protection:

@@ -24,6 +24,7 @@ from ..detection.assignments import (
 from ..detection.heuristics import UUID, Look, is_specimen, look
 from ..detection.known_positions import POSITIONS, in_positions
 from ..detection.names import named
+from ..detection.private_keys import is_in_key
 from ..detection.tokens import HEADLESS, TOKENS, Token
 from .copies import UNKNOWN, Hit
 from .vectorscan import compiled
@@ -162,7 +163,7 @@ def _credentials(data: bytes, token: Token, begin: int, end: int) -> Iterator[Hi
     for found in _matches(data, token, begin, end):
         if is_bare and _ENCODED.match(data, max(0, found.start() - 32), found.start()):
             continue
-        if _is_credential(data, found, token):
+        if _is_credential(data, found, token) and not (is_bare and is_in_key(data, found.start())):
             yield Hit(UNKNOWN, token.name, *found.span(), token.revoke)
 
 
