@@ -48,7 +48,8 @@ def run_env(command: CommandLine, *options: str, env: Mapping[str, str] | None =
     done = command("run", *options, "--", "env", "-0", env=env)
     assert done.status == 0, done.err
     variables = dict(each.split("=", 1) for each in done.out.decode().split("\0") if each)
-    return {name: value for name, value in variables.items() if command.env.get(name) != value and name != "LC_CTYPE"}
+    ignored = ("LC_CTYPE", "COVERAGE_PROCESS_CONFIG")  # Python and coverage.py set these
+    return {name: value for name, value in variables.items() if command.env.get(name) != value and name not in ignored}
 
 
 def find_reference(command: CommandLine, file: str, name: str) -> str:

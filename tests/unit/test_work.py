@@ -17,7 +17,7 @@ from factorywager.blocking import Secrets
 from factorywager.testing import FakeSecretService
 from harness.work import counted
 
-pytestmark = pytest.mark.external
+pytestmark = [pytest.mark.external, pytest.mark.unmeasured]
 
 SERVICE = "com.example.work"
 NAMES = [f"name-{number}" for number in range(50)]
