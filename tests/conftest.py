@@ -247,8 +247,9 @@ _OF_THE_MACHINE = frozenset(
 
 
 @pytest.fixture(autouse=True)
-def own_environment(monkeypatch: pytest.MonkeyPatch, tmp_path_factory: pytest.TempPathFactory) -> None:
-    """No test sees, or writes to, the developer's own bus, vault, settings or secrets."""
+def own_environment(monkeypatch: pytest.MonkeyPatch, tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+    """No test sees, or writes to, the developer's own bus, vault, settings or secrets, or another test's variables."""
+    before = set(os.environ)
     for name in list(os.environ):
         if name.startswith(("FACTORYWAGER_", "SSH_", "PYTEST_XDIST_TEST")) or name in _SECRETS | _OF_THE_MACHINE:
             monkeypatch.delenv(name)
@@ -260,6 +261,9 @@ def own_environment(monkeypatch: pytest.MonkeyPatch, tmp_path_factory: pytest.Te
     monkeypatch.setenv("FACTORYWAGER_HOME", str(home / "factorywager"))
     for name in ("XDG_DATA_HOME", "XDG_CONFIG_HOME", "XDG_STATE_HOME"):
         monkeypatch.delenv(name, raising=False)
+    yield
+    for name in os.environ.keys() - before:  # monkeypatch does not know those that the product has set
+        del os.environ[name]
 
 
 @pytest.fixture(autouse=True)
