@@ -183,7 +183,10 @@ def test_protected_values_take_one_prompt(box: Box, machines: Machines) -> None:
         prompt = b""
         while b"assphrase" not in prompt and (more := os.read(terminal.stdout.fileno(), 4096)):
             prompt += more
-        rest, _ = terminal.communicate(f"{PASSPHRASE}\n".encode(), timeout=60)
+        terminal.stdin.write(f"{PASSPHRASE}\n".encode())
+        terminal.stdin.flush()
+        terminal.wait(60)  # before closing its input: script would type Ctrl-D, which looks like a second pasted line
+        rest = terminal.stdout.read()
     assert all(each in prompt for each in (b"API_TOKEN", b"git.example", b"ssh box")), prompt
     assert (terminal.returncode, TOKEN.encode() in rest, b"assphrase" in rest) == (0, True, False), rest
 
