@@ -41,6 +41,7 @@ def test_eight_processes_keep_order_and_completeness() -> None:
     assert names == {f"entry-{at}": 8 for at in range(each)}
 
 
+@pytest.mark.unmeasured  # a child forked while another thread holds the tracer's lock would wait for it
 def test_threads_and_a_child_share_one_log() -> None:
     turned_on()
     log = Log(switching.directory())

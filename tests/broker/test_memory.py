@@ -44,6 +44,7 @@ asyncio.run(broker.serve(listener))
 
 @pytest.mark.long
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
+@pytest.mark.unmeasured
 def test_a_body_of_any_length_takes_40_mebibytes_at_most(upstream: Upstream, authority: Authority) -> None:
     received = []
 

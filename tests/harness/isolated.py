@@ -76,6 +76,7 @@ class Isolated:
             "XDG_RUNTIME_DIR": str(runtime),
             "FACTORYWAGER_STORE": "vault",
             **dict.fromkeys(("SSL_CERT_FILE", "CURL_CA_BUNDLE", "NODE_EXTRA_CA_CERTS"), str(self.authority.file)),
+            **{name: value for name, value in os.environ.items() if name.startswith("COVERAGE_")},  # for .ci/coverage
         }
         self._addresses: dict[str, str] = {}
         self._cleanup = contextlib.ExitStack()

@@ -27,7 +27,12 @@ TOKEN = "ghp_" + "MadeUp7Qb2" * 3 + "aZ93kQ"
 OTHER = "ghp_" + "Second4Xc8" * 3 + "bY71mR"
 UUID = "3f2b8c1e-9a4d-4e6f-8b7a-1c2d3e4f5a6b"
 URL = "postgresql://app:s3cr3t%40pw@db.test/shop"
-SHOW = ["-IS", "-c", "import json, os, sys; print(json.dumps([sys.argv[1:], dict(os.environ)]))"]
+SHOW = [
+    "-IS",
+    "-c",
+    "import json, os, sys; os.environ.pop('COVERAGE_PROCESS_CONFIG', 0); "
+    "print(json.dumps([sys.argv[1:], dict(os.environ)]))",
+]
 
 long = pytest.mark.long
 

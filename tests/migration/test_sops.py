@@ -52,7 +52,8 @@ def _encrypt(command: CommandLine, name: str, text: str) -> bytes:
 
 def _read_added(command: CommandLine, printed: bytes) -> dict[str, str]:
     variables = json.loads(printed)
-    return {name: variables[name] for name in variables.keys() - command.env.keys() - {"PWD", "LC_CTYPE", "SHLVL", "_"}}
+    ignored = {"PWD", "LC_CTYPE", "SHLVL", "_", "COVERAGE_PROCESS_CONFIG"}
+    return {name: variables[name] for name in variables.keys() - command.env.keys() - ignored}
 
 
 def _run(command: CommandLine, *options: str) -> dict[str, str]:

@@ -83,7 +83,7 @@ def machine(
             "PATH": f"{home}/bin:{Path(sys.executable).parent}:{os.environ['PATH']}",
             "LANG": "C.UTF-8",
             "npm_config_update_notifier": "false",
-            **{name: os.environ[name] for name in ("PYTHONPATH", "COVERAGE_PROCESS_START") if name in os.environ},
+            **{name: value for name, value in os.environ.items() if name.startswith(("PYTHONPATH", "COVERAGE_"))},
             **variables,
         }
         shells.append(open_shell(environment, home / folder, has_hook))
