@@ -17,14 +17,20 @@ from factorywager.blocking import Secrets
 from factorywager.testing import FakeSecretService
 from harness.work import counted
 
-pytestmark = [pytest.mark.external, pytest.mark.unmeasured]
+pytestmark = pytest.mark.external
 
 SERVICE = "com.example.work"
 NAMES = [f"name-{number}" for number in range(50)]
+# Not counted: whether a call fills a slab of locked memory depends on the secrets that earlier tests still hold.
+_SLABS = tuple(
+    f"model/locked.py:{name}"
+    for name in ("_Size._offer", "_Size._grow", "_Size._retire", "_sweep", "Slab.", "_mapped", "_lock")
+)
 
 
 def within(most: int, found: list[Counter[str]]) -> None:
     """The least of several, because a reply can come in two pieces."""
+    found = [Counter({name: count for name, count in each.items() if not name.startswith(_SLABS)}) for each in found]
     entered = min(found, key=Counter.total)
     assert 0 < entered.total() <= most, "\n".join(f"{count} {name}" for name, count in entered.most_common())
 
