@@ -167,3 +167,30 @@ def test_the_reference_page_is_the_table() -> None:
         default = "" if setting.default is None else f"; default `{setting.default}`"
         assert f"| `{setting.variable}` | {setting.summary}{default} |\n" in page
     assert page.count("| `FACTORYWAGER_") == len(SETTINGS)
+
+
+@pytest.mark.parametrize(
+    ("platform", "variables", "expected"),
+    [
+        ("darwin", {}, True),
+        ("darwin", {"SSH_CONNECTION": "192.0.2.1 50000 192.0.2.2 22"}, False),
+        ("linux", {}, False),
+        ("linux", {"WAYLAND_DISPLAY": "wayland-0"}, True),
+    ],
+)
+def test_a_desktop_allows_prompts_without_a_terminal(monkeypatch, platform, variables, expected):
+    with monkeypatch.context() as patch:
+        for name, value in {"platform": platform, "stdin": None, "stderr": None}.items():
+            patch.setattr(f"sys.{name}", value)
+        for name, value in variables.items():
+            patch.setenv(name, value)
+        assert Settings.current().may_prompt is expected
+
+
+@pytest.mark.external
+@pytest.mark.parametrize("variable", ["FACTORYWAGER_BROKER", "FACTORYWAGER_BROKER_ENV"])
+def test_either_of_the_brokers_variables_keeps_values_from_an_agent(command, variable):
+    """Gemini CLI removes the first from the environment of its children."""
+    assert command("set", "token", stdin=b"made-up-8Hq2Zx9L").status == 0
+    done = command("get", "token", env={variable: "00"})
+    assert (done.status, done.out) == (4, b"")

@@ -13,7 +13,7 @@ from ..model import Secret
 from ..model.named_tuple import NamedTuple
 from ..model.operation import Caller
 from ..model.reference import is_reference
-from ..model.settings import BROKER, UNLOCKED, Settings, may_prompt
+from ..model.settings import UNLOCKED, Settings, is_behind_broker, may_prompt
 from ..operations import Operations, make_unlocker
 from ..project.delivery import check_declared, deliverable, identify_values, visible
 from ..project.manifest.delivered import end_in_file
@@ -77,7 +77,7 @@ class ProjectCall:
         named = profile if isinstance(profile, str) else ",".join(profile or ())
         self._profiles = Settings.current(profile=named).profiles
         self._secrets = where.get("secrets")
-        self._is_brokered = BROKER in os.environ and self._secrets is None and not real
+        self._is_brokered = is_behind_broker() and self._secrets is None and not real
         self._timeout = where.get("timeout", 30.0)
         self._mint = where.get("mint", False)
 

@@ -134,11 +134,11 @@ def run_line(argv: Sequence[str], output: Output, alone: bool, begin: Callable[.
         output.warning(text)
 
     from ..errors import FactoryWagerError
-    from ..model.settings import BROKER, FORWARDED
+    from ..model.settings import FORWARDED, is_behind_broker
     from .results import show
     from .session import Session
 
-    if BROKER in os.environ:
+    if is_behind_broker():
         from ..broker.environment import refuse
 
         refuse(line.command, options)

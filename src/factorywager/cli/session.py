@@ -19,7 +19,7 @@ from ..errors import (
 from ..flow import Deadline, blocking
 from ..model import Ref, Secret
 from ..model.ref import PROTECTION, VAULT, checked_name, describe_store, is_reserved
-from ..model.settings import BROKER, BROKER_ENV, SERVICE, Settings
+from ..model.settings import SERVICE, Settings, is_behind_broker
 from .options import CommonOptions, ConfirmedOptions, InternalOptions, ProjectOptions, ReadingOptions, RehearsedOptions
 from .output import shown
 
@@ -244,7 +244,7 @@ class Session:
 
             return unlock_key(self, program, record, named)
 
-        if BROKER in os.environ or BROKER_ENV in os.environ:  # an agent must not be able to bring up the prompt
+        if is_behind_broker():  # an agent must not be able to bring up the prompt
             return
         self.unlocker.announced += refs
         if program is not None or self.unlocker.ask is None:

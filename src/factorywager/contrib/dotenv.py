@@ -100,7 +100,7 @@ def _warn_of_op(variables: dict[bytes, bytes]) -> None:
 def _followed(variables: dict[bytes, bytes]) -> dict[bytes, bytes]:
     """The values of the references among some variables."""
     from ..flow import blocking
-    from ..model.settings import BROKER, may_prompt
+    from ..model.settings import is_behind_broker, may_prompt
     from ..operations import Operations, make_unlocker
     from ..running.references import references, resolved
     from ..stores.registry import late_store
@@ -108,7 +108,7 @@ def _followed(variables: dict[bytes, bytes]) -> dict[bytes, bytes]:
     wanted = references(variables, "the .env file")
     if not wanted:
         return {}
-    if BROKER in os.environ:  # the placeholders, or nothing
+    if is_behind_broker():  # the placeholders, or nothing
         return {name: os.fsencode(os.environ.get(os.fsdecode(name), "")) for name in wanted}
     operations = Operations(late_store(), interactive=may_prompt(), unlocker=make_unlocker(may_ask=may_prompt()))
     try:

@@ -199,14 +199,11 @@ class Settings:
 
     @property
     def may_prompt(self) -> bool:
-        """Whether prompts may be shown: the setting, or else whether a person seems to be there (a terminal, or a
-        display)."""
+        """Whether prompts may be shown: the setting, or else whether there is a display or a terminal."""
         said = self.interactive
         if said is not None:
             return said
-        if os.environ.get("DISPLAY") or os.environ.get("WAYLAND_DISPLAY"):
-            return True
-        return _is_terminal("stdin") or _is_terminal("stderr")
+        return has_display() or _is_terminal("stdin") or _is_terminal("stderr")
 
     @property
     def home(self) -> str | None:
@@ -312,6 +309,13 @@ def may_prompt(interactive: bool | None = None) -> bool:
     return Settings.current().may_prompt if interactive is None else interactive
 
 
+def has_display() -> bool:
+    """Whether this process can show a dialog. Windows has none to show: its keyring never asks."""
+    if sys.platform == "darwin":
+        return "SSH_CONNECTION" not in os.environ
+    return sys.platform != "win32" and bool(os.environ.get("DISPLAY") or os.environ.get("WAYLAND_DISPLAY"))
+
+
 def _is_terminal(stream: str) -> bool:
     """Whether a standard stream is a terminal; programs may have replaced, closed or removed it."""
     try:
@@ -337,6 +341,16 @@ def _unusable(setting: Setting, origin: Origin, expected: str) -> ArgumentValueE
     return ArgumentValueError(f"invalid value for {name}", hint=f"use {expected}, or leave it empty")
 
 
+def is_behind_broker() -> bool:
+    """Whether `fw run --broker` started this process or an ancestor, so that it must not prompt or see real values."""
+    return knows_broker() or BROKER_ENV in os.environ
+
+
+def knows_broker() -> bool:
+    """Whether this process also has the broker's address and placeholders, which some agents remove."""
+    return BROKER in os.environ
+
+
 def is_sandboxed() -> bool:
     """Whether this process runs in the sandbox of `fw run`."""
-    return BROKER in os.environ and os.path.isdir(SANDBOX_MARK)
+    return knows_broker() and os.path.isdir(SANDBOX_MARK)

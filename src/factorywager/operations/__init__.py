@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Collection, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
@@ -11,7 +10,7 @@ from ..chain import ChainedOperations
 from ..chain.links import Guarded, Link, Links, Protected, Reserved, Unlocker
 from ..history import History
 from ..model.operation import NOBODY, Caller
-from ..model.settings import BROKER
+from ..model.settings import is_behind_broker
 from ..stores.choice import Choice
 from ..stores.store import Store
 
@@ -31,7 +30,7 @@ _LIBRARY: Final = Unlocker()  # only for its keys and its lock
 
 def make_unlocker(*, may_ask: bool) -> Unlocker:
     """Return an unlocker for the library. A process prompts once, and never behind the broker."""
-    if not may_ask or BROKER in os.environ:
+    if not may_ask or is_behind_broker():
         return Unlocker()
     unlocker = Unlocker(_ask_for_key)
     unlocker.keys, unlocker.asking, unlocker.may_retry = _LIBRARY.keys, _LIBRARY.asking, True

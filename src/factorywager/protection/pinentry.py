@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import sys
 from collections.abc import Mapping
 from contextlib import suppress
 from typing import Final
@@ -29,13 +28,6 @@ _NAMES: Final = ("pinentry-mac", "pinentry", "pinentry-gnome3", "pinentry-qt", "
 # Other variables, such as LD_PRELOAD and GTK_MODULES, could load a project's code into the dialog.
 _VARIABLES: Final = ("DISPLAY", "WAYLAND_DISPLAY", "XAUTHORITY", "DBUS_SESSION_BUS_ADDRESS", "HOME", "USER", "TMPDIR")
 _PREFIXES: Final = ("LANG", "LC_", "XDG_")
-
-
-def has_display() -> bool:
-    """Return whether this process may be able to open a window."""
-    if sys.platform == "darwin":
-        return "SSH_CONNECTION" not in os.environ
-    return sys.platform != "win32" and bool(os.environ.get("DISPLAY") or os.environ.get("WAYLAND_DISPLAY"))
 
 
 def find_pinentry() -> str | None:

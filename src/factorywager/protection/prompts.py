@@ -14,7 +14,8 @@ from ..cli.terminal.prompts import Prompts, is_in_foreground
 from ..errors import AuthenticationError, LockedError, PlatformError
 from ..flow.request import pause_deadlines
 from ..model import Secret
-from .pinentry import Pinentry, has_display, list_pinentries
+from ..model.settings import has_display
+from .pinentry import Pinentry, list_pinentries
 
 T = TypeVar("T")
 

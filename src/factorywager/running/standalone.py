@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ..errors import AccessDeniedError, ArgumentValueError, NotFoundError
 from ..model.references import references as list_references
 from ..model.references import replaced
-from ..model.settings import BROKER, BROKER_ENV, PREFIX
+from ..model.settings import PREFIX, is_behind_broker
 from .environment import environment, spelled
 from .plan import CommandInput, RunPlan
 from .preparation import Prepared
@@ -41,7 +41,7 @@ def build_standalone_plan(resources: RunResources, parent: Mapping[bytes, bytes]
     mentioned = {each for word in arguments for each in list_references(word)} if resolves_args else set()
     labels = {each: os.fsencode(f"argument secret {at}") for at, each in enumerate(sorted(mentioned, key=str), 1)}
     wanted = variables | {label: each for each, label in labels.items()}
-    is_brokered = bool(wanted and (os.environ.get(BROKER) or os.environ.get(BROKER_ENV)))
+    is_brokered = bool(wanted) and is_behind_broker()
     if mentioned and is_brokered:
         raise AccessDeniedError(
             f"{os.path.basename(program)} was not started under `fw run --broker`: it takes a secret as an argument, "

@@ -13,12 +13,11 @@ password           ``%:`` and the text, if it is empty or begins with ``%:``
 
 from __future__ import annotations
 
-import os
 from typing import TYPE_CHECKING, Final
 
 from ..flow import Deadline, Flow
 from ..model import Ref, Secret
-from ..model.settings import BROKER, is_sandboxed
+from ..model.settings import is_sandboxed, knows_broker
 from ..operations import Operations, make_unlocker
 
 if TYPE_CHECKING:
@@ -63,7 +62,7 @@ class Passwords:
 
             return find_placeholder([service])
         password = yield from self._get(service, user)
-        if password is None or BROKER not in os.environ:
+        if password is None or not knows_broker():
             return password
         from .placeholders import placeholder
 
@@ -135,7 +134,7 @@ class Passwords:
 
 
 def _check_place() -> None:
-    if BROKER in os.environ:
+    if knows_broker():
         from .placeholders import refuse_changes
 
         refuse_changes()

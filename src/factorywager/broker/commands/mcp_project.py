@@ -13,7 +13,7 @@ from ...cli.session import Session
 from ...errors import ArgumentValueError, FactoryWagerError, UnavailableError
 from ...flow import blocking
 from ...model.named_tuple import NamedTuple
-from ...model.settings import BROKER, BROKER_ENV, Settings
+from ...model.settings import BROKER, BROKER_ENV, Settings, knows_broker
 from ...project import current
 from ...project.delivery import check_declared
 from ...project.manifest.compiled import Manifest
@@ -96,7 +96,7 @@ class SecretsNow(NamedTuple):
             raise ArgumentValueError(
                 f"no rule allows {name} in requests", hint=f"ask the user to run this in a terminal: fw rule add {name}"
             )
-        if BROKER in os.environ and name not in os.environ:
+        if knows_broker() and name not in os.environ:
             raise ArgumentValueError(
                 f"this agent was started without a placeholder for {name}",
                 hint="ask the user to restart it with `fw run --broker`",
@@ -118,11 +118,11 @@ class AgentProject:
                 contradict those of the broker that it runs behind.
             UnavailableError: that broker does not respond.
         """
-        return self._ask_broker() if BROKER in os.environ else self._read_store(self._options)
+        return self._ask_broker() if knows_broker() else self._read_store(self._options)
 
     def behind(self, now: SecretsNow, command: Sequence[str]) -> list[str]:
         """The argv that runs a command behind the broker: this server's own, or else a new one."""
-        words = [] if BROKER in os.environ else ["--broker"]
+        words = [] if knows_broker() else ["--broker"]
         if now.has_leases:  # only `run` knows these values
             words.append("--mask")
         words += [f"--except={name}" for name in now.protected]

@@ -36,7 +36,7 @@ from ...model.plurals import format_count
 from ...model.ref import describe_store, is_reserved
 from ...model.reference import holds_reference
 from ...model.secret import is_protected
-from ...model.settings import BROKER, BROKER_ENV
+from ...model.settings import is_behind_broker
 from ...operations.limits import PlannedEntry, require_fit
 from ...project import current
 from ...project.naming import to_change, words
@@ -80,7 +80,7 @@ def run(session: Session, options: Options) -> Result[Protection]:
         )
     if not (selects or options.add_key or options.rekey):
         return _list_protected(session, options)
-    if os.environ.get(BROKER) or os.environ.get(BROKER_ENV):
+    if is_behind_broker():
         raise AccessDeniedError(
             "protection cannot be changed behind the broker",
             hint="run this command in your own terminal; if you are an agent, ask the user to do so",

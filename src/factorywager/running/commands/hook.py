@@ -30,7 +30,7 @@ from ...cli.program_path import locate_program
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import FactoryWagerError, NotFoundError
-from ...model.settings import BROKER, HOOK_STATE
+from ...model.settings import HOOK_STATE, is_behind_broker
 from ...project import current
 from ..exports.hooks import HOOKS, Watched, script
 
@@ -177,7 +177,7 @@ def _values(
 
     manifest = current.project(session).manifest
     names = visible(manifest, "shell")
-    if BROKER in os.environ:  # the placeholders and the settings are there already
+    if is_behind_broker():  # the placeholders and the settings are there already
         if any(manifest.declarations[name].secret for name in names):
             notes.append("factorywager: the hook does not load secrets under `fw run --broker`")
         return {}

@@ -31,7 +31,7 @@ from ...cli.options import ScopedOptions, command, flag, option, repeated
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ArgumentValueError, PlatformError
-from ...model.settings import BROKER, BROKER_ENV
+from ...model.settings import BROKER_ENV, knows_broker
 from ..environment import inherited, is_filtered
 from ..execution import carry_out
 from ..plan import RunPlan, build_plan
@@ -127,7 +127,7 @@ def run(session: Session, options: Options) -> Result[None]:
 
 def _restore_filtered(session: Session) -> None:
     """When an agent starts this command as an MCP server, get back the settings and the broker that it has removed."""
-    if BROKER in os.environ and BROKER_ENV in os.environ:
+    if knows_broker() and BROKER_ENV in os.environ:
         return
     if BROKER_ENV in os.environ or is_filtered(session.parent):
         from ...broker.recovery import read_environment, restore_variables

@@ -10,7 +10,7 @@ from ...broker.process import BrokerProcess
 from ...cli.output import is_new
 from ...errors import ArgumentValueError
 from ...model import Secret
-from ...model.settings import BROKER, BROKER_ENV
+from ...model.settings import BROKER_ENV, knows_broker
 from ...model.suggestions import suggest_name
 from ...project.location import here
 from ...project.outcome import ValueOutcome, ValueStatus
@@ -46,7 +46,7 @@ class BrokeredRun:
     """
 
     def __init__(self, session: Session, options: Options) -> None:
-        if BROKER in os.environ:
+        if knows_broker():
             raise ArgumentValueError(
                 "already running under `fw run --broker`",
                 hint="remove --broker; the command will inherit the placeholders",

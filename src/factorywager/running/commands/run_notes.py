@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from ...cli.output import is_new
 from ...errors import FactoryWagerError
-from ...model.settings import BROKER
+from ...model.settings import knows_broker
 from ...project.location import here
 from ...transports.files.reading import read_found
 
@@ -25,14 +25,14 @@ def say_nothing(output: Output, project: Project | None) -> None:
     """
     text = _text(project)
     if is_typed() or is_new(f"{here()}: {text}", mark=True):
-        (output.note if BROKER in os.environ else output.warning)(text)
+        (output.note if knows_broker() else output.warning)(text)
 
 
 _APPS: Final = ("*/.env", "*/.env.local", "apps/*/.env", "apps/*/.env.local", "packages/*/.env")
 
 
 def _text(project: Project | None) -> str:
-    if BROKER in os.environ:
+    if knows_broker():
         return "already running under `fw run --broker`, so the command inherits its placeholders"
     got = "the command gets no secrets"
     where = here() or "this directory"

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, TypeVar
 from ...broker.process import BrokerProcess
 from ...errors import ArgumentValueError, FactoryWagerError, PlatformError
 from ...model.home import user_home
-from ...model.settings import BROKER
+from ...model.settings import is_behind_broker
 from ...project.location import may_have_project, started_from
 from ..plan import CommandInput, RunPlan
 from ..preparation import Prepared
@@ -146,7 +146,7 @@ def _check_options(options: Options) -> None:
             "with --sandbox, --give takes the name of a variable that is set in your shell",
             hint="for example: NAME=value fw run --sandbox --give NAME -- COMMAND",
         )
-    if BROKER in os.environ:
+    if is_behind_broker():
         raise ArgumentValueError(
             "--sandbox cannot be used under `fw run --broker` or in another sandbox", hint="run it in another terminal"
         )

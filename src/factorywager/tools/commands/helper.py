@@ -18,7 +18,7 @@ from ...cli.session import Session
 from ...errors import ArgumentValueError, FactoryWagerError
 from ...model import Secret
 from ...model.ref import HELPERS
-from ...model.settings import BROKER
+from ...model.settings import knows_broker
 from .. import registry
 from ..helpers.question import Question, ToolReply, line
 
@@ -80,7 +80,7 @@ def _reply(session: Session, options: Options, tool: Tool, data: bytes) -> ToolR
                 hint="the remote server may have sent this prompt; run the command in a terminal to see it",
             )
         places = question.places
-        if BROKER in os.environ:
+        if knows_broker():
             from ..placeholders import admits
 
             if not admits(question, _asker(session)):

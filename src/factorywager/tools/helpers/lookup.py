@@ -6,7 +6,6 @@ a project's makes git use another account.
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final
 
@@ -17,7 +16,7 @@ from ...model import Ref, Secret
 from ...model.named_tuple import NamedTuple
 from ...model.operation import Verb
 from ...model.ref import HELPERS
-from ...model.settings import BROKER, is_sandboxed
+from ...model.settings import is_sandboxed, knows_broker
 from ...operations import Operations
 from ..registry import ANSWERED
 from .question import FoundCredential, Question, entry_name, place_and_user
@@ -50,7 +49,7 @@ def respond(operations: Operations, service: str, tool: Tool, question: Question
         placeholder = find_placeholder(question.places, entry_name(question.tool, question.places[-1]))
         return tool.answer(question, FoundCredential(question.user or "", Secret(placeholder)))
     found = yield from look_up(operations, service, question)
-    if found is not None and BROKER in os.environ:
+    if found is not None and knows_broker():
         from ..placeholders import hidden
 
         found = yield from hidden(question, found, Deadline(operations.timeout))
