@@ -332,20 +332,20 @@ class Session:
             now.wipe()
 
     def ref_to_write(self, name: str) -> Ref:
-        """The entry that `ref` returns, if it may be changed.
-
-        Raises:
-            ArgumentValueError: it belongs to this program itself; the hint names ``--internal`` if the command has it.
-        """
+        """The entry that `ref` returns, after `check_writable`."""
         ref = self.ref(name)
-        if isinstance(self.options, InternalOptions) and not self.options.internal and is_reserved(ref.service):
+        self.check_writable(ref.service)
+        return ref
+
+    def check_writable(self, service: str) -> None:
+        """Reject one of FactoryWager's own services, unless the command was given ``--internal``."""
+        if isinstance(self.options, InternalOptions) and not self.options.internal and is_reserved(service):
             raise self.operations.error(
                 ArgumentValueError,
                 "this service is reserved for FactoryWager's internal use",
-                ref.service,
+                service,
                 hint="choose another service, or add --internal to change it anyway",
             )
-        return ref
 
     @cached_property
     def prompts(self) -> Prompts:

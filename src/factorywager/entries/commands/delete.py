@@ -9,30 +9,42 @@ kept, and some remote stores keep deleted secrets for a while; `fw purge` remove
 In a project, only the project's own secrets are deleted; use `--service` for any other service. If `fw get NAME` would
 still find a value, for example in the service shared by all projects, a warning says where. If such a value exists and
 nothing was deleted, the command fails even with `--missing-ok`.
+
+`fw delete --all --service NAME` deletes every secret in one service. It lists them and asks first; scripts must pass
+`--yes`. Each profile and each app of a monorepo has its own service, such as `local.shop/staging`.
 """
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...cli.options import ConfirmedOptions, InternalOptions, argument, flag
+from ...cli.options import ConfirmedOptions, InternalOptions, flag, optional
 from ...cli.output import shown
 from ...cli.results import Result
 from ...cli.session import Session
+from ...errors import ArgumentValueError, FactoryWagerError, NotFoundError
 from ...migration.reference_warnings import warn_of_files
+from ...model import Ref
 from ...model.ref import describe_store
 from ..labels import label_secret
 
 if TYPE_CHECKING:
-    from .documents import Deleted
+    from .documents import Deleted, DeletedService
 
 
 class Options(ConfirmedOptions, InternalOptions):
-    name: str = argument("NAME", "name of the secret")
+    EXCLUSIVE = (("name", "all"),)
+
+    name: str | None = optional("NAME", "name of the secret")
+    all: bool = flag("--all", help="delete every secret in the service that --service names")
     missing_ok: bool = flag("--missing-ok", help="do not fail if the secret does not exist")
 
 
-def run(session: Session, options: Options) -> Result[Deleted]:
+def run(session: Session, options: Options) -> Result[Deleted | DeletedService]:
+    if options.all:
+        return _delete_service(session, options)
+    if options.name is None:
+        raise ArgumentValueError("missing argument: NAME", hint="run `fw delete --help` for usage")
     if session.in_project:
         from ...project.demands import warn_of_need
         from ...project.naming import to_change
@@ -64,3 +76,40 @@ def run(session: Session, options: Options) -> Result[Deleted]:
         if deleted
         else f"{label} is not in {describe_store(session.store)}; nothing to delete",
     )
+
+
+def _delete_service(session: Session, options: Options) -> Result[Deleted | DeletedService]:
+    if not options.service:
+        raise ArgumentValueError("--all requires --service", hint="run `fw list --all` to see the services")
+    service, operations = session.service, session.operations
+    session.check_writable(service)
+    names = sorted({info.name for info in session.run(operations.list(service))})
+    place = f"{service} in {describe_store(session.store)}"
+    if not names and not options.missing_ok:
+        raise NotFoundError(
+            f"no secrets in {place}; nothing was deleted", hint="run `fw list --all` to see the services"
+        )
+    for name in names:
+        warn_of_files(session, Ref(service, name))
+    if names and not (options.yes or options.dry_run):
+        listed = shown(f"{_count(names)} of {place}: {', '.join(names)}")
+        if not session.at_terminal:
+            raise ArgumentValueError(f"this would delete {listed}", hint="add --yes to confirm")
+        session.confirm(Ref(service, names[0]), f"Delete {listed}?")
+    deleted: list[str] = []
+    failure = None
+    try:
+        for name in names:
+            session.run(operations.delete(Ref(service, name)))
+            deleted.append(name)
+    except FactoryWagerError as error:
+        failure = error
+    return Result(
+        lambda: {"service": service, "store": session.store, "names": deleted, "dry_run": options.dry_run},
+        note=f"{options.done('deleted', 'delete')} {_count(deleted)} of {place}: {', '.join(deleted) or 'none'}",
+        failure=failure,
+    )
+
+
+def _count(names: list[str]) -> str:
+    return f"{len(names)} secret{'' if len(names) == 1 else 's'}"

@@ -96,6 +96,15 @@ class Deleted(TypedDict):
     dry_run: DryRun
 
 
+class DeletedService(TypedDict):
+    """The secrets that `delete --all` has deleted, or would delete in a dry run."""
+
+    service: str
+    store: str
+    names: list[str]
+    dry_run: DryRun
+
+
 class Database(TypedDict):
     host: str
     port: str

@@ -1,0 +1,63 @@
+"""`fw delete --all --service NAME` deletes one service, and only when the user has confirmed it."""
+
+from __future__ import annotations
+
+import json
+import sys
+
+import pytest
+
+from harness.command_line import CommandLine
+from harness.terminal import Terminal
+
+SHOP = ("--service", "local.shop")
+
+
+@pytest.fixture
+def filled(command: CommandLine) -> CommandLine:
+    for reference in ("local.shop/a", "local.shop/b", "local.shop%2Fstaging/a", "com.vendor.cli/token"):
+        assert command("set", f"fw://{reference}", stdin=b"example-value").status == 0
+    return command
+
+
+def _count(command: CommandLine) -> int:
+    return int(command("list", "--all", "--count").out)
+
+
+def test_only_the_named_service_is_deleted(filled: CommandLine) -> None:
+    done = filled("delete", "--all", *SHOP, "--yes", "--json")
+    assert (done.status, json.loads(done.out)["names"]) == (0, ["a", "b"])
+    assert filled("list", "--all", "--names").out == b"com.vendor.cli/token\nlocal.shop/staging/a\n"
+    assert filled("delete", "--all", *SHOP, "--yes").status == 3
+    assert filled("delete", "--all", *SHOP, "--missing-ok").status == 0
+
+
+@pytest.mark.parametrize(
+    ("line", "status", "message"),
+    [
+        ("--all --yes", 2, "--all requires --service"),
+        ("--all --service local.shop", 2, "would delete 2 secrets of local.shop"),
+        ("--all --service local.shop --dry-run", 0, "would delete 2 secrets of local.shop"),
+        ("a --all --service local.shop --yes", 2, "--all"),
+        ("--service local.shop --yes", 2, "missing argument: NAME"),
+    ],
+)
+def test_nothing_is_deleted_by_accident(filled: CommandLine, line: str, status: int, message: str) -> None:
+    done = filled("delete", *line.split(), env={"FACTORYWAGER_SERVICE": "local.shop"})
+    assert (done.status, message in done.err, _count(filled)) == (status, True, 4), done.err
+
+
+def test_internal_services_need_the_option(command: CommandLine) -> None:
+    team = ("--service", "com.factorywager.team")
+    assert command("set", "key", *team, "--internal", stdin=b"example-value").status == 0
+    assert command("delete", "--all", *team, "--yes").status == 2
+    assert "deleted 1 secret of" in command("delete", "--all", *team, "--yes", "--internal").err
+
+
+@pytest.mark.parametrize(("answer", "left"), [("y\n", 2), ("n\n", 4)])
+def test_a_terminal_shows_the_names_and_asks(filled: CommandLine, answer: str, left: int) -> None:
+    line = [sys.executable, "-m", "factorywager", "delete", "--all", *SHOP]
+    terminal = Terminal(line, env={**filled.env, "NO_COLOR": "1"}, directory=filled.directory)
+    terminal.expect("a, b?")
+    terminal.type(answer)
+    assert (terminal.end() == 0, _count(filled)) == (answer == "y\n", left)
