@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from ..cli.session import Session
     from ..leases.leases import Leases
     from ..model import Secret
+    from .inventory import Inventory
     from .manifest.compiled import Declaration, Manifest
     from .project import Project
     from .resolver import Resolver
@@ -73,6 +74,19 @@ def resolver(session: Session) -> Resolver:
 
 def _resolver(session: Session) -> Resolver:
     return resolver_of(session, project(session))
+
+
+def find_inventory(session: Session) -> Inventory | None:
+    """The inventory of this directory's project, with all its profiles and members; ``None`` outside of one."""
+    return session.once(_take_inventory)
+
+
+def _take_inventory(session: Session) -> Inventory | None:
+    if manifest(session) is None:
+        return None
+    from .inventory import take_inventory
+
+    return session.run(take_inventory(resolver(session)))
 
 
 def resolver_of(

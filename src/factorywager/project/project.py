@@ -33,6 +33,7 @@ class Project(NamedTuple):
         warnings: the oddities of its manifests, one line each.
         present, absent: the paths that were looked at: where there is a file, and where there is none.
         directory: that of the nearest manifest.
+        profiles: all that the manifests define, whether they are active or not.
     """
 
     root: str
@@ -42,6 +43,7 @@ class Project(NamedTuple):
     present: Sequence[str] = ()
     absent: Sequence[str] = ()
     directory: str = ""
+    profiles: Sequence[str] = ()
 
     def file_of(self, source: str) -> str | None:
         """The file that a source reads, absolute; ``None`` if it reads none."""
@@ -95,6 +97,7 @@ def load(directory: str | None, named: Sequence[str], environment: Mapping[str, 
         [path for path, status in files.items() if status is not None],
         [path for path, status in files.items() if status is None],
         document["directory"],
+        document["profiles"],
     )
 
 
@@ -131,6 +134,7 @@ def _compiled(start: str, named: Sequence[str], environment: Mapping[str, str], 
         "version": version,
         "root": before.root,
         "directory": next((each.directory for each in reversed(before.layers) if each.role == "project"), before.root),
+        "profiles": list(known),
         "digest": sha256(text.encode()).hexdigest(),
         "warnings": list(map(str, problems)),
         "files": {path: _status(path) for path in before.considered},

@@ -41,7 +41,7 @@ from .manifest import delivered
 from .manifest.compiled import DEFAULT, Declaration
 from .outcome import ValueOutcome, ValueStatus
 from .sources.search import Search
-from .sources.source import SourceAttempt
+from .sources.source import Source, SourceAttempt
 from .sources.sources import Sources
 
 if TYPE_CHECKING:
@@ -284,9 +284,26 @@ class Resolver:
             for ref in self._sources.store(link.source).refs(each)
         ]
 
+    def open_sources(self) -> Mapping[str, Source]:
+        """Return the manifest's sources by name; they never prompt, and nothing is connected yet."""
+        return self._sources.opened(ask=False)
+
+    def read_forwarded(
+        self, declarations: Sequence[Declaration], deadline: Deadline
+    ) -> Flow[tuple[dict[str, ValueOutcome], list[Declaration]]]:
+        """Return the values that `fw ssh` has forwarded, and the declarations that still need a search."""
+        from .sources.forwarded import read_forwarded
+
+        operations, declared = self.operations.until(deadline), self.manifest.declarations
+        values, rest = yield from read_forwarded(operations, self.manifest, declarations, self._environment)
+        return {
+            name: self._checked(declared[name], value, "the forwarded store", (), is_extracted=True)
+            for name, value in values.items()
+        }, rest
+
     def places(self, declaration: Declaration) -> list[str]:
         """The places of its chain's sources, in order; none is asked."""
-        opened = self._sources.opened(ask=False)
+        opened = self.open_sources()
         return [opened[link.source].place(declaration) for link in declaration.chain]
 
     # --- within -------------------------------------------------------------------------------
@@ -308,13 +325,8 @@ class Resolver:
             outcomes = self.dotenv.take_callers(asked) if callers_first else {}
             asked = [self.dotenv.skip_stale(each) for each in asked if each.variable not in outcomes]
         if self.operations.name == FORWARDED and asked:
-            from .sources.forwarded import read_forwarded
-
-            operations = self.operations.until(deadline)
-            values, asked = yield from read_forwarded(operations, self.manifest, asked, self._environment)
-            for name, value in values.items():
-                declaration = self.manifest.declarations[name]
-                outcomes[name] = self._checked(declaration, value, "the forwarded store", (), is_extracted=True)
+            forwarded, asked = yield from self.read_forwarded(asked, deadline)
+            outcomes |= forwarded
         search = Search(self._sources.opened(ask=ask, keeps=mint), deadline)
         found = yield from search.run([each for each in asked if each.compose is None])
         if unlock and any(walk.failure is not None and walk.failure.is_protected for walk in found.values()):

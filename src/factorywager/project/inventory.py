@@ -1,0 +1,339 @@
+"""The inventory of a project's secrets: every place that holds a value of a variable, and the one that `run` uses.
+
+Taking it keeps no value, unlocks no protected secret, and runs no command. Stores are listed, once for each service.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import suppress
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeAlias, cast
+
+from ..errors import CanceledError, FactoryWagerError
+from ..flow import Deadline, Flow
+from ..model import Info, Ref, Secret
+from ..model.settings import FORWARDED, Settings
+from .dotenv.lines import name_shadowed_entry
+from .dotenv.values import is_sample
+from .manifest.compiled import KEEP_NOTHING, Declaration
+from .outcome import wipe
+from .sources.source import Source
+from .sources.store_source import StoreSource
+
+if TYPE_CHECKING:
+    from ..operations import Operations
+    from .resolver import Resolver
+
+Kind: TypeAlias = Literal["store", "env", "dotenv", "file", "forwarded", "command", "prompt", "lease", "manifest"]
+
+_ASKED_BY_RUN: Final = ("command", "prompt", "lease")
+
+
+class Place(NamedTuple):
+    """A place that holds a value of a variable, or that could not be checked.
+
+    Attributes:
+        kind: ``store`` is any store, including the team file and remote ones. A ``command``, ``prompt`` or ``lease`` is
+            listed without being asked. ``manifest`` is a profile or member that could not be loaded; its variable is *.
+        description: for messages, such as ``team (team: local.shop/api-token)``; for ``dotenv``, the file's path.
+        resolver: of the folder and the profile in which the place was found.
+        source: the manifest's source, if the place is in one.
+        operations, ref, info: the store and its entry. They are ``None`` for other kinds, for a value that is cached
+            or declared with ``from``, and for a store that failed.
+        is_used: whether it wins in that folder and profile. With an error, `run` fails there.
+        is_selected: whether that is the current folder with the selected profiles, including those that they inherit.
+        error: why it could not be checked, so that it may or may not have a value.
+    """
+
+    declaration: Declaration
+    kind: Kind
+    description: str
+    resolver: Resolver
+    source: Source | None = None
+    operations: Operations | None = None
+    ref: Ref | None = None
+    info: Info | None = None
+    is_protected: bool = False
+    is_used: bool = False
+    is_selected: bool = False
+    error: FactoryWagerError | None = None
+
+    @property
+    def variable(self) -> str:
+        return self.declaration.variable
+
+
+class Inventory:
+    """The result of `take_inventory`. The caller closes it.
+
+    Attributes:
+        resolvers: one for each folder and profile, the selected one first.
+        places: in the same order, then by variable, then strongest first. An inherited entry is listed once.
+    """
+
+    def __init__(self, resolver: Resolver) -> None:
+        self.resolvers = [resolver]
+        self.places: list[Place] = []
+        self._by_variable: dict[str, dict[object, Place]] = {}
+        self._listed: dict[tuple[object, str], dict[str, Info] | None] = {}
+
+    @property
+    def failures(self) -> list[Place]:
+        """The places that could not be checked. Those that are not selected may be a profile's that is not for us."""
+        return [place for place in self.places if place.error is not None]
+
+    def list_places(self, variable: str) -> list[Place]:
+        """Return a variable's places in all folders and profiles."""
+        return list(self._by_variable.get(variable, {}).values())
+
+    def find_used(self, variable: str) -> Place | None:
+        """Return the place that `run` takes a variable from here; ``None`` for a default, composed or missing value."""
+        return next((each for each in self.list_places(variable) if each.is_selected and each.is_used), None)
+
+    def read_value(self, place: Place) -> Flow[Secret | None]:
+        """Read a place's value as it is stored; ``None`` if it is gone, or is a prompt or a lease. A command is run.
+
+        Raises:
+            FactoryWagerError: it cannot be read, or is protected and this command may not unlock it.
+        """
+        name, resolver = place.variable, place.resolver
+        if place.error is not None:
+            raise place.error
+        if place.operations is not None and place.ref is not None:
+            return (yield from place.operations.get(place.ref))
+        if place.kind == "dotenv":
+            files = (file for layout in resolver.dotenv.layouts for file in layout.files)
+            return Secret(next(each for each in files if each.path == place.description).lines[name].text.strip("'\""))
+        if place.kind in ("prompt", "lease"):
+            return None
+        if place.source is None:
+            outcomes = yield from resolver.resolve_all([name], callers_first=place.kind == "env")
+            return outcomes[name].value
+        answer = yield from place.source.read([place.declaration], Deadline(resolver.operations.timeout))
+        for error in answer.failures.values():
+            raise error
+        return answer.values.get(name)
+
+    def close(self) -> None:
+        for resolver in self.resolvers[1:]:
+            resolver.close()
+
+    def _open_others(self) -> None:
+        """Add the resolvers of the other profiles, and of the members with all their profiles."""
+        first = self.resolvers[0]
+        try:
+            self.resolvers += first.open_members()
+        except FactoryWagerError as error:
+            self._add([Place(Declaration("*", {}), "manifest", "a member of the monorepo", first, error=error)])
+        for resolver in list(self.resolvers):
+            for profile in resolver.project.profiles:
+                try:
+                    if profile not in resolver.manifest.profiles:
+                        self.resolvers.append(resolver.open_other(resolver.project.directory, profile))
+                except FactoryWagerError as error:
+                    self._add([Place(Declaration("*", {}), "manifest", f"the profile {profile}", first, error=error)])
+
+    def _add(self, places: Sequence[Place]) -> None:
+        for place in places:
+            known = self._by_variable.setdefault(place.variable, {})
+            key = place.description if place.operations is None else (place.operations.name, place.ref)
+            if known.setdefault(key, place) is place:
+                self.places.append(place)
+
+    def _survey(self, resolver: Resolver, names: Collection[str] | None) -> Flow[None]:
+        """Add the places of one folder and profile."""
+        is_selected, deadline = resolver is self.resolvers[0], Deadline(resolver.operations.timeout)
+        wanted = [
+            each
+            for name, each in resolver.manifest.declarations.items()
+            if each.compose is None and (names is None or name in names)
+        ]
+        found = {each.variable: list(_find_callers(resolver, each)) for each in wanted}
+        asked = [resolver.dotenv.skip_stale(each) for each in wanted]
+        if (yield from resolver.operations.serving(resolver.operations.terms())).name == FORWARDED:
+            asked = yield from _find_forwarded(resolver, asked, found)
+            asked = asked if is_selected else []  # the rest stays on the forwarding machine
+        by_source: dict[tuple[str, str], list[Place]] = {}
+        sources = resolver.open_sources()
+        for name in dict.fromkeys(link.source for each in asked for link in each.chain):
+            users = [each for each in asked if any(link.source == name for link in each.chain)]
+            for place in (yield from self._ask_source(resolver, sources[name], users, deadline)):
+                by_source.setdefault((name, place.variable), []).append(place)
+        for each in asked:
+            found[each.variable] += [
+                at for link in each.chain for at in by_source.get((link.source, each.variable), ())
+            ]
+        for each in wanted:
+            places = [*found[each.variable], *_find_lines(resolver, each)]
+            used = yield from _choose_used(resolver, places)
+            self._add([at._replace(is_used=at is used, is_selected=is_selected) for at in places])
+
+    def _ask_source(
+        self, resolver: Resolver, source: Source, wanted: Sequence[Declaration], deadline: Deadline
+    ) -> Flow[list[Place]]:
+        """Return the places that one source has for these declarations."""
+        named = resolver.manifest.sources[source.name]["kind"]
+        kind = cast("Kind", named if named in KEEP_NOTHING else "store")
+
+        def describe(each: Declaration, error: FactoryWagerError | None = None) -> Place:
+            place = Place(each, kind, source.place(each), resolver, source)
+            return place._replace(is_protected=True) if error and error.is_protected else place._replace(error=error)
+
+        if kind in _ASKED_BY_RUN:
+            return [describe(each) for each in wanted]
+        places: list[Place] = []
+        try:
+            rest = wanted
+            if isinstance(source, StoreSource):
+                rest = [each for each in wanted if each.kept_as is not None]
+                own = [each for each in wanted if each.kept_as is None]
+                places = yield from self._find_entries(resolver, source, own, deadline)
+            if rest:
+                answer = yield from source.read(rest, deadline)
+                for value in answer.values.values():
+                    value.wipe()
+                there = answer.values.keys() | answer.failures.keys()
+                places += [
+                    describe(each, answer.failures.get(each.variable)) for each in rest if each.variable in there
+                ]
+        except CanceledError:
+            raise
+        except FactoryWagerError as error:
+            return [describe(each, error) for each in wanted]
+        return places
+
+    def _find_entries(
+        self, resolver: Resolver, source: StoreSource, wanted: Sequence[Declaration], deadline: Deadline
+    ) -> Flow[list[Place]]:
+        """Return the entries of a store that hold these variables, in the order in which `run` looks for them."""
+        candidates = [(each, ref) for each in wanted for ref in source.refs(each)]
+        if resolver.manifest.dotenvs:
+            shadowed = ((each, ref) for each in wanted for ref in source.list_usual_refs(each))
+            candidates += [(each, Ref(ref.service, name_shadowed_entry(ref.name))) for each, ref in shadowed]
+        by_service: dict[str, dict[str, None]] = {}
+        for _, ref in candidates:
+            by_service.setdefault(ref.service, {})[ref.name] = None
+        operations = source.operations.locked().until(deadline)
+        found: dict[Ref, tuple[Info, bool, FactoryWagerError | None]] = {}
+        for service, names in by_service.items():
+            infos, errors = yield from self._list_service(operations, service, list(names))
+            protected = {name for name, error in errors.items() if error.is_protected}
+            quiet = operations.locked()
+            quiet.interactive = False
+            with suppress(FactoryWagerError):  # the Keychain may list an item that it only reads after a dialog
+                protected.update((yield from quiet.find_protected(service, list(infos))))
+            for name, info in infos.items():
+                found[Ref(service, name)] = (info, name in protected, None if name in protected else errors.get(name))
+        places = []
+        for each, ref in candidates:
+            if ref in found:
+                info, is_protected, error = found[ref]
+                place = Place(each, "store", f"{source.name} ({operations.name}: {ref})", resolver, source)
+                places.append(
+                    place._replace(
+                        operations=source.operations, ref=ref, info=info, is_protected=is_protected, error=error
+                    )
+                )
+        return places
+
+    def _list_service(
+        self, operations: Operations, service: str, names: Sequence[str]
+    ) -> Flow[tuple[dict[str, Info], dict[str, FactoryWagerError]]]:
+        """Return those of the names that exist, and the errors of those that are known to be unreadable."""
+        key = (operations.store, service)
+        if key not in self._listed:
+            try:
+                self._listed[key] = {info.name: info for info in (yield from operations.list(service))}
+            except CanceledError:
+                raise
+            except FactoryWagerError:  # a store, a policy or a team may still let us read by name, as `run` does
+                self._listed[key] = None
+        if (listed := self._listed[key]) is not None:
+            return {name: listed[name] for name in names if name in listed}, {}
+        values = yield from operations.get_readable(service, [name for name in names if not _is_shadowed(name)])
+        for value in values.values():
+            value.wipe()
+        return {name: Info(service, name, operations.name) for name in (*values, *values.unreadable)}, {
+            **values.unreadable
+        }
+
+
+def take_inventory(
+    resolver: Resolver, names: Collection[str] | None = None, *, everywhere: bool = True
+) -> Flow[Inventory]:
+    """Find the places of a project's declared variables. A source that fails is listed with its error.
+
+    Args:
+        names: only these variables.
+        everywhere: whether to include the other profiles (and so the mode files) and the members of a monorepo.
+    """
+    inventory = Inventory(resolver)
+    try:
+        if everywhere:
+            inventory._open_others()
+        for each in inventory.resolvers:
+            yield from inventory._survey(each, names)
+    except BaseException:
+        inventory.close()
+        raise
+    return inventory
+
+
+def _find_callers(resolver: Resolver, declaration: Declaration) -> Iterator[Place]:
+    """Yield the caller's variable if it wins over every source, as it did over the imported file."""
+    if resolver.dotenv.read_caller(declaration.variable) is not None:
+        yield Place(declaration, "env", f"env (${declaration.variable})", resolver)
+
+
+def _find_forwarded(
+    resolver: Resolver, wanted: Sequence[Declaration], found: dict[str, list[Place]]
+) -> Flow[list[Declaration]]:
+    """Add the forwarded values to ``found``, and return the declarations that this machine's sources may have."""
+    outcomes, rest = yield from resolver.read_forwarded(wanted, Deadline(resolver.operations.timeout))
+    wipe(outcomes)
+    for name, outcome in outcomes.items():
+        found[name].append(Place(outcome.declaration, "forwarded", str(outcome.source), resolver))
+    return rest
+
+
+def _find_lines(resolver: Resolver, declaration: Declaration) -> Iterator[Place]:
+    """Yield the dotenv files that have a value of their own for a variable."""
+    name = declaration.variable
+    if (layout := resolver.dotenv.by_name.get(name)) is not None:
+        home = layout.find_home(name)
+        for file in filter(None, (home, *layout.find_rivals(name, home))):
+            if file.lines[name].form == "value" and not is_sample(layout, file.lines[name]):
+                yield Place(declaration, "dotenv", file.path, resolver)
+
+
+def _choose_used(resolver: Resolver, places: Sequence[Place]) -> Flow[Place | None]:
+    """Return the place that `run` takes a value from, among those of one variable in one folder and profile."""
+    if not places:
+        return None
+    declaration = places[0].declaration
+    layout = resolver.dotenv.by_name.get(declaration.variable)
+    home = None if layout is None else layout.find_home(declaration.variable)
+    line = next((each for each in places if home is not None and each.description == home.path), None)
+    optional = {link.source for link in declaration.chain if link.goes_on}
+    usable = [
+        each
+        for each in places
+        if each.kind != "dotenv" and not (each.ref and _is_shadowed(each.ref.name))
+        if not (each.error and each.source and each.source.name in optional)
+    ]
+    if not usable or (line and layout and layout.loaders and usable[0].source is not None):
+        return line
+    own = usable[0]
+    team = next((each for each in usable[1:] if each.operations and each.operations.name == "team"), None)
+    if team is not None and team.operations is not None and own.operations and own.operations.name != "team":
+        from .team_copies import TeamCopies
+
+        copies = TeamCopies(resolver.manifest, own.operations, team.operations, Settings.current().store)
+        for pair in copies.list_pairs(declaration):
+            if (pair.own, pair.team) == (own.ref, team.ref) and (yield from copies.is_outdated(pair)):
+                return team
+    return own
+
+
+def _is_shadowed(entry: str) -> bool:
+    return entry.endswith(name_shadowed_entry(""))
