@@ -52,6 +52,7 @@ nav:  # docs/site.py adds the pages that are not named here
       - Troubleshooting: troubleshooting.md
       - Stop using FactoryWager: start/leave.md
   - Guides:
+      - Which secret is meant: rules.md
       - Import a project: guides/import.md
       - Move secrets out of other files: guides/migrate.md
       - The manifest: guides/projects.md
