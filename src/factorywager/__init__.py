@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from .model.operation import Caller
     from .stores.memory import MemoryStore
 
-__version__ = "1.4.0"
+__version__ = "1.5.0.dev0"
 
 _HOME = {
     "AsyncSecrets": ".aio",
