@@ -7,13 +7,17 @@ import re
 import shlex
 import shutil
 import sys
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 
+from factorywager.stores.vault.store import VaultStore
+from harness import protection
 from harness.backups import KEY
 from harness.command_line import CommandLine, Done
 from harness.issuers import ISSUERS, Issuer
+from harness.terminal import at_terminal
 
 pytestmark = pytest.mark.long
 
@@ -298,3 +302,105 @@ def test_a_rotation_names_a_url_of_the_team_that_contains_the_value(synced: Comm
     _succeed(synced, "set", "remote", *TEAM, stdin=f"https://oauth2:{OLD}@gitlab.example.com:8443/shop.git")
     said = _succeed(synced, "rotate", "API_TOKEN", "--leaked", stdin=NEW).err
     assert "/remote in factorywager.team also contains the old value" in said
+
+
+def _plan(command: CommandLine) -> list[str]:
+    return [each["action"] for each in json.loads(command("sync", "plan", "--json").out)["changes"]]
+
+
+@pytest.mark.parametrize("value", [NEW, OLD], ids=["a new value", "the value of the last sync"])
+def test_sync_pulls_what_run_calls_outdated(synced: CommandLine, value: str) -> None:
+    _succeed(synced, "rotate", "API_TOKEN", "--driver", "generated")
+    _pull(synced, value)
+    assert "is outdated" in _succeed(synced, "run", "--", "true").err
+    _succeed(synced, "sync", "apply")
+    assert _succeed(synced, "run", "--", "true").err == ""
+    assert _read_values(synced) == (value, value)
+    _succeed(synced, "sync", "undo")
+    assert _plan(synced) in (["pull"], ["conflict"])  # the old value is not pushed
+
+
+@pytest.mark.parametrize(
+    ("changes", "action"),
+    [
+        (["set"], "push"),
+        (["delete"], "delete-there"),
+        (["delete --store team"], "delete-here"),
+        (["set", ""], "conflict"),
+    ],
+)
+def test_sync_knows_that_a_rotation_made_both_equal(synced: CommandLine, changes: list[str], action: str) -> None:
+    _succeed(synced, "rotate", "API_TOKEN", "--driver", "generated")
+    for words in changes:
+        if words:
+            _succeed(synced, *words.split(), "API_TOKEN", stdin="my-own-value")
+        else:
+            _pull(synced, NEW)
+    assert _plan(synced) == [action]
+
+
+def test_run_knows_what_sync_found_equal(synced: CommandLine) -> None:
+    _succeed(synced, "set", "API_TOKEN", stdin=NEW)
+    _pull(synced, NEW)
+    assert "already in sync" in _succeed(synced, "sync", "apply").err
+    _pull(synced, OLD)
+    assert _read_values(synced) == (OLD, OLD)
+
+
+@pytest.fixture
+def protected(synced: CommandLine) -> CommandLine:
+    """The member's copy is protected."""
+    with closing(VaultStore()) as store:
+        protection.create_key(store)
+    _succeed(synced, "protect", "API_TOKEN")
+    return synced
+
+
+def _unlock(command: CommandLine, *words: str) -> str:
+    terminal = at_terminal(command, *words)
+    terminal.expect("assphrase")
+    terminal.expect(":")
+    terminal.type(f"{protection.PASSPHRASE}\n")
+    assert terminal.end() == 0, terminal.screen
+    return terminal.screen
+
+
+def test_an_outdated_protected_copy_is_replaced_by_the_team_s_value(protected: CommandLine) -> None:
+    assert "no problems found" in _succeed(protected, "check").err
+    _pull(protected, NEW)
+    for words in (("run", "--", "printenv", "API_TOKEN"), ("get", "API_TOKEN")):
+        done = _succeed(protected, *words)
+        assert (NEW in done.out.decode(), "is outdated" in done.err) == (True, True)
+    assert "is outdated" in _succeed(protected, "check").err
+    assert b"is outdated" in _succeed(protected, "status").out
+    _follow_advice(protected, done.err.partition("to update")[2])
+    assert "no problems found" in _succeed(protected, "check").err
+    assert protected("get", "API_TOKEN").status == 5
+    assert NEW in _unlock(protected, "get", "API_TOKEN")
+
+
+def test_a_protected_copy_without_a_record_gets_a_warning_until_it_is_compared(protected: CommandLine) -> None:
+    records = Path(protected.env["FACTORYWAGER_HOME"], "team-copies")
+    shutil.rmtree(records)
+    assert "is protected, and may differ" in _succeed(protected, "check").err
+    assert "differ" not in _unlock(protected, "run", "--", "true")
+    assert "no problems found" in _succeed(protected, "check").err
+    shutil.rmtree(records)
+    _pull(protected, NEW)
+    assert "differs from factorywager.team" in _unlock(protected, "run", "--", "true")
+
+
+def test_rotating_a_protected_copy_updates_the_team_s(protected: CommandLine) -> None:
+    assert "Also updated API_TOKEN" in _unlock(protected, "rotate", "API_TOKEN", "--driver", "generated")
+    team = _succeed(protected, "get", "API_TOKEN", *TEAM).out.decode().strip()
+    assert team != OLD
+    assert "no problems found" in _succeed(protected, "check").err
+    assert team in _unlock(protected, "get", "API_TOKEN")
+
+
+def test_the_advice_to_share_a_protected_value_works(protected: CommandLine) -> None:
+    said = _succeed(protected, "set", "API_TOKEN", stdin=NEW).err
+    unprotect, share = map(shlex.split, re.findall(r"`fw ([^`]+)`", said))
+    _unlock(protected, *unprotect)
+    _succeed(protected, *share)
+    assert _read_values(protected) == (NEW, NEW)

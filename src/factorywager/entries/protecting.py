@@ -19,6 +19,7 @@ from ..model.reference import holds_reference
 from ..model.secret import is_protected
 from ..operations import Operations
 from ..operations.checked import overwrite
+from ..project.known_copies import redate_copy
 from ..stores.abilities import Former
 from ..stores.store import Options, Store, Terms
 from ..stores.whole import Copies, WholeEntry
@@ -159,7 +160,9 @@ def _drop_versions(operations: Operations, ref: Ref, values: Sequence[Secret], w
         if len(kept) < len(former):
             yield from archived.arrange(ref, kept, terms)
 
-    return operations.administer(Verb.SET, drop, *ref)
+    yield from operations.administer(Verb.SET, drop, *ref)
+    if written is not None and (info := (yield from _find_info(operations, ref))) and info.modified is not None:
+        redate_copy(operations.name, ref, written, info.modified)
 
 
 def _read_previous(operations: Operations, ref: Ref) -> Flow[list[Former]]:

@@ -1,7 +1,7 @@
-"""Remembers which of the user's entries had the same value as the team's, to tell an outdated copy from an override.
+"""The record of when an entry of the user's last had the team's value.  `run` and `sync` both ask it which has changed.
 
-A record holds the modification times of both entries, and nothing about the value.  It is a cache: without it, the
-user's own value is used, with a warning.
+A record holds the modification times of both entries, and nothing about the value, so it also works for a protected
+entry.  It is a cache: without it, `run` uses the user's own value with a warning, and `sync` goes by its last run.
 """
 
 from __future__ import annotations
@@ -11,42 +11,82 @@ from collections.abc import Iterable
 from contextlib import suppress
 from datetime import datetime
 from hashlib import blake2b
+from typing import Final, Literal, TypeAlias
 
 from ..errors import StoreError
 from ..model import Ref
 from ..model.home import records_home
 from ..transports.files.private import create_private, discard, make_directory
 
+Changed: TypeAlias = Literal["neither", "own", "team", "unknown"]
+
+_WRITTEN: Final = ".written"  # ends the name of a record whose own entry has been written since
+
 
 def is_recorded(store: str, own: Ref) -> bool:
-    """Whether an entry has a record."""
+    """Whether an entry has a record, and `mark_written` was not called for it since."""
     return os.path.exists(_locate_record(store, own))
 
 
 def record_copy(store: str, own: Ref, modified: datetime, team_modified: datetime) -> None:
     """Record that an entry and the team's have the same value."""
+    if find_changed(store, own, modified, team_modified) != "neither":
+        _write_record(store, own, modified.timestamp(), team_modified.timestamp())
+
+
+def redate_copy(store: str, own: Ref, old: datetime, new: datetime) -> None:
+    """Keep the record of an entry that got a new date with the same value, as protecting it does."""
+    record = _read_record(_locate_record(store, own))
+    if record is not None and record[0] == old.timestamp():
+        _write_record(store, own, new.timestamp(), record[1])
+
+
+def mark_written(store: str, entries: Iterable[Ref]) -> None:
+    """Note that entries have changed.  A keyring's dates may not show that: they are whole seconds."""
+    for own in entries:
+        with suppress(OSError):
+            os.replace(path := _locate_record(store, own), path + _WRITTEN)
+
+
+def forget_copy(store: str, own: Ref) -> None:
+    """Remove the record of an entry."""
+    discard(path := _locate_record(store, own))
+    discard(path + _WRITTEN)
+
+
+def find_changed(store: str, own: Ref, modified: datetime | None, team_modified: datetime | None) -> Changed:
+    """Which entry alone has changed since both were equal; a deleted one has no date.
+
+    The answer is ``unknown`` if both have, or if one is older than its record: it is from a backup or an old branch.
+    """
+    path = _locate_record(store, own)
+    current = _read_record(path)
+    if (record := current or _read_record(path + _WRITTEN)) is None:
+        return "unknown"
+    now, team_now = (float("inf") if each is None else each.timestamp() for each in (modified, team_modified))
+    if now < record[0] or team_now < record[1]:
+        return "unknown"
+    if current is not None and now == record[0]:
+        return "neither" if team_now == record[1] else "team"
+    return "own" if team_now == record[1] else "unknown"
+
+
+def _read_record(path: str) -> tuple[float, float] | None:
+    try:
+        with open(path, encoding="ascii") as file:
+            modified, team_modified = map(float, file.read().split())
+    except (OSError, ValueError):
+        return None
+    return modified, team_modified
+
+
+def _write_record(store: str, own: Ref, modified: float, team_modified: float) -> None:
     with suppress(StoreError, OSError):
         path = _locate_record(store, own)
         for directory in (os.path.dirname(os.path.dirname(path)), os.path.dirname(path)):
             make_directory(directory)
-        discard(path)
-        create_private(path, f"{modified.timestamp()!r} {team_modified.timestamp()!r}".encode())
-
-
-def forget_copies(store: str, entries: Iterable[Ref]) -> None:
-    """Remove the records of entries that have changed.  A keyring's dates may not show that: they are whole seconds."""
-    for own in entries:
-        discard(_locate_record(store, own))
-
-
-def is_outdated(store: str, own: Ref, modified: datetime, team_modified: datetime) -> bool:
-    """Whether an entry is unchanged since it had the team's value, while the team's has changed."""
-    try:
-        with open(_locate_record(store, own), encoding="ascii") as file:
-            then, team_then = map(float, file.read().split())
-    except (OSError, ValueError):
-        return False
-    return modified.timestamp() == then and team_modified.timestamp() > team_then
+        forget_copy(store, own)
+        create_private(path, f"{modified!r} {team_modified!r}".encode())
 
 
 def _locate_record(store: str, own: Ref) -> str:

@@ -19,7 +19,7 @@ from ..stores.store import Options as StoreOptions
 from ..stores.team import place
 from ..stores.team.file import FILE, STORE
 from . import current
-from .known_copies import forget_copies
+from .known_copies import mark_written
 from .leftovers import create_named_set
 from .naming import declared
 from .team_copies import Pair, TeamCopies, read_entries, wipe_entries
@@ -76,7 +76,7 @@ class OtherCopies:
                 changed[store == STORE][pair] = is_deleted
         own, team = changed[False], changed[True]
         if not self._session.dry_run:
-            forget_copies(self._copies.own.name, (pair.own for pair in own))
+            mark_written(self._copies.own.name, (pair.own for pair in own))
         self._compare(own, in_team=False)
         self._compare({pair: gone for pair, gone in team.items() if pair not in own}, in_team=True)
 
@@ -96,13 +96,18 @@ class OtherCopies:
         session, copies = self._session, self._copies
         here, there = (copies.team, copies.own) if in_team else (copies.own, copies.team)
         refs = {pair: (pair.team, pair.own) if in_team else (pair.own, pair.team) for pair in pairs}
+        named = session.once(create_named_set)
         old: dict[Ref, Secret | None] = {}
         new: dict[Ref, Secret | None] = {}
         try:
             old = session.run(read_entries(there, (other for _, other in refs.values())))
             if not session.dry_run:
                 new = session.run(read_entries(here, (ref for ref, other in refs.values() if other in old)))
-            same = {pair for pair, (ref, other) in refs.items() if ref in new and new[ref] == old[other]}
+            same = {
+                pair
+                for pair, (ref, other) in refs.items()
+                if ref in new and (new[ref] == old[other] or {(here.name, ref), (there.name, other)} <= named)
+            }  # `copy` has named both; its target cannot be read if it is protected
             stale = [pair for pair, (_, other) in refs.items() if other in old and pair not in same]
         except FactoryWagerError as error:
             if not (in_team and isinstance(error, UnavailableError)):  # a CI job has no store of its own
@@ -116,7 +121,7 @@ class OtherCopies:
             wipe_entries(new)
         session.run(copies.record_copies(same))
         for pair in stale:
-            if (there.name, refs[pair][1]) not in session.once(create_named_set):
+            if (there.name, refs[pair][1]) not in named:
                 session.output.warning(self._advise(pair, in_team=in_team, deleted=pairs[pair]))
 
     def _advise(self, pair: Pair, *, in_team: bool, deleted: bool) -> str:
@@ -130,7 +135,9 @@ class OtherCopies:
         use = ", which `fw run` uses on this machine" if in_team else ", which your team uses"
         if in_team and self._session.run(copies.is_outdated(pair)):
             use = ""
-        command = copies.spell_copy(pair, to_team=not in_team)
+        command = copies.spell_copy(
+            pair, to_team=not in_team, is_protected=self._session.run(copies.is_protected(pair))
+        )
         which = "the old" if self._session.dry_run else "a different"
         return f"{has} {which} value of {pair.name}{use}; to replace it, run {command}{commit}"
 
@@ -156,7 +163,7 @@ class OtherCopies:
         session = self._session
         found = (self._copies.find_pair(ref, in_team=True) for ref in list_team_entries())
         pairs = {self._split(pair)[0]: pair for pair in found if pair is not None}
-        here = self._here.locked()  # a protected value must not reach the team file
+        here = self._here.stored()  # the block may unlock a protected value
         before = session.run(read_entries(here, pairs))
         try:
             yield
@@ -176,13 +183,16 @@ class OtherCopies:
             wipe_entries(after)
 
     def _update(self, pair: Pair, old: Secret | None, new: Secret) -> None:
-        session, other = self._session, self._split(pair)[1]
+        session, (ref, other) = self._session, self._split(pair)
         with suppress(FactoryWagerError):  # `warn_of_changes` then names the copy
             there = session.run(read_entries(self.operations, [other]))
-            is_copy = old is not None and there.get(other) == old
+            plain = None if old is None else session.run(self._here.decrypt(ref, old))
+            is_copy = plain is not None and there.get(other) == plain
+            wipe_entries({other: plain})
             wipe_entries(there)
             if is_copy:
-                session.run(self.operations.set(other, Secret(new.bytes), StoreOptions(expires=new.expires)))
+                value = session.run(self._here.decrypt(ref, new))
+                session.run(self.operations.set(other, value, StoreOptions(expires=new.expires)))
                 session.output.note(
                     f"Also updated {pair.name} in "
                     f"{self.place}.{'' if self.in_team else ' Commit the file to share the change.'}"

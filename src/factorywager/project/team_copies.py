@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime
 from functools import cached_property
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, TypeAlias
 
 from ..errors import FactoryWagerError
 from ..flow import Flow
@@ -23,6 +23,8 @@ from .manifest.compiled import Declaration, Manifest
 from .sources.store_source import StoreSource
 
 _REASON: Final = "compared with the team file"
+
+_Dates: TypeAlias = tuple[datetime | None, datetime | None]  # when the user's entry and the team's were last changed
 
 
 class Pair(NamedTuple):
@@ -53,6 +55,8 @@ class Difference(NamedTuple):
 class TeamCopies:
     """Compares the two stores.  It never prompts, and closes neither.
 
+    A protected entry is compared by its value if the command has unlocked that, and otherwise by `known_copies`.
+
     Args:
         own_store: the user's own store, as ``--store`` names it.
     """
@@ -60,7 +64,7 @@ class TeamCopies:
     def __init__(self, manifest: Manifest, own: Operations, team: Operations, own_store: str) -> None:
         self._manifest = manifest
         self._own_store = own_store
-        self.own, self.team = (each.declared().internally(_REASON) for each in (own, team))
+        self.own, self.team = (each.declared().unprompted().internally(_REASON) for each in (own, team))
         self.own.interactive = self.team.interactive = False
 
     def list_pairs(self, declaration: Declaration) -> list[Pair]:
@@ -90,37 +94,54 @@ class TeamCopies:
         own: dict[Ref, Secret | None] = {}
         try:
             own = yield from read_entries(self.own, (pair.own for pair in pairs if pair.name in shared))
-            used = {pair.name: pair for pair in reversed(pairs) if own.get(pair.own) is not None}
-            same = {pair: theirs[pair.team] == own[pair.own] for pair in reversed(used.values()) if pair.team in theirs}
+            used = {pair.name: pair for pair in reversed(pairs) if pair.own in own}
+            both = [pair for pair in reversed(used.values()) if pair.team in theirs]
+            same = {pair: theirs[pair.team] == own[pair.own] for pair in both if own[pair.own] is not None}
         finally:
             wipe_entries(own)
             wipe_entries(theirs)
-        yield from self.record_copies(
-            [pair for pair in same if same[pair] and not known_copies.is_recorded(self.own.name, pair.own)]
-        )
-        differing = [pair for pair in same if not same[pair]]
-        dates = yield from self._read_dates(differing)
-        return [self._describe(pair, dates.get(pair)) for pair in differing]
+        equal = [pair for pair in same if same[pair]]
+        if not self.own.unlocker.keys:  # reading dates takes time, which does not matter after a prompt
+            equal = [pair for pair in equal if not known_copies.is_recorded(self.own.name, pair.own)]
+        yield from self.record_copies(equal)
+        others = [pair for pair in both if not same.get(pair)]
+        dates, found = (yield from self._read_dates(others)), []
+        for pair in others:
+            is_protected = yield from self.is_protected(pair)
+            if pair in same or (is_protected and self._find_changed(pair, dates[pair]) != "neither"):
+                found.append(self._describe(pair, dates[pair], is_protected=is_protected, is_sure=pair in same))
+        return found
 
     def record_copies(self, pairs: Collection[Pair]) -> Flow[None]:
         """Remember that both entries of these pairs have the same value."""
         if not self.own.caller.rehearsing:
-            for pair, dates in (yield from self._read_dates(pairs)).items():
-                known_copies.record_copy(self.own.name, pair.own, *dates)
+            for pair, (own, team) in (yield from self._read_dates(pairs)).items():
+                if own is not None and team is not None:
+                    known_copies.record_copy(self.own.name, pair.own, own, team)
+
+    def find_changes(self, pairs: Collection[Pair]) -> Flow[dict[Pair, known_copies.Changed]]:
+        """Which entry of each pair has changed since both were equal; no value is read."""
+        return {pair: self._find_changed(pair, dates) for pair, dates in (yield from self._read_dates(pairs)).items()}
 
     def is_outdated(self, pair: Pair) -> Flow[bool]:
         """See `Difference.is_outdated`."""
-        return self._describe(pair, (yield from self._read_dates([pair])).get(pair)).is_outdated
+        dates = (yield from self._read_dates([pair]))[pair]
+        return None not in dates and self._find_changed(pair, dates) == "team"
 
-    def spell_copy(self, pair: Pair, *, to_team: bool) -> str:
-        """The command that gives one entry the value of the other."""
+    def is_protected(self, pair: Pair) -> Flow[bool]:
+        """Whether the user's entry is protected."""
+        return bool((yield from self.own.find_protected(pair.own.service, [pair.own.name])))
+
+    def spell_copy(self, pair: Pair, *, to_team: bool, is_protected: bool = False) -> str:
+        """The commands that give one entry the value of the other; a team file takes no protected value."""
         own = self.own.name if self._own_store == "auto" else quote_argument(self._own_store)
         if to_team:
             source, target, stores = pair.own, pair.team, f"{self._spell_own()}--to-store {STORE}"
         else:
             source, target, stores = pair.team, pair.own, f"--store {STORE} --to-store {own}"
         renamed = "" if source == target else f" {quote_argument(written(target))}"
-        return f"`fw copy {stores} --yes {typed(source)}{renamed}`"
+        first = f"`fw protect --undo {self._spell_own()}{typed(source)}`, then " if to_team and is_protected else ""
+        return f"{first}`fw copy {stores} --yes {typed(source)}{renamed}`"
 
     def spell_delete(self, pair: Pair, *, in_team: bool) -> str:
         """The command that deletes one of the entries."""
@@ -148,8 +169,7 @@ class TeamCopies:
                 return source.list_usual_refs(declaration)
         return ()
 
-    def _read_dates(self, pairs: Collection[Pair]) -> Flow[dict[Pair, tuple[datetime, datetime]]]:
-        """When the user's entry and the team's were last changed, for the pairs of which both are known."""
+    def _read_dates(self, pairs: Collection[Pair]) -> Flow[dict[Pair, _Dates]]:
         own: dict[Ref, datetime] = {}
         team: dict[Ref, datetime] = {}
         for dates, operations, services in (
@@ -160,29 +180,33 @@ class TeamCopies:
                 with suppress(FactoryWagerError):  # not every store lists its entries
                     infos = yield from operations.list(service)
                     dates |= {Ref(service, info.name): info.modified for info in infos if info.modified is not None}
-        return {pair: (own[pair.own], team[pair.team]) for pair in pairs if pair.own in own and pair.team in team}
+        return {pair: (own.get(pair.own), team.get(pair.team)) for pair in pairs}
 
-    def _describe(self, pair: Pair, dates: tuple[datetime, datetime] | None) -> Difference:
+    def _find_changed(self, pair: Pair, dates: _Dates) -> known_copies.Changed:
+        return known_copies.find_changed(self.own.name, pair.own, *dates)
+
+    def _describe(self, pair: Pair, dates: _Dates, *, is_protected: bool, is_sure: bool) -> Difference:
         """The command that spreads the newer value comes first."""
         subject = f"{pair.name} in your {self.own.name} store"
-        if dates is not None and known_copies.is_outdated(self.own.name, pair.own, *dates):
+        if None not in dates and self._find_changed(pair, dates) == "team":
             update = f"to update your copy, run {self.spell_copy(pair, to_team=False)}"
             return Difference(pair, f"{subject} is outdated, so `fw run` uses the value in {FILE}; {update}", True)
         ways = [
             f"to use the team's value, run {self.spell_copy(pair, to_team=False)}",
-            f"to share yours, run {self.spell_copy(pair, to_team=True)}",
+            f"to share yours, run {self.spell_copy(pair, to_team=True, is_protected=is_protected)}",
         ]
-        newer = ""
-        if dates is not None:
-            newer, ways = (" (yours is newer)", ways[::-1]) if dates[0] > dates[1] else (" (the team's is newer)", ways)
-        return Difference(pair, f"{subject} differs from {FILE}{newer}; {'; '.join(ways)}")
+        (own, team), newer = dates, ""
+        if own is not None and team is not None:
+            newer, ways = (" (yours is newer)", ways[::-1]) if own > team else (" (the team's is newer)", ways)
+        differs = "differs" if is_sure else "is protected, and may differ"
+        return Difference(pair, f"{subject} {differs} from {FILE}{newer}; {'; '.join(ways)}")
 
 
 def read_entries(operations: Operations, refs: Iterable[Ref]) -> Flow[dict[Ref, Secret | None]]:
-    """The values of those entries that exist; ``None`` for one that is damaged, protected or has a merge conflict."""
+    """The values of those entries that exist; ``None`` for one that is damaged, locked or has a merge conflict."""
     found: dict[Ref, Secret | None] = {}
     for service, names in _group_by_service(refs):
-        values: Several[Secret] = yield from operations.locked().get_readable(service, names)
+        values: Several[Secret] = yield from operations.get_readable(service, names)
         found |= {Ref(service, name): value for name, value in values.items()}
         found |= {Ref(service, name): None for name in values.unreadable}
     return found

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
 from json import dumps
@@ -16,6 +16,8 @@ from ..ledger.records import Records, lasting_records
 from ..model import Ref
 from ..model.ref import SYNCS
 from ..operations import Operations
+from ..project.known_copies import forget_copy
+from ..project.team_copies import Pair, TeamCopies
 from ..rotation.rotated import ROOM as ROTATIONS
 from .applied import ROOM, Applied, SyncAttempt
 from .base import Base, check_number
@@ -68,11 +70,19 @@ class Syncs:
         other: the pairing's other store.
         now: seconds since 1970.
         project: its declared names; without a project, only equal names are the same entry.
+        copies: if the other store is the project's team file; they know what was equal between two runs.
     """
 
     def __init__(
-        self, operations: Operations, other: Operations, pairing: Pairing, now: int, project: ProjectNames | None = None
+        self,
+        operations: Operations,
+        other: Operations,
+        pairing: Pairing,
+        now: int,
+        project: ProjectNames | None = None,
+        copies: TeamCopies | None = None,
     ) -> None:
+        self._copies = copies
         self.pairing = pairing
         self._project = project
         self._spellings = Spellings({}, {}, {}, {}, {})  # of the latest look
@@ -155,6 +165,10 @@ class Syncs:
             outcome = yield from execution.run(plan, self._now)
             if outcome.failure is None:
                 yield from _end(look.course)
+            if self._copies is not None:
+                equal = [each.name for each in plan.changes if each.action is Action.NONE and each.held is None]
+                pairs = self._list_pairs([*equal, *(each.name for each in outcome.done)], here, there)
+                yield from self._copies.record_copies(pairs)
             return outcome
         finally:
             if attempt is not None:
@@ -182,6 +196,8 @@ class Syncs:
             sides = self._sides(ledger.fingerprints)
             look = yield from self._compare(base, *sides, journal.items)
             yield from _remember(base, look, {item.name for item in journal.items})
+            for item in journal.items if sides[1].store == "team" else ():  # going back is no change of one side
+                forget_copy(sides[0].store, sides[0].ref(item.name))
             outcomes, failure = yield from restore_entries(ledger, journal, base, sides, (look.here, look.there))
             if failure is not None:  # the run can be undone again, and keeps no other from beginning
                 yield from ledger.reach(journal, Stage.DONE)
@@ -250,6 +266,9 @@ class Syncs:
                 for name, each in known.items()
                 if held_there.get(name, ABSENT).fingerprint != each.fingerprint
             }
+        if older is None:
+            known = compared = {**known} | (yield from self._find_equal_since(look, here, there))
+            look = look._replace(known=known)
         found = merge(held_here, held_there, compared)
         seal = prints.of("plan", dumps([self.pairing, found, consent.said]).encode())[:32]
         consent = translate_consent(consent, self._spellings.labels, {change.name for change in found})
@@ -264,6 +283,29 @@ class Syncs:
             for deletes in (False, True):
                 changes = yield from _allowed(changes, side, goes_there=side is there, deletes=deletes)
         return Plan(changes, seal, older, self._spellings.labels, self._spellings.twins), look
+
+    def _find_equal_since(self, look: _Look, here: Side, there: Side) -> Flow[dict[str, LastInStep]]:
+        """The common state of entries that `run` takes for unchanged on one side: a rotation may have updated both."""
+        if self._copies is None:
+            return {}
+        names = [
+            name
+            for name in {*look.known, *(look.here.keys() & look.there.keys())}
+            if look.here.get(name, ABSENT).fingerprint != look.there.get(name, ABSENT).fingerprint
+            and look.known.get(name) != DOUBTFUL
+        ]
+        pairs, found = self._list_pairs(names, here, there), {}
+        for pair, changed in (yield from self._copies.find_changes(pairs)).items():
+            name = pairs[pair]
+            revision, fingerprint, _ = (look.here if changed == "team" else look.there).get(name, ABSENT)
+            if fingerprint and revision and changed in ("own", "team"):
+                found[name] = LastInStep(fingerprint, *((revision, "") if changed == "team" else ("", revision)))
+        return found
+
+    def _list_pairs(self, names: Iterable[str], here: Side, there: Side) -> dict[Pair, str]:
+        """The names whose two entries are also those that `run` compares."""
+        found = {self._copies.find_pair(here.ref(name), in_team=False): name for name in names} if self._copies else {}
+        return {pair: name for pair, name in found.items() if pair is not None and pair.team == there.ref(name)}
 
     def _is_elsewhere(self, base: Base, known: Mapping[str, LastInStep], held: Mapping[str, SideState]) -> Flow[bool]:
         """Whether the other store is not the same as before, so that nothing follows from entries that it lacks."""

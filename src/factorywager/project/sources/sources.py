@@ -144,7 +144,7 @@ class Sources:
         own = [
             each.declaration
             for each in walks.values()
-            if each.source and not each.failure and kinds[each.source.name] == "store"
+            if each.source and kinds[each.source.name] == "store" and (not each.failure or each.failure.is_protected)
         ]
         if not own or self._operations.name == "team":
             return []
@@ -162,11 +162,12 @@ class Sources:
         for each in found:
             warn(each.detail, BestPracticeWarning)
             walk = walks[each.pair.name]
-            if each.is_outdated and walk.value is not None:
-                walk.value.wipe()
+            if each.is_outdated:
+                if walk.value is not None:
+                    walk.value.wipe()
                 walk.tried.append(SourceAttempt(walk.place or "", "has an outdated copy of the team's value"))
                 walk.value = yield from shared.require(each.pair.team)
-                walk.source, walk.place = team, team.place(walk.declaration)
+                walk.source, walk.place, walk.failure = team, team.place(walk.declaration), None
         return [each.pair.name for each in found]
 
     def may_reach(self, ref: Ref) -> bool:

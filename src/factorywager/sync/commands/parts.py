@@ -11,6 +11,7 @@ from ...cli.options import ProjectOptions, RehearsedOptions, flag, option, optio
 from ...cli.results import Table
 from ...errors import ArgumentValueError, FactoryWagerError
 from ...project import current
+from ...project.team_copies import TeamCopies
 from ...project.trust import Trust
 from ..execution import Plan
 from ..merging import PROTECTED, Action, Consent, EntryChange
@@ -84,7 +85,9 @@ def syncing(session: Session, name: str | None) -> Iterator[Syncs]:
         manifest = current.project(session).manifest
         labels = {each.entry: name for name, each in manifest.declarations.items() if each.kept_as is None}
         project = ProjectNames(manifest.variable_names, labels | {**manifest.variable_names})
-        syncs = Syncs(session.operations, other, pairing, int(time.time()), project)
+        is_team = pairing.store == "team" and manifest.reads_team
+        copies = TeamCopies(manifest, session.operations, other, session.settings.store) if is_team else None
+        syncs = Syncs(session.operations, other, pairing, int(time.time()), project, copies)
         try:
             yield syncs
         finally:
