@@ -24,18 +24,22 @@ def both(command: CommandLine) -> str:
 
 def test_the_caller_wins_and_the_reference_keeps_the_stored_value(both: str, command: CommandLine) -> None:
     mine = {"API_KEY": "mine", "DATABASE_URL": "mine"}
-    assert run_env(command, env=mine) == {**mine, both: _URL}
+    assert run_env(command, env=mine) == {**mine, both: _URL, "PORT": "3000"}
     assert command("get", "API_KEY", env=mine).out.decode() == f"{SECRET}\n"
 
 
 def test_what_a_shell_made_of_the_reference_does_not_count(both: str, command: CommandLine) -> None:
     for stale in ("", f"${{{both}}}"):
-        assert run_env(command, env={"DATABASE_URL": stale}) == {"API_KEY": SECRET, both: _URL}
+        assert run_env(command, env={"DATABASE_URL": stale}) == {"API_KEY": SECRET, both: _URL, "PORT": "3000"}
 
 
 def test_only_sets_the_variable_and_except_empties_the_reference(both: str, command: CommandLine) -> None:
     assert run_env(command, "--only", "DATABASE_URL") == {"DATABASE_URL": _URL, both: _URL}
-    assert run_env(command, "--except", "DATABASE_URL", env={both: _URL}) == {"API_KEY": SECRET, both: ""}
+    assert run_env(command, "--except", "DATABASE_URL", env={both: _URL}) == {
+        "API_KEY": SECRET,
+        both: "",
+        "PORT": "3000",
+    }
 
 
 @pytest.mark.usefixtures("both")
@@ -87,7 +91,7 @@ def test_an_exported_file_can_replace_the_dotenv_file(command: CommandLine) -> N
 
     assert export("--secrets") == export("--secrets", "--except", "DATABASE_URL") == [f"API_KEY={SECRET}", "PORT=3000"]
     assert export("--secrets", "--only", "API_KEY") == [f"API_KEY={SECRET}"]
-    assert export() == []  # what stayed in the file may be a secret too
+    assert export() == ["PORT=3000"]
 
 
 def test_get_prints_a_setting_that_stayed_in_the_file(command: CommandLine) -> None:
@@ -238,7 +242,7 @@ def test_setup_starts_from_the_example_and_asks_only_for_secrets(clone: CommandL
     assert clone("setup", "DATABASE_URL", stdin=_URL.encode()).status == 0
     head, key, _, port = read(clone, ".env").splitlines()
     assert (head, key.startswith("# API_KEY=fw://"), port) == ("# ours", True, "PORT=3000")
-    assert run_env(clone) == {"API_KEY": SECRET, find_reference(clone, ".env", "DATABASE_URL"): _URL}
+    assert run_env(clone) == {"API_KEY": SECRET, find_reference(clone, ".env", "DATABASE_URL"): _URL, "PORT": "3000"}
 
 
 def test_sample_values_need_no_entry_and_cause_no_warning(clone: CommandLine) -> None:

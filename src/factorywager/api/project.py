@@ -7,7 +7,7 @@ import sys
 from collections.abc import Mapping, MutableMapping, Sequence
 from typing import TYPE_CHECKING
 
-from ..errors import AccessDeniedError, ArgumentTypeError, FallbackWarning, NotFoundError, warn
+from ..errors import AccessDeniedError, ArgumentTypeError, BestPracticeWarning, FallbackWarning, NotFoundError, warn
 from ..flow import Deadline, Flow, Work
 from ..model import Secret
 from ..model.named_tuple import NamedTuple
@@ -137,8 +137,11 @@ class ProjectCall:
         if self._secrets is None:
             resolver.operations.close()
 
-    def outcomes(self, resolver: Resolver, names: Sequence[str] | None) -> Flow[dict[str, ValueOutcome]]:
-        return resolver.resolve_all(names, mint=self._mint)
+    def outcomes(self, resolver: Resolver, names: Sequence[str]) -> Flow[dict[str, ValueOutcome]]:
+        """The outcomes of these declarations and settings."""
+        settings = yield from resolver.read_settings(names, callers_first=True)
+        declared = [name for name in names if name not in settings]
+        return (yield from resolver.resolve_all(declared, mint=self._mint)) | settings
 
 
 def program_version() -> str:
@@ -176,6 +179,9 @@ def find(names: Sequence[str] | None, where: Where) -> Flow[ProjectValues]:
         wanted = admitted(resolver, names)
         outcomes = yield from call.outcomes(resolver, wanted)
         try:
+            if names is None:  # nobody has asked for a setting that has no usable value
+                for name in [name for name in resolver.list_settings() if outcomes[name].value is None]:
+                    warn(f"skipped {name}: {outcomes.pop(name).problem}", BestPracticeWarning)
             resolver.require(outcomes)
             return ProjectValues(
                 {name: each.value.reveal() for name, each in outcomes.items() if each.value is not None},
@@ -207,17 +213,18 @@ def secrets_of(where: Where) -> Flow[dict[str, str]]:
 
 
 def admitted(resolver: Resolver, names: Sequence[str] | None) -> list[str]:
-    """The declarations that a program may have: those of these names, or all that a command would be given.
+    """The variables that a program may have: those of these names, or all that a command would be given.
 
     Raises:
         ArgumentValueError: a name is not declared.
         AccessDeniedError: a declaration is never delivered, or only in requests.
     """
     if names is None:
-        return visible(resolver.manifest, "run")
-    check_declared(resolver.manifest, names)
+        return [*visible(resolver.manifest, "run"), *resolver.list_settings()]
+    declared = [name for name in names if name not in resolver.list_settings()]
+    check_declared(resolver.manifest, declared)
     there = visible(resolver.manifest, "get")
-    for name in names:
+    for name in declared:
         if resolver.manifest.declarations[name].delivery == "broker":
             raise AccessDeniedError(
                 f"{name} is only available through the broker, so your code cannot read its value",

@@ -63,7 +63,7 @@ class ProjectSource(PydanticBaseSettingsSource):
         resolver = yield from call.resolver()
         try:
             environment = _Environment(self.settings_cls)
-            variables = environment.variables(resolver.manifest.declarations)
+            variables = environment.variables([*resolver.manifest.declarations, *resolver.list_settings()])
             outcomes = yield from call.outcomes(resolver, project.admitted(resolver, [*variables]))
             try:
                 resolver.require({name: each for name, each in outcomes.items() if each.status not in _MISSING})

@@ -86,7 +86,7 @@ def _loaded(model: type[T], where: project.Where) -> Flow[T]:
     call = project.ProjectCall(where)
     resolver: Resolver = yield from call.resolver()
     try:
-        fields = fields_of(model, resolver.manifest.declarations)
+        fields = fields_of(model, {*resolver.manifest.declarations, *resolver.list_settings()})
         names = project.admitted(resolver, [field.variable for field in fields])
         outcomes = yield from call.outcomes(resolver, names)
         try:

@@ -15,7 +15,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import cached_property
 from typing import TYPE_CHECKING
@@ -93,7 +93,7 @@ class Resolver:
         self.operations = operations
         self.is_allowed = allowed
         self.differing: list[str] = []  # variables whose value in the store in use is not the team's
-        self._environment = environment
+        self.environment = self._environment = environment
         self._timeout = timeout
         self._settings = settings
         self._sources = Sources(project, operations, environment, ask, allowed, settings, leases)
@@ -155,6 +155,8 @@ class Resolver:
     def serve(self, path: str) -> None:
         """Note a file of the values that this process serves itself, so that none is looked for in it."""
         self._sources.served = os.path.realpath(path)
+        for layout in self.dotenv.layouts:
+            layout.ignored = self._sources.served
 
     def close(self) -> None:
         """Close the stores that were opened for the project's own sources; the one in use stays open."""
@@ -221,6 +223,34 @@ class Resolver:
                 outcome.value.wipe()
         return {name: outcomes[name] for name in wanted}
 
+    def list_settings(self) -> Collection[str]:
+        """Return the variables that an imported file sets and the manifest does not declare. No value is read."""
+        return self.dotenv.settings.keys() if self.manifest.dotenvs else ()
+
+    def read_settings(
+        self, names: Iterable[str] | None = None, *, callers_first: bool = False, unlock: bool = True
+    ) -> Flow[dict[str, ValueOutcome]]:
+        """Return the outcomes of those names that are settings; ``None`` for all. Check them with `require`.
+
+        A setting comes from the imported file, with the selected profile's mode file over the base file. ``source`` is
+        that file's path. The declaration is marked ``secret`` if the value is built from a secret or looks like one.
+
+        Args:
+            callers_first: whether the caller's own variable wins, as it does in a program.
+            unlock: see `resolve_all`, which finds the secrets that settings are built from.
+        """
+        known = self.list_settings()
+        if not (wanted := [name for name in (known if names is None else names) if name in known]):
+            return {}
+        from .dotenv.settings import read_settings
+
+        return (yield from read_settings(self, wanted, callers_first=callers_first, unlock=unlock))
+
+    def read_variables(self, names: Sequence[str]) -> Flow[dict[str, ValueOutcome]]:
+        """Return the outcomes of variables by name, whether they are declared or settings; raises as `resolve_all`."""
+        settings = yield from self.read_settings(names)
+        return settings | (yield from self.resolve_all([name for name in names if name not in settings]))
+
     def inputs_of(self, names: Iterable[str]) -> list[str]:
         """These variables, with each composed one replaced by those that it is made of.
 
@@ -240,13 +270,12 @@ class Resolver:
             ArgumentValueError: a name is not declared.
         """
         for name in names:
-            if name not in self.manifest.declarations and self.manifest.dotenvs:
-                home = self.dotenv.layouts[-1].find_home(name)
-                if home is not None and home.lines[name].form == "value":
-                    raise ArgumentValueError(
-                        f"{name} is a setting in {os.path.relpath(home.path)}, and is not declared in the manifest",
-                        hint=f"run `fw get {name}` to see its value, or edit the file to change it",
-                    )
+            if name not in self.manifest.declarations and name in self.list_settings():
+                home = self.dotenv.settings[name].find_home(name)
+                raise ArgumentValueError(
+                    f"{name} is a setting in {home and os.path.relpath(home.path)}, and not declared in the manifest",
+                    hint=f"run `fw get {name}` to see its value, or edit the file to change it",
+                )
         check_declared(self.manifest, names)
 
     def require(self, outcomes: Mapping[str, ValueOutcome], *, at_run: bool = True) -> None:

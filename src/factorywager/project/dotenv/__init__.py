@@ -8,7 +8,7 @@
     modes.py      the mode (test, production) that a command evidently runs in
     forms.py      whether a secret's line is a comment or a reference
     routing.py    whether a program gets the plain variable
-    settings.py   the settings of a project that has no loader
+    settings.py   the variables that an imported file sets and the manifest does not declare
     values.py     values that are still in a file, or are built from other variables
     delivery.py   the variables that a program gets
     preload.cjs   expands references for Node loaders that do not

@@ -140,19 +140,26 @@ class Delivery:
             self.variables["TOX_OVERRIDE"] = pass_through_tox(self._tox_folders, self.variables, environment)
 
     def read_settings(self, secrets: Mapping[str, str]) -> dict[str, str]:
-        """The settings in the files that no loader reads.
+        """The settings that neither the caller nor another dotenv file sets, so that no loader could disagree.
 
         Args:
             secrets: the values that the program gets.
         """
-        request, found = self._request, dict[str, str]()
-        for layout in self._resolver.dotenv.layouts:
-            if not layout.loaders:
-                from .settings import read_settings
+        dotenv, request = self._resolver.dotenv, self._request
+        if not any(
+            line.form == "value" for each in dotenv.layouts for file in each.files for line in file.lines.values()
+        ):
+            return {}
+        from .settings import expand_settings, is_restricted
 
-                environment = request.environment if request.callers_first else {}
-                found |= read_settings(layout, environment, secrets, self._resolver.manifest.declarations)
-        return found
+        environment = request.environment if request.callers_first else {}
+        settings = {
+            name: layout
+            for name, layout in dotenv.settings.items()
+            if name not in environment and name not in self.variables and not is_restricted(name)
+            if name in request.named or self.routing.allows_setting(layout, name)
+        }
+        return expand_settings(settings, environment, secrets)
 
     def read_file(self, path: str) -> Flow[dict[str, str]]:
         """The stored values that the comments and references of one imported file stand for."""

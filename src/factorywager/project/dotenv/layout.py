@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 from ...model.named_tuple import NamedTuple
 from ...transports.files.reading import read_found, text_of
+from ..manifest.compiled import DEFAULT
 from .file_names import LOCAL_SUFFIX, is_copy, is_dotenv_name, is_example, parse_mode
 from .lines import Line, index_lines
 from .loaders import LOADERS, Loader
@@ -79,6 +80,7 @@ class Layout:
         self.loaders: Sequence[Loader] = [LOADERS[name] for name in table.loaders if name in LOADERS]
         self._folders = [folder for folder in folders if is_within(folder, table.directory)]
         self._contents = contents or {}
+        self.ignored: str | None = None  # the real path of a file that this process serves itself
 
     @cached_property
     def imported(self) -> Sequence[DotenvFile]:
@@ -105,10 +107,30 @@ class Layout:
         paths = [path for folder in folders for path in _list_folder(folder)[0] if is_example(path) and path not in own]
         return list(filter(None, map(self.read_file, paths)))
 
+    @cached_property
+    def test_configuration(self) -> str:
+        """The text of PHPUnit's configuration, whose ``<env>`` lines apply only to variables that are not set."""
+        for name in ("phpunit.xml", "phpunit.xml.dist") if "phpdotenv" in self.table.loaders else ():
+            with suppress(OSError):
+                return text_of(read_found(self.locate(name), LONGEST))
+        return ""
+
     @property
     def watched(self) -> list[str]:
         """The files whose change may change what a program gets."""
         return list(dict.fromkeys([*map(self.locate, self.table.files), *(file.path for file in self.files)]))
+
+    def select_modes(self, profiles: Sequence[str]) -> Layout:
+        """Return the layout in which the mode files of these profiles always count, and override the others."""
+        if not (modes := [each for each in reversed(profiles) if each != DEFAULT]):
+            return self
+        folders = {os.path.dirname(self.locate(file)) for file in self.table.files}
+        own = [file for file in self.files if file.mode in modes and os.path.dirname(file.path) in folders]
+        own.sort(key=lambda file: (modes.index(file.mode or ""), not file.is_local))
+        layout = Layout(self.table, self.top)
+        layout.files = self.files
+        layout.imported = [*(file._replace(mode=None) for file in own), *self.imported]
+        return layout
 
     def locate(self, relative: str) -> str:
         """The absolute path of one that the table lists."""
@@ -135,6 +157,8 @@ class Layout:
     def read_file(self, path: str) -> DotenvFile | None:
         """One file; ``None`` if it is missing or unreadable, or a pipe that another program serves."""
         real = os.path.realpath(path)
+        if real == self.ignored:
+            return None
         raw = self._contents.get(real)
         try:
             text = text_of(read_found(real, LONGEST) if raw is None else raw)

@@ -38,6 +38,7 @@ class Line(NamedTuple):
         text: the value as it is written, with its quotes; the variable of a reference; the ``fw://…`` of a comment.
         span: the characters from the line's first word to the end of the value.
         exported: whether the line has ``export``.
+        is_bare: whether it is just ``NAME=value``, without the spaces and comments on which loaders differ.
     """
 
     name: str
@@ -45,6 +46,7 @@ class Line(NamedTuple):
     text: str
     span: tuple[int, int]
     exported: bool = False
+    is_bare: bool = False
 
     def __repr__(self) -> str:
         return f"Line({self.name!r}, {self.form!r})"
@@ -72,7 +74,8 @@ def index_lines(text: str) -> dict[str, Line]:
             value = "" if is_comment else value.replace("\t#", " #").partition(" #")[0].rstrip()
         span = (begin, found.start("value") + len(value))
         variable = _parse_reference(name, value)
-        lines[name] = Line(name, "reference" if variable else "value", variable or value, span, exported)
+        is_bare = text.startswith(f"{name}={value}", found.start()) and text[span[1] : span[1] + 1] in ("", "\n")
+        lines[name] = Line(name, "reference" if variable else "value", variable or value, span, exported, is_bare)
     return lines
 
 

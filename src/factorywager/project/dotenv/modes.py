@@ -15,7 +15,7 @@ from ...transports.files.reading import read_found
 
 TEST: Final = "test"
 
-_VARIABLES: Final = ("NODE_ENV", "BUN_ENV", "APP_ENV", "RAILS_ENV", "RACK_ENV", "FLASK_ENV", "MIX_ENV", "ENVIRONMENT")
+MODE_NAMES: Final = ("NODE_ENV", "BUN_ENV", "APP_ENV", "RAILS_ENV", "RACK_ENV", "FLASK_ENV", "MIX_ENV", "ENVIRONMENT")
 _ALIASES: Final = {"tests": TEST, "testing": TEST, "prod": "production", "dev": "development"}
 _TESTING: Final = r"(?<![a-z])(?:tests?|testing|spec|e2e|jest|vitest|mocha|ava|pytest|tox|phpunit|pest|rspec)(?![a-z])"
 _NO_SIGN: Final = (
@@ -30,7 +30,7 @@ _LONGEST: Final = 1 << 20  # bytes of a package.json
 
 def find_modes(words: Sequence[str], environment: Mapping[str, str], directory: str) -> set[str]:
     """The modes that the caller's variables, the command, or the package.json scripts that it runs show."""
-    named = [environment[name].lower() for name in _VARIABLES if environment.get(name)]
+    named = [environment[name].lower() for name in MODE_NAMES if environment.get(name)]
     shown = [os.path.basename(word) if os.path.isabs(word) else word for word in words if "\n" not in word]
     text = " ".join(re.sub(_NO_SIGN, " ", each) for each in [*shown, *_find_scripts(shown, directory)])
     named += re.findall(_NAMED, text)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Iterable, Mapping
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 from ...model import Secret
@@ -38,6 +39,7 @@ class DotenvSources:
         manifest = project.manifest
         self._declarations = manifest.declarations
         self._environment = environment
+        self._profiles = manifest.profiles
         top = top_of(project.root) or project.root
         self.layouts = [Layout(table, top, [here(), *manifest.members]) for table in manifest.dotenvs]
         self.watched: list[str] = []
@@ -48,6 +50,13 @@ class DotenvSources:
             for name in layout.table.variables
             if self._declarations[name].file is None
         }
+
+    @cached_property
+    def settings(self) -> Mapping[str, Layout]:
+        """The layout that has each setting, with the mode files of the selected profiles over the base files."""
+        from .settings import find_settings
+
+        return find_settings((layout.select_modes(self._profiles) for layout in self.layouts), self._declarations)
 
     def read_caller(self, name: str) -> str | None:
         """The caller's value, if it wins over the stored one."""

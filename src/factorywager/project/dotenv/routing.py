@@ -8,8 +8,9 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 from ...errors import ConflictError
+from .file_names import parse_mode
 from .loaders import UNKNOWN
-from .values import collect_parts, is_sample, is_unresolved, list_parts
+from .values import collect_parts, is_sample, is_unresolved, list_parts, unquote_template
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -70,6 +71,32 @@ class Routing:
             return self._allows_override(layout, name, None)
         return not self._is_replaced(layout, home) and self._allows_at_home(
             layout, home, name, value, is_stored=is_stored
+        )
+
+    def allows_setting(self, layout: Layout, name: str) -> bool:
+        """Whether to set a setting: only if that hides no other file, and no loader would yield something else."""
+        home = layout.find_home(name)
+        assert home is not None
+        for part in collect_parts(layout, [name]):
+            own = layout.find_home(part)
+            is_chosen = own is not None and parse_mode(os.path.basename(own.path)) is not None  # with its profile
+            if not is_chosen and layout.find_rivals(part, own):
+                return False
+        if not layout.loaders:
+            return True
+        from .modes import MODE_NAMES, TEST
+
+        # Test runners and build tools set a mode, and phpunit.xml a test database, unless the variable is set already.
+        line = home.lines[name]
+        return (
+            line.is_bare
+            and "$" not in line.text
+            and unquote_template(line.text) is not None
+            and os.path.basename(home.path).startswith(".env")
+            and name not in MODE_NAMES
+            and TEST not in self.modes
+            and not self._is_replaced(layout, home)
+            and f'name="{name}"' not in layout.test_configuration
         )
 
     def check_files(self, layout: Layout) -> None:

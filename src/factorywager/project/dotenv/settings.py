@@ -1,49 +1,100 @@
-"""The settings of a project without a dotenv loader, which `run` passes on as the weakest layer."""
+"""Settings: the variables that an imported file sets and the manifest does not declare."""
 
 from __future__ import annotations
 
 import os
-from collections.abc import Container, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from ...model import Secret
 from ...model.dangerous_variables import is_dangerous
 from ...model.reference import SCHEME
 from ...model.settings import PREFIX
+from ..manifest.compiled import Declaration
+from ..outcome import ValueOutcome, ValueStatus, revealed
 from .layout import LONGEST, is_within
 from .values import Expander, collect_parts, is_unresolved
 
 if TYPE_CHECKING:
+    from ...flow import Flow
+    from ..resolver import Resolver
     from .layout import DotenvFile, Layout
 
 
-def read_settings(
-    layout: Layout, environment: Mapping[str, str], secrets: Mapping[str, str], declared: Container[str]
+def find_settings(layouts: Iterable[Layout], declared: Collection[str]) -> dict[str, Layout]:
+    """Return the layout that has each setting; that of a lower folder wins."""
+    return {
+        name: layout
+        for layout in layouts
+        for file in layout.imported
+        for name, line in file.lines.items()
+        if line.form == "value" and name not in declared
+        if layout.find_home(name) is file and is_within(file.real, layout.top)  # a link may lead to any file
+    }
+
+
+def expand_settings(
+    settings: Mapping[str, Layout], environment: Mapping[str, str], secrets: Mapping[str, str]
 ) -> dict[str, str]:
-    """The settings that neither the caller nor another dotenv file sets, so that no loader could disagree.
+    """Return the values of these settings, without those that hold a reference or a NUL.
 
     Args:
-        secrets: the values that the program gets; settings may be built from them.
+        secrets: the declared variables that they may be built from.
     """
     found: dict[str, str] = {}
-    expander = Expander(layout, environment, secrets.get)
-    for file in layout.imported:
-        if file.mode is not None or not is_within(file.real, layout.top):
-            continue
-        parsed: Mapping[str, str] | None = None
-        for name, line in file.lines.items():
-            is_kept = name in environment or name in declared or name.startswith(PREFIX) or is_dangerous(name)
-            if is_kept or line.form != "value" or SCHEME in line.text:
-                continue
-            if any(layout.find_rivals(part, layout.find_home(part)) for part in collect_parts(layout, [name])):
-                continue
-            value = expander.read(name)
-            if value is None:
-                parsed = _parse(file, {**environment, **secrets}) if parsed is None else parsed
-                value = parsed.get(name)
-            if value is not None and "\0" not in value and not is_unresolved(value):
-                found[name] = value
+    expanders = {layout: Expander(layout, environment, secrets.get) for layout in {*settings.values()}}
+    parsed: dict[str, Mapping[str, str]] = {}
+    for name, layout in settings.items():
+        file, value = layout.find_home(name), expanders[layout].read(name)
+        assert file is not None
+        if value is None:
+            if file.path not in parsed:
+                parsed[file.path] = _parse(file, {**environment, **secrets})
+            value = parsed[file.path].get(name)
+        if value is not None and not ("\0" in value or SCHEME in file.lines[name].text or is_unresolved(value)):
+            found[name] = value
     return found
+
+
+def is_restricted(name: str) -> bool:
+    """Whether a variable decides what programs run, so that a file in a repository must not set it unasked."""
+    return name.startswith(PREFIX) or is_dangerous(name)
+
+
+def read_settings(
+    resolver: Resolver, names: Iterable[str], *, callers_first: bool, unlock: bool
+) -> Flow[dict[str, ValueOutcome]]:
+    """See `Resolver.read_settings`."""
+    from ...formats.classification import suspect
+
+    declared, environment = resolver.manifest.declarations, resolver.environment if callers_first else {}
+    settings = {name: resolver.dotenv.settings[name] for name in names}
+    parts = {name: sorted(collect_parts(layout, [name]) & declared.keys()) for name, layout in settings.items()}
+    readable = [name for name in {each for own in parts.values() for each in own} if declared[name].reaches("get")]
+    inputs = (yield from resolver.resolve_all(readable, callers_first=callers_first, unlock=unlock)) if readable else {}
+    secrets = revealed(inputs)
+    values = expand_settings(settings, environment, secrets)
+    outcomes = {}
+    for name, layout in settings.items():
+        home = layout.find_home(name)
+        assert home is not None
+        text, source = (environment[name], "the environment") if name in environment else (values.get(name), home.path)
+        is_secret = any(declared[each].secret for each in parts[name]) or suspect(name, text or "") is not None
+        declaration = Declaration(name, {"required": True, "secret": is_secret, "deliver": "run", "chain": []})
+        outcome = ValueOutcome(declaration, ValueStatus.INVALID)
+        absent = [each for each in parts[name] if each not in secrets and name not in environment]
+        if failed := next((inputs[each] for each in absent if each in inputs and inputs[each].error), None):
+            problem = f"it depends on {failed.name}, which {'is protected' if failed.is_protected else 'failed'}"
+            outcome = outcome._replace(status=ValueStatus.FAILED, problem=problem, error=failed.error)
+        elif missing := next((each for each in absent if resolver.manifest.requires(declared[each])), None):
+            outcome = outcome._replace(problem=f"it depends on {missing}, which has no value here")
+        elif text is None:
+            outcome = outcome._replace(problem=f"its line in {os.path.relpath(source)} has a reference, not a value")
+        else:
+            outcome = outcome._replace(status=ValueStatus.RESOLVED, value=Secret(os.fsencode(text)), source=source)
+        outcomes[name] = outcome
+    return outcomes
 
 
 def _parse(file: DotenvFile, environment: Mapping[str, str]) -> Mapping[str, str]:
@@ -51,6 +102,7 @@ def _parse(file: DotenvFile, environment: Mapping[str, str]) -> Mapping[str, str
     from ...formats.dotenv import read_values
     from ...transports.files.reading import read_found
 
+    references = {line.text: environment.get(name, "") for name, line in file.lines.items() if line.form == "reference"}
     with suppress(OSError):
-        return read_values(read_found(file.real, LONGEST), os.path.relpath(file.path), environment)
+        return read_values(read_found(file.real, LONGEST), os.path.relpath(file.path), {**environment, **references})
     return {}

@@ -229,22 +229,22 @@ class _Served(NamedTuple):
 
 def _served(session: Session, options: Options) -> _Served:
     """The values as they are now; the project's files are read anew, too."""
-    from ...project.delivery import deliverable, visible
     from ...project.outcome import revealed
     from ..exports.registry import EXPORTS
+    from ..selection import Selection
 
     project = current.project_of(session, session.settings.profiles)
     resolver = current.resolver_of(session, project)
-    resolver.serve(options.path)
-    manifest = resolver.manifest
+    resolver.serve(served := os.path.abspath(options.path))
     try:
-        names = visible(manifest, "run", options.scope, options.only, options.besides)
-        found = session.run(resolver.resolve_all(names, mint=False, ask=False))
+        selection, skipped = Selection(resolver, options.scope, options.only, options.besides), list[str]()
+        found = session.run(resolver.resolve_all(selection.declared))
         resolver.require(found)
-        given = deliverable(manifest, found, "run", options.scope, options.only, options.besides)
-        values = revealed({name: each for name, each in given.items() if each.declaration.file is None})
+        found |= session.run(selection.read_settings(skipped.append))
+        values = revealed({name: each for name, each in found.items() if each.declaration.file is None})
         fitting, remarks = EXPORTS[options.format].fitting(values)
         paths = [*project.present, *project.absent, *project.source_files]
-        return _Served(EXPORTS[options.format].write(fitting), remarks, paths)
+        paths += [path for layout in resolver.dotenv.layouts for path in layout.watched if path != served]
+        return _Served(EXPORTS[options.format].write(fitting), [*skipped, *remarks], paths)
     finally:
         resolver.close()

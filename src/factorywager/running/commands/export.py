@@ -4,18 +4,17 @@ eval "$(fw export --secrets || echo exit 1)"    # in a script; exits on failure
 fw export --secrets --format dotenv > /run/user/1000/app.env    # as a file
 
 Secrets are printed only with `--secrets`, and to a terminal only with `--force` as well. Without `--secrets`, you get
-just the variables that the manifest declares with `secret = false`, which may be none. `--unset` prints the commands
-that remove the variables.
+just the settings, such as PORT: those that `fw import` left in .env, and those declared with `secret = false`.
+`--output` writes to a new private file instead. `--unset` prints the commands that remove the variables.
 
-Settings that `fw import` left in .env, such as PORT, are included with `--secrets` in file formats such as dotenv and
-json. The shell formats exclude them, because your app still reads them from .env.
+With `--secrets`, the shell formats set what `fw run` would, so they skip variables that your dotenv loader decides on.
 
 `--format github` masks the secrets in the GitHub Actions log, then appends the variables to the GITHUB_ENV file.
 `--format systemd-creds` encrypts the values for this machine and prints them as part of a systemd unit file.
 
-`--all` exports the whole store to another password manager. `--format bitwarden`, `1password` and `keepass` write a
-file to import there, and `--format pass` inserts the secrets using `pass`. If some secrets cannot be exported, they are
-listed and the exit status is 22.
+`--all` exports the whole store and this project's secrets to another password manager. `--format bitwarden`,
+`1password` and `keepass` write a file to import there, and `--format pass` inserts the secrets using `pass`. If some
+secrets cannot be exported, they are listed and the exit status is 22.
 """
 
 from __future__ import annotations
@@ -28,12 +27,15 @@ from typing import TYPE_CHECKING
 from ...cli.options import ScopedOptions, file_to_write, flag, option, repeated
 from ...cli.results import Result
 from ...cli.session import Session
-from ...errors import ArgumentValueError
+from ...errors import ArgumentValueError, ConflictError
 from ...flow import Deadline
 from ...project import current
+from ...project.outcome import revealed
+from ..exports import logins
 from ..exports.kept_names import kept, left_out
 from ..exports.managers import FORMS
 from ..exports.registry import EXPORTS
+from ..selection import Selection
 
 if TYPE_CHECKING:
     from ...project.commands.documents import ExportedAll
@@ -54,75 +56,109 @@ class Options(ScopedOptions):
 
     format: str = option("--format", "FORMAT", f"{', '.join(_FORMS)} (default: sh)", choices=_FORMS, default="sh")
     secrets: bool = flag("--secrets", help="include secrets")
-    force: bool = flag("--force", help="print secrets even if the output is a terminal")
+    force: bool = flag("--force", help="print secrets to a terminal, or overwrite the --output file")
     unset: bool = flag("--unset", help="print the commands that remove the variables")
     only: tuple[str, ...] = repeated("--only", "NAME", "include only this variable (repeatable)")
     besides: tuple[str, ...] = repeated("--except", "NAME", "exclude this variable (repeatable)")
     all: bool = flag("--all", help="export the whole store to another password manager")
     output: str | None = option(
-        "--output", "FILE", "with --all: write to this file, with mode 0600", short="-o", read=file_to_write
+        "--output", "FILE", "write to this file, with mode 0600", short="-o", read=file_to_write
     )
 
 
 def run(session: Session, options: Options) -> Result[dict[str, str] | ExportedAll]:
-    from ...project.outcome import revealed
-
     if options.all:
         from .export_all import export_all
 
         return export_all(session, options)
-    if options.format not in _OF_PROJECTS or options.output is not None:
+    if options.format not in _OF_PROJECTS:
         raise ArgumentValueError(
-            f"{'--output' if options.output else f'--format {options.format}'} requires --all",
-            hint="add --all to export the whole store",
+            f"--format {options.format} requires --all", hint="add --all to export the whole store"
         )
+    if options.output is not None and options.json:
+        raise ArgumentValueError("--output cannot be used with --json", hint="use --format json")
+    selection = Selection(current.resolver(session), options.scope, options.only, options.besides)
+    values, text, notes = (_unset if options.unset else _export)(session, options, selection)
+    if options.output is not None and options.format != _GITHUB:
+        write_output(options, text)
+        text, notes = "", [f"wrote {options.output}", *notes]
+    document = None if options.format in (_GITHUB, _SYSTEMD) else lambda: values
+    return Result(document, text=text.removesuffix("\n") if text else None, note=notes)
+
+
+def write_output(options: Options, text: str) -> None:
+    """Write the private file of ``--output``.
+
+    Raises:
+        ConflictError: it exists, and ``--force`` was not given.
+    """
+    from ...transports.files.private import create_whole
+    from ...transports.files.writing import write_over
+
+    assert options.output is not None
+    raw = text.encode("utf-8", "backslashreplace")
+    if options.force:
+        write_over(options.output, raw, 0o600)
+    elif not create_whole(options.output, raw):
+        raise ConflictError(
+            f"{options.output} already exists", hint="choose another file, or add --force to overwrite it"
+        )
+
+
+def _export(session: Session, options: Options, selection: Selection) -> tuple[dict[str, str], str, list[str]]:
+    """The variables, their text in the chosen format, and notes for the user."""
     manifest = current.project(session).manifest
-    if options.unset:
-        return _unset(session, options)
     session.allow_protected()
-    delivery = _begin_delivery(session, options)
-    chosen = outcomes(session, options, delivery)
-    secret = [name for name in chosen if manifest.declarations[name].secret]
-    note = ""
+    delivery = _begin_delivery(session, options, selection)
+    chosen = _resolve_declared(session, options, selection, delivery)
+    is_login = any(each.name == options.format for each in logins.EXPORTS)  # these hold only URLs
+    if delivery is None and (options.only or not is_login):
+        chosen |= session.run(selection.read_settings(session.output.warning, unlock=_may_print_secrets(options)))
+    secret = [name for name, each in chosen.items() if each.declaration.secret]
+    notes = []
     if not options.secrets:
         chosen = {name: outcome for name, outcome in chosen.items() if name not in secret}
         if secret:
             noun, it = ("secret", "it") if len(secret) == 1 else ("secrets", "them")
-            note = f"skipped {len(secret)} {noun}; add --secrets to include {it}"
+            notes.append(f"skipped {len(secret)} {noun}; add --secrets to include {it}")
     elif (secret or delivery or manifest.dotenvs) and not _may_print_secrets(options):
         raise ArgumentValueError(
             "this would print secrets to the terminal", hint="redirect the output, or add --force to print them anyway"
         )
     if options.format == _SYSTEMD:
-        return Result(text=_to_systemd(chosen, Deadline(options.timeout)).removesuffix("\n"), note=note or ())
+        return {}, _to_systemd(chosen, Deadline(options.timeout)), notes
     # a file has no value for a variable
     values = revealed({name: each for name, each in chosen.items() if each.declaration.file is None})
     if delivery is not None:
+        from ...formats.classification import suspect
+
         session.run(delivery.arrange(values))
         secret += [name for name, value in delivery.variables.items() if value and name not in (*values, *_SETTINGS)]
-        if withheld := [name for name in values if name not in delivery.variables]:
-            note = (
-                f"skipped {', '.join(withheld)}, which your dotenv loader sets; use `--only NAME` to export the "
-                f"stored value"
+        settings = {name: text for name, text in delivery.read_settings(values).items() if name in selection.settings}
+        secret += [name for name, text in settings.items() if suspect(name, text)]
+        given = {**delivery.variables, **settings}
+        if withheld := [name for name in (*values, *selection.settings) if name not in given]:
+            notes.append(
+                f"skipped {', '.join(withheld)}, which your dotenv loader sets; use `--only NAME` to export one"
             )
-        values = delivery.variables
-    values |= _read_settings(session, options, values) if delivery is None else {}
-    note = note or ("" if values else nothing(manifest))
+        values = given
+    if not (notes or values):
+        notes.append(nothing(manifest))
     if options.format == _GITHUB:
         if refused := kept(_GITHUB, values):
             session.output.warning(left_out(refused, "the GitHub Actions runner"))
             values = {name: value for name, value in values.items() if name not in refused}
-        return Result(text=_to_github(values, [name for name in secret if name in values]), note=note or ())
+        return {}, _to_github(options, values, [name for name in secret if name in values]), notes
     form = EXPORTS[options.format]
     fitting, remarks = form.fitting(values)
     for remark in remarks:
         session.output.warning(remark)
-    text = form.write(fitting)
-    return Result(lambda: values, text=text.removesuffix("\n") if text else None, note=note or ())
+    return values, form.write(fitting), notes
 
 
 def _may_print_secrets(options: Options) -> bool:
-    return options.secrets and (options.force or options.format == _SYSTEMD or not sys.stdout.isatty())
+    is_private = options.output is not None and options.format != _GITHUB  # its masks are printed
+    return options.secrets and (options.force or is_private or options.format == _SYSTEMD or not sys.stdout.isatty())
 
 
 def nothing(manifest: Manifest) -> str:
@@ -132,78 +168,58 @@ def nothing(manifest: Manifest) -> str:
     return "factorywager.toml declares no variables; run `fw add NAME` to declare one"
 
 
-def _begin_delivery(session: Session, options: Options) -> Delivery | None:
+def _begin_delivery(session: Session, options: Options, selection: Selection) -> Delivery | None:
     """For a shell or a CI job, imported secrets are delivered as `run` does it: a loader will run there."""
-    from ...project.delivery import visible
-
-    manifest = current.project(session).manifest
+    resolver, only = current.resolver(session), options.only
+    manifest = resolver.manifest
     is_environment = options.format == _GITHUB or (options.format in EXPORTS and EXPORTS[options.format].unset)
     if not (manifest.dotenvs or manifest.members) or not is_environment or not options.secrets or options.json:
         return None
     from ...project.dotenv.delivery import Delivery, Request, limit_names
 
-    names = visible(manifest, "run", options.scope, options.only, options.besides)
-    admits = limit_names(manifest, names, options.only, options.besides, is_scoped=options.scope is not None)
-    request = Request(os.environ, session.output.warning, named=options.only, admits=admits, callers_first=False)
-    return Delivery(current.resolver(session), request)
+    admits = limit_names(manifest, selection.declared, only, options.besides, is_scoped=options.scope is not None)
+    request = Request(resolver.environment, session.output.warning, named=only, admits=admits, callers_first=False)
+    return Delivery(resolver, request)
 
 
-def _read_settings(session: Session, options: Options, secrets: Mapping[str, str]) -> dict[str, str]:
-    """The settings that `import` left in the dotenv files.  Without them, the exported file could not replace these."""
-    is_whole = options.secrets and not options.only and options.scope is None
-    if not is_whole or options.format == _GITHUB or not current.project(session).manifest.dotenvs:
-        return {}
-    from ...project.dotenv.routing import Routing
-    from ...project.dotenv.settings import read_settings
-
-    resolver, found = current.resolver(session), dict[str, str]()
-    routing = Routing((), {}, resolver.manifest.profiles, session.output.warning, session.output.warning)
-    for layout in resolver.dotenv.layouts:
-        routing.check_unresolved(layout, secrets)
-        found |= read_settings(layout, {}, secrets, resolver.manifest.declarations)
-    return found
-
-
-def outcomes(session: Session, options: Options, delivery: Delivery | None = None) -> dict[str, ValueOutcome]:
-    """The values that are delivered. Protected secrets that will not be printed stay locked.
+def _resolve_declared(
+    session: Session, options: Options, selection: Selection, delivery: Delivery | None
+) -> dict[str, ValueOutcome]:
+    """The declared values that are delivered. Protected secrets that will not be printed stay locked.
 
     Raises:
         NotFoundError, CorruptError: values are missing or not valid.
         FactoryWagerError: the error of a source.
     """
-    from ...project.delivery import deliverable, visible
-
-    manifest = current.project(session).manifest
-    names = visible(manifest, "run", options.scope, options.only, options.besides)
     resolver, unlock = current.resolver(session), _may_print_secrets(options)
-    found = session.run(resolver.resolve_all(names, unlock=unlock))
+    found = session.run(resolver.resolve_all(selection.declared, unlock=unlock))
     locked = {} if unlock else {name: each for name, each in found.items() if each.is_protected}
     if settings := [name for name, each in locked.items() if not each.declaration.secret]:
         found |= session.run(resolver.resolve_all(settings))
     locked = {name: each for name, each in locked.items() if name not in settings}
     found = {name: each for name, each in found.items() if name not in locked}
     resolver.require(found if delivery is None else delivery.excuse(found))
-    return deliverable(manifest, found, "run", options.scope, options.only, options.besides) | locked
+    return {name: each for name, each in found.items() if each.value is not None} | locked
 
 
-def _unset(session: Session, options: Options) -> Result[dict[str, str] | ExportedAll]:
-    from ...project.delivery import visible
-
+def _unset(session: Session, options: Options, selection: Selection) -> tuple[dict[str, str], str, list[str]]:
     unset = EXPORTS[options.format].unset if options.format in EXPORTS else None
     if unset is None:
         shells = ", ".join(name for name, each in EXPORTS.items() if each.unset is not None)
         raise ArgumentValueError(
             f"--unset is not supported with --format {options.format}", hint=f"use one of these formats: {shells}"
         )
-    names = visible(current.project(session).manifest, "run", options.scope, options.only, options.besides)
+    names = list(selection.declared)
+    if selection.settings:  # only those that still have the file's value, so never the user's own PATH
+        settings = revealed(session.run(selection.read_settings(lambda _: None, unlock=False)))
+        names += [name for name, value in settings.items() if os.environ.get(name) == value]
     if not options.only and options.scope is None:
         from ...project.dotenv.lines import is_reference_variable
 
         names += filter(is_reference_variable, os.environ)
     own = kept(options.format, names)
     names = [name for name in names if name not in own]
-    note = () if names or own else nothing(current.project(session).manifest)
-    return Result(lambda: dict.fromkeys(names, ""), text=unset(names).removesuffix("\n") if names else None, note=note)
+    return dict.fromkeys(names, ""), unset(names), [] if names or own else [nothing(current.project(session).manifest)]
 
 
 def _to_systemd(chosen: Mapping[str, ValueOutcome], deadline: Deadline) -> str:
@@ -219,17 +235,18 @@ def _to_systemd(chosen: Mapping[str, ValueOutcome], deadline: Deadline) -> str:
     return drop_in(values, deadline)
 
 
-def _to_github(values: Mapping[str, str], secret: list[str]) -> str | None:
+def _to_github(options: Options, values: Mapping[str, str], secret: list[str]) -> str:
     """Append to the job's file of variables; returns the commands that mask, which the runner reads from the output."""
     from ...transports.files.writing import append
     from ..exports import github
 
-    path = os.environ.get("GITHUB_ENV")
-    if not path:
+    text = github.variables(values, f"fw-{os.urandom(16).hex()}")
+    if options.output is not None:
+        write_output(options, text)
+    elif path := os.environ.get("GITHUB_ENV"):
+        append(path, text.encode())  # the runner reads it when the step has ended, and so after the commands
+    else:
         raise ArgumentValueError(
             "GITHUB_ENV is not set", hint="use --format github only in a step of a GitHub Actions job"
         )
-    masked = {name: values[name] for name in secret}
-    # the runner reads the commands before the step's other output; the file only when the step has ended
-    append(path, github.variables(values, f"fw-{os.urandom(16).hex()}").encode())
-    return github.masks(masked).removesuffix("\n") or None
+    return github.masks({name: values[name] for name in secret})

@@ -9,13 +9,12 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ...cli.results import Result
 from ...cli.spans import iso
 from ...cli.statuses import PERSON
-from ...errors import ArgumentValueError, ConflictError, CorruptError, NotFoundError
+from ...errors import ArgumentValueError, CorruptError, NotFoundError
 from ...model import Ref, Secret
 from ...model.ref import describe_store
-from ...transports.files.private import create_whole
-from ...transports.files.writing import write_over
 from ..exports.managers import FORMS, MANAGERS, ExportedEntry, Manager, describe_steam_seed
 from ..exports.seeds import find_seed
+from .export import write_output
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -60,13 +59,7 @@ def export_all(session: Session, options: Options) -> Result[Any]:
     altered = [(Ref(each.service, each.name), how) for each in kept if (how := manager.alters(each))]
     if options.output is None:
         return _report(session, None, len(kept), left, altered, text.removesuffix("\n"))
-    raw = text.encode()
-    if options.force:
-        write_over(options.output, raw, 0o600)
-    elif not create_whole(options.output, raw):
-        raise ConflictError(
-            f"{options.output} already exists", hint="choose another file, or add --force to overwrite it"
-        )
+    write_output(options, text)
     return _report(session, options.output, len(kept), left, altered)
 
 

@@ -1,6 +1,6 @@
 """Fill in a template with secrets and settings.
 
-`{{ NAME }}` is replaced with a variable from factorywager.toml, and `{{ fw://SERVICE/NAME }}` with a stored secret.
+`{{ NAME }}` is replaced with a project variable or setting, and `{{ fw://SERVICE/NAME }}` with a stored secret.
 `{{ NAME|percent }}` URL-encodes the value; the other filters are base64, json and shell. Write `{{{{` for a literal
 `{{`.
 
@@ -132,6 +132,7 @@ def _declared(session: Session, options: Options, holes: list[Hole], variables: 
 
     manifest = current.project(session).manifest
     known = visible(manifest, "get", options.scope)
+    known += current.resolver(session).list_settings() if options.scope is None else ()
     unknown = [hole for hole in holes if hole.wanted in variables and hole.wanted not in known]
     if unknown:
         where = "factorywager.toml" if options.scope is None else f"scope {options.scope} of factorywager.toml"
@@ -148,7 +149,7 @@ def _declared(session: Session, options: Options, holes: list[Hole], variables: 
             ),
             hint=next(filter(None, (nearest(hole.wanted, known) for hole in unknown)), None),
         )
-    found = session.run(current.resolver(session).resolve_all(variables))
+    found = session.run(current.resolver(session).read_variables(variables))
     current.resolver(session).require(found)
     values = revealed(found)
     for hole in holes:

@@ -1,0 +1,53 @@
+"""The variables that `export` and `env-file` write: the declared ones, and the settings of the imported files."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ..project.delivery import visible
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from ..flow import Flow
+    from ..project.outcome import ValueOutcome
+    from ..project.resolver import Resolver
+
+
+class Selection:
+    """The result of ``--scope``, ``--only`` and ``--except``.
+
+    Attributes:
+        declared, settings: the selected variables of each kind.
+
+    Raises:
+        ArgumentValueError: there is no such scope or variable.
+    """
+
+    def __init__(self, resolver: Resolver, scope: str | None, only: Sequence[str], besides: Sequence[str]) -> None:
+        self._resolver, self._only = resolver, only
+        known = resolver.list_settings()
+        named, excluded = ([name for name in names if name not in known] for names in (only, besides))
+        declared = visible(resolver.manifest, "run", scope, named, excluded)
+        self.declared = declared if named or not only else []
+        self.settings = [name for name in known if (name in only if only else scope is None) and name not in besides]
+
+    def read_settings(self, warn: Callable[[str], None], *, unlock: bool = True) -> Flow[dict[str, ValueOutcome]]:
+        """Return the outcomes of the settings, and warn of each one that has to be skipped."""
+        if not self.settings:
+            return {}
+        from ..project.dotenv.settings import is_restricted
+        from ..project.dotenv.values import collect_parts
+
+        resolver, found = self._resolver, {}
+        hidden = resolver.manifest.declarations.keys() - {*self.declared}
+        for name, each in (yield from resolver.read_settings(self.settings, unlock=unlock)).items():
+            if not self._only and hidden & collect_parts(resolver.dotenv.settings[name], [name]):
+                warn(f"skipped {name}, which is built from an excluded variable")
+            elif each.value is None and (unlock or not each.is_protected):
+                warn(f"skipped {name}: {each.problem}")
+            elif not self._only and is_restricted(name) and not resolver.is_allowed():
+                warn(f"skipped {name}, which can make commands run other code; run `fw allow` to include it")
+            else:
+                found[name] = each
+        return found
