@@ -85,6 +85,7 @@ def test_a_broken_manifest_hides_only_entries_that_may_be_its_own(fault: str, sh
         _extend_manifest(shop, "[secrets\n")
     else:
         (shop.directory / "factorywager.toml").chmod(0o666)
+        shop.directory.chmod(0o1777)
     done = shop("get", "key")
     assert (done.status, done.out, "ignoring the project" in done.err) == (0, b"shared\n", True)
     assert shop("history", "key").status == 0

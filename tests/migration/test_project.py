@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import tempfile
 from pathlib import Path
 
 import pytest
@@ -29,9 +30,11 @@ def shop(command: CommandLine) -> CommandLine:
     return command
 
 
-def _occupy(command: CommandLine, name: str) -> None:
-    """Put another value into the shared service, so that `migrate` gives the folder its own."""
-    assert command("set", name, "--service", "com.factorywager.cli", stdin=b"of another folder").status == 0
+def _occupy(name: str, value: str = "of another folder") -> None:
+    """Migrate another folder's value into the shared service, so that `migrate` gives the folder its own."""
+    other = Path(tempfile.mkdtemp(dir=Path.home()))
+    (other / ".env").write_text(f"OTHER={value}\n")
+    assert CommandLine(other)("migrate", "--map", f"OTHER={name}").status == 0
 
 
 def _file(command: CommandLine) -> str:
@@ -41,7 +44,7 @@ def _file(command: CommandLine) -> str:
 def test_init_and_migrate_write_the_same_file_in_each_order(shop: CommandLine) -> None:
     env = shop.directory / ".env"
     made = []
-    _occupy(shop, "database-url")
+    _occupy("database-url")
     for lines in (["init", "migrate --replace"], ["migrate --replace", "init"], ["migrate --replace --declare"]):
         for line in lines:
             assert shop(*line.split()).status == 0
@@ -112,7 +115,7 @@ def test_undo_takes_the_project_file_back_unless_it_has_changed(shop: CommandLin
 
 @pytest.mark.external
 def test_a_folder_without_a_project_file_has_its_own_entries_too(shop: CommandLine) -> None:
-    _occupy(shop, "database-url")
+    _occupy("database-url")
     assert shop("migrate", "--secrets").status == 0
     assert shop("get", "database-url").out == b"postgres://app:made-up@db/shop\n"
     assert "stored local." in shop("set", "other", stdin=b"x").err
@@ -125,7 +128,7 @@ def test_a_folder_without_a_project_file_has_its_own_entries_too(shop: CommandLi
 
 
 def test_undo_gives_the_folder_its_former_place(shop: CommandLine) -> None:
-    _occupy(shop, "database-url")
+    _occupy("database-url")
     assert shop("migrate", "--secrets").status == 0
     assert shop("migrate", "--undo").status == 0
     assert "stored com.factorywager.cli/other" in shop("set", "other", stdin=b"x").err
@@ -143,7 +146,7 @@ def test_a_program_without_a_service_finds_what_was_migrated(
         "TIER_API_TOKEN=made-up\nDATABASE_HOST=db\nDATABASE_USER=me\nDATABASE_PASSWORD=x\nDATABASE_NAME=shop\n"
         "DATABASE_PORT=5432\nOTHER_TOKEN=made-up\n"
     )
-    assert main(["set", "other-token", shared, "--quiet"]) == 0  # another value gives the folder its own service
+    _occupy("other-token", shared)
     assert main(["migrate", "--secrets", "--quiet"]) == 0
     config = HybridConfig()
     assert (config.get_api_token(), config.get_database_url()) == ("made-up", "postgresql://me:x@db:5432/shop")
@@ -193,7 +196,7 @@ def test_the_work_trees_of_a_repository_share_its_entries(command: CommandLine) 
         "git init -q app && git -C app -c user.name=a -c user.email=a@example.com commit -q --allow-empty -m a"
     )
     command.shell("git -C app worktree add -q ../other")
-    _occupy(command, "api-token")
+    _occupy("api-token")
     for name in ("app", "other"):
         folder = command.directory / name
         (folder / "package.json").write_text('{"name": "app"}')
@@ -216,18 +219,18 @@ def test_a_folder_keeps_its_place_while_another_migration_has_values_there(comma
     (command.directory / "factorywager.toml").write_text('[project]\nname = "outer"\n')
     (command.directory / "inner/.git").mkdir(parents=True)
     inner = CommandLine(command.directory / "inner")
-    _occupy(inner, "one-token")
+    _occupy("one-token")
     for file, name in ((".env", "ONE_TOKEN"), (".env.local", "TWO_TOKEN")):
         (inner.directory / file).write_text(f"{name}={_TOKEN}\n")
         assert inner("migrate", "--secrets", file).status == 0
-    first, _ = json.loads(inner("migrate", "--list", "--json").out)["migrations"]
+    _, first, _ = json.loads(inner("migrate", "--list", "--json").out)["migrations"]
     assert inner("migrate", "--undo", "--run", first["run"]).status == 0
     assert inner("get", "two-token").out.decode() == f"{_TOKEN}\n"
     assert "stored local.inner/" in inner("set", "THREE_TOKEN", stdin=b"x").err
 
 
 def test_a_folder_whose_record_could_have_no_name_has_none(shop: CommandLine) -> None:
-    _occupy(shop, "database-url")
+    _occupy("database-url")
     assert shop("migrate", "--secrets").status == 0
     inner = shop.directory / ("x" * 255)
     inner.mkdir()

@@ -1,4 +1,4 @@
-"""Outside a project `migrate` stores in the shared service, and never over a value from elsewhere."""
+"""Outside a project `migrate` stores in the shared service, and never over another folder's value."""
 
 from __future__ import annotations
 
@@ -61,12 +61,13 @@ def test_a_second_folder_with_another_value_gets_its_own_service(
     assert _migrate(_folder(command, "blog", "made-up-1"), "--force") == "local.blog"
 
 
-def test_a_value_that_was_set_by_hand_is_kept_unless_the_service_is_named(command: CommandLine) -> None:
+def test_a_value_that_was_set_by_hand_is_replaced_only_with_force(command: CommandLine) -> None:
     command("set", "db-password", stdin=b"made-up-0")
     shop = _folder(command, "shop", "made-up-1")
-    assert _migrate(shop, "--force") == "local.shop"
-    assert _shared_password(command) == "made-up-0"
-    assert _migrate(shop, "--force", "--service", SHARED) == SHARED
+    refused = shop("migrate")
+    assert (refused.status, "--force" in refused.err) == (12, True)
+    assert shop("get", "db-password").out == b"made-up-0\n"
+    assert _migrate(shop, "--force") == SHARED
     assert _shared_password(command) == "made-up-1"
 
 
@@ -96,7 +97,8 @@ def test_an_entry_whose_migration_is_forgotten_is_kept(command: CommandLine) -> 
     shop = _folder(command, "shop", "made-up-1")
     assert _migrate(shop) == SHARED
     assert shop("migrate", "--forget").status == 0
-    assert _migrate(_folder(command, "shop", "made-up-2"), "--force") == "local.shop"
+    refused = _folder(command, "shop", "made-up-2")("migrate")
+    assert (refused.status, "--service" in refused.err) == (12, True)
     assert _shared_password(command) == "made-up-1"
 
 

@@ -203,7 +203,8 @@ def test_what_cannot_be_extended(repository: Path, extends: str, message: str) -
         _load(repository)
 
 
-def test_a_file_that_others_own_or_may_write_is_refused(repository: Path) -> None:
+def test_a_file_that_others_own_or_may_write_is_refused_in_a_shared_folder(repository: Path) -> None:
+    repository.chmod(0o1777)
     file = _write(repository / "factorywager.toml", _HEAD)
     file.chmod(0o666)
     with pytest.raises(AccessDeniedError, match="writable by all users") as caught:

@@ -8,11 +8,10 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
 from ..errors import FactoryWagerError
-from ..model.home import user_home
 from ..project.dotenv.lines import index_lines
 from ..project.location import NAME
 from ..project.manifest_file import manifest_in
-from ..transports.repositories import repository_of, top_of
+from ..transports.repositories import list_search_path, repository_of, top_of
 from . import drafts
 
 if TYPE_CHECKING:
@@ -52,23 +51,13 @@ class Checkout(NamedTuple):
 
 def find_checkout(start: str) -> Checkout:
     """The projects around a folder.  An invalid manifest is no error: it must not stand in the way of undoing."""
-    above = list_above(start)
+    above = list_search_path(start)
     projects: dict[str, Project | None] = {}
     waiting = [folder for folder in above if _has_manifest(folder)]
     for folder in waiting:
         projects[folder] = load_project(folder) if _has_manifest(folder) else None
         waiting += [each for each in _list_members(projects[folder]) if each not in waiting]
     return Checkout(next((folder for folder in above if folder in projects), start), projects)
-
-
-def list_above(start: str) -> list[str]:
-    """A folder and those above it, up to its repository's root or the home directory."""
-    if not start:
-        return []
-    found, last = [start], top_of(start) or user_home()
-    while found[-1] not in (last, os.path.dirname(found[-1])):
-        found.append(os.path.dirname(found[-1]))
-    return found
 
 
 def load_project(folder: str, profiles: Sequence[str] = ()) -> Project | None:
@@ -96,7 +85,7 @@ def find_shared(journal: Journal[FileNote]) -> dict[str, str]:
             continue
         for worktree in _list_worktrees(top):
             path = os.path.join(worktree, os.path.relpath(file.path, top))
-            declares = any(map(_has_manifest, list_above(os.path.dirname(path))))
+            declares = any(map(_has_manifest, list_search_path(os.path.dirname(path))))
             with suppress(FactoryWagerError):
                 lines = index_lines((drafts.read(path) or b"").decode("utf-8-sig", "replace"))
                 for entry in file.entries:

@@ -201,7 +201,7 @@ class Migrations:
         return (yield from resuming.resume(context, self._ledger, journal)), []
 
     def undo(
-        self, which: Which = ANY, *, force: bool = False, progress: OnProgress = ignore
+        self, which: Which = ANY, *, force: bool = False, spare_shared: bool = True, progress: OnProgress = ignore
     ) -> Flow[tuple[Journal[FileNote], list[UndoneItem]]]:
         """Take back the latest of these migrations; returns its journal and the outcome for each file and entry.
 
@@ -213,7 +213,9 @@ class Migrations:
         journal = which.require(journals, _NOTHING_TO_UNDO)[-1]
         assert self._ledger is not None  # it has a journal
         context = self._context(progress, Tally())
-        return journal, (yield from undo(context, self._ledger, journal, journals, force=force))
+        return journal, (
+            yield from undo(context, self._ledger, journal, journals, force=force, spare_shared=spare_shared)
+        )
 
     def forget(self, which: Which = ANY, *, force: bool = False) -> Flow[list[Journal[FileNote]]]:
         """Drop the records of these migrations, and the key that all were sealed under; returns their journals.

@@ -13,8 +13,9 @@ from pathlib import PurePath
 from ..errors import FactoryWagerError
 from ..ledger.journal import Journal
 from ..project.dotenv.lines import index_lines
+from ..transports.repositories import list_search_path
 from . import drafts, notes
-from .checkout import Checkout, is_below, list_above
+from .checkout import Checkout, is_below
 from .notes import FileNote
 from .plan import Treatment
 from .runs import is_of
@@ -42,7 +43,7 @@ def select_own(journals: Sequence[Journal[FileNote]], checkout: Checkout, start:
     folders = checkout.own
     if checkout.folder not in checkout.projects:  # the manifest was deleted, or is not written yet
         written = {os.path.dirname(path) for one in journals for path in one.items[0].manifests}
-        folders = [next((folder for folder in list_above(start) if folder in written), start)]
+        folders = [next((folder for folder in list_search_path(start) if folder in written), start)]
 
     def is_inside(journal: Journal[FileNote]) -> bool:
         return any(is_below(path, folders[0]) for path in notes.paths(journal))

@@ -47,6 +47,7 @@ class MigrationStep(NamedTuple):
         fingerprint: see `Fingerprints`.
         expires: the end of the other value that the entry has.
         is_protected: whether the entry is. Unless it is unlocked, it counts as a conflict.
+        is_lost: whether the entry is there without a value, as a keyring leaves it if it dies during a write.
     """
 
     source: ValueFile
@@ -57,6 +58,7 @@ class MigrationStep(NamedTuple):
     fingerprint: str
     expires: datetime | None = None
     is_protected: bool = False
+    is_lost: bool = False
 
     @property
     def writes(self) -> bool:
@@ -177,14 +179,19 @@ def make(
         ArgumentValueError: a value cannot be taken out of its source.
         ConflictError: without the values, something else in the file would change.
     """
-    held = yield from operations.stored().get_many(service, list(dict.fromkeys(one.name for one in chosen)))
+    held = yield from operations.stored().get_readable(service, list(dict.fromkeys(one.name for one in chosen)))
+    lost, held.unreadable = held.unreadable, {}
+    for error in lost.values():
+        if not error.message.startswith("the value was lost"):  # any other damage may be repairable
+            raise error
     protected = {name for name, stored in held.items() if is_protected(stored)}
     for name in protected if operations.unlocker.keys else ():
         held[name] = yield from operations.decrypt(Ref(service, name), held[name])
     steps = []
     for one in chosen:
         value = _encode_value(one.found) if edit else (yield from value_of(operations, one.found, follow=follow))
-        steps.append(_step(one, value, held.get(one.name), fingerprints)._replace(is_protected=one.name in protected))
+        step = _step(one, value, held.get(one.name), fingerprints)
+        steps.append(step._replace(is_protected=one.name in protected, is_lost=one.name in lost))
     for secret in held.values():
         secret.wipe()
     return planned(service, treatment, steps, fingerprints, provider, declared=declared, edit=edit)

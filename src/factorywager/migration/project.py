@@ -11,6 +11,7 @@ import os
 import re
 from collections.abc import Iterator, Sequence
 from typing import Any, Final, NamedTuple
+from zlib import crc32
 
 from ..errors import ArgumentValueError
 from ..formats.names import may_be_secret
@@ -21,6 +22,7 @@ from ..project.folders import recorded, service_of
 from ..transports.files.reading import read_found
 from ..transports.repositories import repository_of, top_of
 from . import notes
+from .importing.finding import find_top
 from .notes import FileNote
 
 _LONGEST: Final = 1 << 20  # bytes of a file of packages
@@ -39,7 +41,7 @@ class ProjectServices(NamedTuple):
 
     Attributes:
         earlier: of the latest migration of files in this folder, or on record for it; ``None`` if there was none.
-        own: made of the project's name; ``None`` for a folder that is not a project's, such as ``~/.aws``.
+        own: made of the project's name; ``None`` without files.
 
     .. versionadded:: 1.4
     """
@@ -91,12 +93,15 @@ def folder_of(paths: Sequence[str]) -> str | None:
         return None
 
 
-def _own(folder: str) -> str | None:
+def is_settings_folder(folder: str) -> bool:
+    """Whether a folder has the user's own settings, such as ``~/.aws``, as long as nobody makes a project of it."""
     home = os.path.realpath(os.path.expanduser("~"))
     root = top_of(folder) or folder
     inner = os.path.relpath(root, home) if root.startswith(home + os.sep) else root
-    if root in (home, os.sep) or any(part.startswith(".") for part in inner.split(os.sep) if part):
-        return None
+    return root in (home, os.sep) or any(part.startswith(".") for part in inner.split(os.sep) if part)
+
+
+def _own(folder: str) -> str:
     taken = _taken(folder)
     for parts in _names(folder, len(taken)):
         service = ".".join(part for part in map(_part, parts) if part)
@@ -105,7 +110,7 @@ def _own(folder: str) -> str | None:
                 return checked_name(service)
         except ArgumentValueError:
             continue
-    return None
+    return f"{_UNKNOWN}.project-{crc32(os.fsencode(folder)):08x}"  # no name is usable
 
 
 def _taken(folder: str) -> set[str]:
@@ -127,7 +132,6 @@ def _place(folder: str) -> tuple[str, str]:
 def _part(name: str) -> str:
     """A part of a service.  A name whose letters have no like in ASCII gets a number, so that no two names are one."""
     from unicodedata import normalize
-    from zlib import crc32
 
     part = _ODD.sub("-", name.lower()).strip("-_")
     if all(normalize("NFKD", each)[0].isascii() for each in name if each.isalpha()):
@@ -137,7 +141,7 @@ def _part(name: str) -> str:
 
 def _names(folder: str, taken: int) -> Iterator[list[str]]:
     """The possible names of the project, the best first: one more than are taken."""
-    root = top_of(folder) or folder
+    root = find_top(folder) or folder
     remote = _remote(root)
     within = os.path.relpath(folder, root).split(os.sep) if folder != root else []
     if remote is not None:

@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
+from ..transports.repositories import list_search_path
 from .starting.folder import JUSTFILES, MAKEFILES, ProjectFolder
 
 _LOCK_FILES: Final = {
@@ -127,10 +128,6 @@ def _find_python_runner(folder: ProjectFolder) -> str:
 
 def _walk_up(folder: ProjectFolder) -> Iterator[ProjectFolder]:
     """The folder and its parents, up to the root of its repository.  A stray lock file in the home does not count."""
-    home = os.path.abspath(os.path.expanduser("~"))
-    while True:
-        yield folder
-        parent = os.path.dirname(folder.path)
-        if parent in (folder.path, home) or os.path.lexists(os.path.join(folder.path, ".git")):
-            return
-        folder = ProjectFolder(parent)
+    home = os.path.realpath(os.path.expanduser("~"))
+    yield folder
+    yield from (ProjectFolder(each) for each in list_search_path(folder.path)[1:] if each != home)

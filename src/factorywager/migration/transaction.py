@@ -191,6 +191,8 @@ def store_values(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
         PlatformError: the store did not return what was written.
     """
     writes = list(plan.writes.values())
+    if lost := [step.name for step in writes if step.is_lost]:
+        yield from context.operations.delete_many(plan.service, lost)
     for part in (yield from _parts(context.operations, writes)):
         yield from _write(context, plan.service, part)
         for step in part:

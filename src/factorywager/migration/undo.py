@@ -78,12 +78,14 @@ def undo(
     journals: Sequence[Journal[FileNote]],
     *,
     force: bool,
+    spare_shared: bool = True,
 ) -> Flow[list[UndoneItem]]:
     """Put the files back, and take back the entries that the migration made if they still hold its values.
 
     Args:
         journals: all there are.
         force: put files back over changes that were made after the migration changed them.
+        spare_shared: keep the entries that another worktree may use; none can use those of an import that has failed.
 
     Raises:
         ConflictError: a file was changed or removed since, or cannot be looked at; nothing was undone.
@@ -102,7 +104,8 @@ def undo(
         context.progress(Progress(Phase.RESTORING, number, len(look.returns)))
     own = yield from take_back_manifests(context, ledger.records, journal, journals, ledger)
     verdicts = yield from judge(context, ledger.records, ledger.fingerprints, journal, journals, look.only_copies)
-    verdicts = yield from _spare_shared(context, ledger.records, journal, verdicts)
+    if spare_shared:
+        verdicts = yield from _spare_shared(context, ledger.records, journal, verdicts)
     yield from take_back(context, ledger, journal, verdicts)
     yield from ledger.drop(journal)
     context.progress(Progress(Phase.FINISHING, 1, 1))

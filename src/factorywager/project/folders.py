@@ -60,19 +60,18 @@ def service_of(folder: str, *, above: bool = True) -> str | None:
 
     Args:
         folder: absolute, free of symbolic links.
-        above: whether the nearest folder above counts too.
+        above: whether the nearest folder above it in its repository counts too.
     """
     if not (root := _root()) or not os.path.isdir(root):
         return None
     from ..transports.files.reading import read_owned
+    from ..transports.repositories import list_search_path
 
-    while folder:
-        raw = read_owned(_place(root, folder), _LONGEST)
+    for each in list_search_path(folder) if above else [folder]:
+        raw = read_owned(_place(root, each), _LONGEST)
         if raw is not None:
             with suppress(ArgumentTypeError, ArgumentValueError):
                 return checked_name(_recorded(raw))
-        outer = os.path.dirname(folder)
-        folder = "" if outer == folder or not above else outer
     return None
 
 

@@ -38,15 +38,14 @@ def here() -> str:
 
 
 def may_have_project(directory: str) -> bool:
-    """Whether a directory, or one above it, has a file that may be a manifest."""
-    while directory:
-        if any(os.path.lexists(os.path.join(directory, name)) for name in (NAME, LOCAL)):
-            return True
-        if _mentions(os.path.join(directory, PYPROJECT)):
-            return True
-        above = os.path.dirname(directory)
-        directory = "" if above == directory else above
-    return False
+    """Whether a directory, or one above it in its repository, has a file that may be a manifest."""
+    from ..transports.repositories import list_search_path
+
+    return any(
+        any(os.path.lexists(os.path.join(each, name)) for name in (NAME, LOCAL))
+        or _mentions(os.path.join(each, PYPROJECT))
+        for each in list_search_path(directory)
+    )
 
 
 def _mentions(path: str) -> bool:

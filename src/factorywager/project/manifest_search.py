@@ -12,11 +12,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from ..errors import ConflictError, NotFoundError
-from ..model.home import config_directory, user_home
+from ..model.home import config_directory
 from ..model.named_tuple import NamedTuple
 from ..transports.files.descriptor import Failures
 from ..transports.files.reading import read_owned
-from ..transports.repositories import top_of
+from ..transports.repositories import list_search_path, top_of
 from .location import LOCAL, NAME, PYPROJECT
 from .manifest.merging import Layer, Role
 from .manifest.problem import FilePlace, Problem
@@ -52,12 +52,12 @@ class ManifestSearch:
 
     Raises:
         NotFoundError: no directory from ``start`` up to the root has a manifest.
-        AccessDeniedError: a file is another user's, or every user may write it.
+        AccessDeniedError: another user may have planted a file; see `read_owned`.
         ConflictError: one directory has both kinds of manifest.
     """
 
     def __init__(self, start: str, environment: Mapping[str, str]) -> None:
-        self._shown_from = start
+        self._start = start
         self.considered: list[str] = []
         self.problems: list[Problem] = []
         self._extending: list[str] = []
@@ -69,7 +69,8 @@ class ManifestSearch:
         self._border = repository or self.root  # nothing outside of it is extended
         self._ruling = directories
         self._user_directory = config_directory(environment) or ""
-        self._user = self._read(os.path.join(self._user_directory, NAME)) if self._user_directory else None
+        path = os.path.join(self._user_directory, NAME)
+        self._user = self._read(path, in_checkout=False) if self._user_directory else None
 
     def base(self) -> list[Layer]:
         """The layers without those of single profiles: they define the profiles."""
@@ -95,19 +96,13 @@ class ManifestSearch:
 
     def _directories(self, start: str, repository: str | None) -> list[str]:
         """The directories from the root of the project to the one at which the search begins."""
-        home = user_home()
         found: list[str] = []
-        directory = start
-        while True:
+        for directory in list_search_path(start):
             main = self._main(directory)
             if main is not None or repository is not None:
                 found.append(directory)
-            above = os.path.dirname(directory)
-            if directory == repository or (main is not None and _is_last(main, in_repository=repository is not None)):
+            if main is not None and _is_last(main, in_repository=repository is not None):
                 break
-            if above == directory or (repository is None and directory == home):
-                break
-            directory = above
         while found and self._main(found[-1]) is None:
             found.pop()
         if not found and not self.problems:  # a file that cannot be read may be the project's
@@ -174,11 +169,11 @@ class ManifestSearch:
             else (f"cannot extend {text}: file not found", None)
         )
 
-    def _read(self, path: str) -> ValueTree | None:
+    def _read(self, path: str, *, in_checkout: bool = True) -> ValueTree | None:
         if path not in self._trees:
             self.considered.append(path)
-            raw = read_owned(path, LARGEST + 1, _FAILURES)
-            shown = os.path.relpath(path, self._shown_from) if path.startswith(self._shown_from + os.sep) else path
+            raw = read_owned(path, LARGEST + 1, _FAILURES, found_from=self._start if in_checkout else None)
+            shown = os.path.relpath(path, self._start) if path.startswith(self._start + os.sep) else path
             tree = None if raw is None else parse(raw, shown)
             if isinstance(tree, Problem):
                 if os.path.basename(path) != PYPROJECT or b"factorywager" in (raw or b""):

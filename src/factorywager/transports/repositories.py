@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from typing import Final
 
+from ..model.home import user_home
 from .files.reading import read_found
 
 REPOSITORY: Final = frozenset({"HEAD", "objects", "refs"})  # in every repository, bare or not
@@ -21,6 +22,23 @@ def top_of(directory: str) -> str | None:
             return None
         directory = above
     return directory
+
+
+def list_search_path(directory: str) -> list[str]:
+    """The directories that every search for a project covers, from this one upwards.
+
+    The last one is the root of the repository or worktree.  Outside of one, it is the home directory, or else the
+    root of the file system.
+
+    Args:
+        directory: absolute and free of links; if it is empty, so is the list.
+    """
+    if not directory:
+        return []
+    found, last = [directory], top_of(directory) or os.path.realpath(user_home() or os.sep)
+    while found[-1] not in (last, os.path.dirname(found[-1])):
+        found.append(os.path.dirname(found[-1]))
+    return found
 
 
 def repository_of(link: str) -> str | None:

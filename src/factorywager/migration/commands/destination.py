@@ -16,7 +16,8 @@ from ...project.manifest_file import manifest_in
 from ...project.needs.declaration_drafts import Drafts
 from ...project.needs.initial import part_of
 from ...project.outcome import wipe
-from ..project import ProjectServices, folder_of
+from ..importing.finding import may_include
+from ..project import ProjectServices, folder_of, is_settings_folder
 from ..selection import service_of
 from ..starting.folder import TASK_FILES
 
@@ -77,8 +78,15 @@ def destination_of(
     if options.declare and project is None and not _has_programs(folder):
         folder = here
     services = ProjectServices.of([os.path.join(folder, ".env")], journals)
+    if not options.declare and is_settings_folder(folder):
+        services = services._replace(own=None)
     above = None if project is None else project.manifest
-    if options.declare and project is not None and _is_part(session, project, folder, services, read):
+    is_member = project is not None and may_include(project.directory, folder)
+    if (
+        options.declare
+        and project is not None
+        and (not is_member or _is_part(session, project, folder, services, read))
+    ):
         project = None
     shared = session.settings.service
     if session.has_named_service:
@@ -101,7 +109,7 @@ def destination_of(
             return Destination(shared, shared, folder, advice=hint, apart=services.own, fallback=own_service)
         base, former = referred or services.proposed or shared, None
         if options.declare and base in (services.own, shared):  # others get the file, and share other things
-            part = None if above is None else part_of(above, folder)
+            part = part_of(above, folder) if above is not None and is_member else None
             base = part or services.own or shared
         service = f"{base}/{profile}" if profile else base
     advice = None if base == shared else _advice(folder, here, is_new=project is None and services.earlier is None)

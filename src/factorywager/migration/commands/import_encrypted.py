@@ -22,7 +22,7 @@ from ..importing.finding import find_owner, is_app, locate_file
 from ..importing.targets import find_target, load_project
 from ..transaction import Tally
 from .import_prompts import confirm_overwriting, confirm_step
-from .import_report import describe_step, name_store
+from .import_report import describe_step, format_run, name_store
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -145,7 +145,7 @@ def _summarize(
     profile = "" if None in plan.jobs else f" --profile {next(iter(plan.jobs))}"
     where = "" if set(folder.split(os.sep)) <= {os.curdir, os.pardir} else f"  (in {folder})"
     yield ""
-    yield f"Start your app:      fw run{option}{profile} -- COMMAND{where}"
+    yield f"Start your app:      {format_run(session, [plan.target.folder])}{profile} -- COMMAND{where}"
     yield f"Undo (for 30 days):  fw import --undo{option}"
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final, cast
 
 from ...cli.output import name_program, shown
@@ -19,6 +19,7 @@ from ...model.op_references import OP_UNRESOLVED
 from ...model.plurals import format_count
 from ...model.ref import describe_store
 from ...model.shell import join_arguments, quote_argument
+from ..checkout import load_project
 from ..importing.cautions import join_names, list_cautions
 from ..importing.choosing import Candidate
 from ..importing.gathering import find_other_files
@@ -177,7 +178,8 @@ class ImportReport:
             if where and sys.platform == "win32":  # Windows PowerShell has no &&
                 yield f"Go to your app:      cd {where}"
                 where = ""
-            yield f"Start your app:      {where and f'cd {where} && '}fw run{option} -- {start or 'COMMAND'}"
+            run = format_run(self._session, apps)
+            yield f"Start your app:      {where and f'cd {where} && '}{run} -- {start or 'COMMAND'}"
             yield f"Undo (for 30 days):  fw import --undo{option}"
 
     def _document(self) -> Migrated:
@@ -240,6 +242,12 @@ def _find_strays(plan: FolderPlan) -> Iterator[Candidate]:
         if file.takes and not os.path.basename(file.path).endswith(".example"):
             for line, reason in unparsed_secrets(source):
                 yield Candidate(file, Found(f"line {line}", "?", line), reading, reason, STRAY, is_fixed=True)
+
+
+def format_run(session: Session, folders: Iterable[str]) -> str:
+    """The start of a `run` command for these folders; it needs no ``--store`` for a team file that they read anyway."""
+    is_read = session.store == "team" and all(each and each.manifest.reads_team for each in map(load_project, folders))
+    return "fw run" if is_read else f"fw run{session.store_option}"
 
 
 def name_store(session: Session) -> str:

@@ -8,8 +8,8 @@ and `generate-jwt`, such as DATABASE_HOST. In a terminal, it asks you to confirm
 with `--all`, `--only`, `--map` and `--except`. A stored secret with a different value is overwritten only with
 `--force`. The files are changed only with `--blank` or `--replace`, and only after every value is stored.
 
-Outside a project, secrets go to the shared service, `com.factorywager.cli`. If that would overwrite a value stored from
-somewhere else, they go to a separate service for this folder instead, even with `--force`.
+Outside a project, secrets go to the shared service, `com.factorywager.cli`. If that would overwrite a value migrated
+from another folder, they go to a separate service for this folder instead, even with `--force`.
 
 `--resume`, `--undo` and `--forget` apply to the latest migration of FILES, or of files in this folder. `--list`
 shows the migrations of every folder, and `--run` selects one.
@@ -253,7 +253,7 @@ def _warn_of_repeated_maps(session: Session, options: Options) -> None:
 def _would_overwrite(
     session: Session, options: Options, migrations: Migrations, choice: MigrateChoice, fallback: Destination
 ) -> bool:
-    """Whether the shared service has other values under these names that are not this folder's; warns if so."""
+    """Whether the shared service has other values under these names that another folder migrated; warns if so."""
     if not choice.chosen:
         return False
     if options.force and not options.dry_run:

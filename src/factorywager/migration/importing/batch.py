@@ -15,7 +15,7 @@ from ..plan import Edit, Treatment
 from ..runs import Which
 from ..selection import ChosenValue
 from ..transaction import Tally
-from .finding import find_top, may_be_loaded
+from .finding import find_top, may_be_loaded, may_include
 from .manifests import draft_manifest
 from .planning import Context, FolderPlan, plan_folder
 from .verifying import check_contents, check_delivery
@@ -62,7 +62,7 @@ def plan_batch(
         plans.append(plan)
     active = [plan for plan in plans if plan.moves]
     members = [plan.target.folder for plan in active if plan.target is not root]
-    members = [folder for folder in members if is_within(folder, root.folder)]
+    members = [folder for folder in members if may_include(root.folder, folder)]
     own = next((plan for plan in active if plan.target is root), None)
     drafts = {root.folder: draft_manifest(root, own, members=members) if own or members else None}
     for plan in active:
@@ -148,7 +148,7 @@ def undo_batch(migrations: Migrations, tallies: Sequence[Tally], error: FactoryW
     for tally in reversed(tallies):
         if tally.journal is not None:
             try:
-                yield from migrations.undo(Which(run=tally.journal.identity))
+                yield from migrations.undo(Which(run=tally.journal.identity), spare_shared=False)
             except LockedError:  # it replaced a protected value
                 error.hint = "run `fw import --undo` in a terminal to undo the import"
                 return

@@ -17,7 +17,7 @@ from ...project.dotenv.layout import LONGEST, is_within
 from ...project.manifest_file import manifest_in
 from ...transports.files.reading import read_found
 from ...transports.git import committed_at
-from ...transports.repositories import top_of
+from ...transports.repositories import list_search_path, top_of
 from .readers import is_project_folder
 
 if TYPE_CHECKING:
@@ -37,6 +37,14 @@ def find_top(folder: str) -> str | None:
     """The root of a folder's repository.  A repository of the whole home, as for dotfiles, does not count."""
     top = top_of(folder)
     return None if top is None or _is_home(top) else top
+
+
+def may_include(root: str, folder: str) -> bool:
+    """Whether the manifest in ``root`` may take a folder's secrets, or list the folder as a member.
+
+    That of the home directory may not: it applies to every folder below it that is not in a repository.
+    """
+    return root == folder or (not _is_home(root) and root in list_search_path(folder))
 
 
 def locate_file(given: str) -> str:
@@ -88,7 +96,7 @@ def find_files(root: str, survey: Survey, known: Sequence[str], deadline: Deadli
 def find_owner(path: str, root: str) -> str:
     """The folder of the app that a file belongs to: the nearest one above it, up to the folder of the import."""
     folder = os.path.dirname(path)
-    if _is_home(root) and not is_app(root):  # a manifest there would give the secrets to everything below it
+    if is_within(folder, root) and not may_include(root, folder):
         root = find_top(folder) or folder
     while is_within(folder, root) and folder != root and not is_app(folder):
         folder = os.path.dirname(folder)

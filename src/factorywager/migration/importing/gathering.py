@@ -10,7 +10,7 @@ from ...errors import FactoryWagerError
 from ...project import value_files
 from ...project.dotenv.layout import is_within
 from ...transports.git import committed_at
-from .finding import USUAL, find_files, find_owner, find_top, is_app, locate_file, may_be_loaded
+from .finding import USUAL, find_files, find_owner, find_top, is_app, locate_file, may_be_loaded, may_include
 from .readers import Survey
 from .reading import ImportFile
 from .targets import Services, Target, find_target, load_project, settle_folder
@@ -96,11 +96,12 @@ def find_other_files(gathered: Gathered, deadline: Deadline) -> Flow[list[str]]:
 
 def _find_root(here: str, folders: Sequence[str]) -> str:
     """The folder that gets the apps among these as members."""
-    above = load_project(os.path.dirname(folders[0]))
-    if len(folders) == 1 and above is not None and (above.manifest.members or above.manifest.dotenvs):
-        return folders[0] if not is_app(folders[0]) else above.directory
-    is_below = any(is_within(folder, here) for folder in folders)
-    return here if is_below and (here in folders or is_app(here) or find_top(here) or len(folders) > 1) else folders[0]
+    first = folders[0]
+    above = load_project(os.path.dirname(first)) if len(folders) == 1 else None
+    if above is not None and (above.manifest.members or above.manifest.dotenvs):
+        return above.directory if is_app(first) and may_include(above.directory, first) else first
+    is_below = any(may_include(here, folder) for folder in folders)
+    return here if is_below and (here in folders or is_app(here) or find_top(here) or len(folders) > 1) else first
 
 
 def _read_files(

@@ -17,7 +17,7 @@ from ...project.needs.declaration_drafts import Drafts
 from ...project.needs.initial import part_of
 from ...project.project import Project, load
 from ..project import ProjectServices
-from .finding import is_app
+from .finding import is_app, may_include
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -93,7 +93,7 @@ def settle_folder(folder: str, sources: Sequence[ValueFile]) -> str:
     listed = set() if table is None else {os.path.realpath(os.path.join(table.directory, each)) for each in table.files}
     new = [source for source in sources if source.path not in listed]
     is_shared = any(found.key in project.manifest.declarations for source in new for found in source.found)
-    return folder if is_shared else project.directory
+    return folder if is_shared or (new and not may_include(project.directory, folder)) else project.directory
 
 
 def find_target(folder: str, sources: Sequence[ValueFile], services: Services, taken: Collection[str]) -> Target:
@@ -134,7 +134,8 @@ def _choose_service(
                 drafts.read(source, example=False)
         service = drafts.service() or known.proposed or service
         if service in (known.own, services.default):
-            service = (above and part_of(above.manifest, folder)) or known.own or services.default
+            part = part_of(above.manifest, folder) if above and may_include(above.directory, folder) else None
+            service = part or known.own or services.default
     others = {*taken, *(() if above is None else [above.manifest.service, *_list_members(above, folder)])}
     parts = [re.sub(r"[^a-z0-9_-]+", "-", part.lower()) for part in reversed(folder.split(os.sep))]
     while service in others:

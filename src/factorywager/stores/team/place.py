@@ -17,6 +17,7 @@ from ...transports.files.exchange import FileDraft, read_if_there
 from ...transports.files.private import make_directory, read_private
 from ...transports.files.reading import FileKind, read_owned
 from ...transports.files.writing import append, write_over
+from ...transports.repositories import list_search_path
 from .file import FILE, LONGEST, STORE
 
 _FAILURES: Final = Failures(STORE, {ConflictError: "try again", NotFoundError: "check the path for typos"})
@@ -36,13 +37,8 @@ def find(place: str) -> str:
     start = os.path.abspath(place)
     if place:
         return os.path.join(start, FILE) if os.path.isdir(start) else start
-    directory = start
-    while not os.path.lexists(os.path.join(directory, FILE)):
-        above = os.path.dirname(directory)
-        if above == directory or os.path.lexists(os.path.join(directory, ".git")):
-            return os.path.join(start, FILE)
-        directory = above
-    return os.path.join(directory, FILE)
+    paths = (os.path.join(directory, FILE) for directory in list_search_path(start))
+    return next(filter(os.path.lexists, paths), os.path.join(start, FILE))
 
 
 def read(path: str) -> bytes:
@@ -50,9 +46,9 @@ def read(path: str) -> bytes:
 
     Raises:
         UnavailableError: there is no such file.
-        AccessDeniedError: it is another user's, or every user may write it.
+        AccessDeniedError: another user may have planted it; see `read_owned`.
     """
-    raw = read_owned(path, LONGEST, _FAILURES)
+    raw = read_owned(path, LONGEST, _FAILURES, found_from=os.curdir)
     if raw is None:
         raise UnavailableError(
             f"{FILE} not found in this directory or its parents",

@@ -383,7 +383,8 @@ def _narrowed(descriptor: int, within: Permissions, like: os.stat_result | None 
 def _give(descriptor: int, own: os.stat_result, uid: int, gid: int, mode: int) -> None:
     """Give a draft an owner and a group.
 
-    Users can give a file only to their own groups, which matters only if the group has rights of its own.
+    Users can give a file only to their own groups, which matters only if the group has rights of its own.  The
+    owner does not matter either if all users have the same rights, as in a checkout that was made with umask 0000.
 
     Raises:
         PermissionError: it cannot have them, and that matters.
@@ -393,5 +394,5 @@ def _give(descriptor: int, own: os.stat_result, uid: int, gid: int, mode: int) -
     try:
         os.fchown(descriptor, uid, gid)
     except PermissionError:
-        if uid != own.st_uid or mode >> 3 & 7 != mode & 7:
+        if (uid != own.st_uid and mode >> 6 & 7 != mode & 7) or mode >> 3 & 7 != mode & 7:
             raise

@@ -155,11 +155,15 @@ def text_of(raw: bytes | bytearray) -> str:
     return raw.decode("utf-16" if raw.startswith(_WIDE) else "utf-8-sig", errors="replace")
 
 
-def read_owned(path: str, longest: int, failures: Failures = PLAIN) -> bytes | None:
+def read_owned(path: str, longest: int, failures: Failures = PLAIN, *, found_from: str | None = None) -> bytes | None:
     """The first ``longest`` bytes of a file that controls this program; ``None`` if there is no such file.
 
     A file that another user owns or may write is refused, as git refuses another user's repository: its writer would
     control this user's programs.
+
+    Args:
+        found_from: for a project's file, the directory in which the user works.  If the file belongs to that checkout,
+            its owner and mode do not matter: in CI, containers and WSL they are not the user's choice.
 
     Raises:
         AccessDeniedError: it is another user's, every user may write it, it is a symbolic link, or it cannot be read.
@@ -177,19 +181,8 @@ def read_owned(path: str, longest: int, failures: Failures = PLAIN) -> bytes | N
         found = os.fstat(descriptor)
         if not stat.S_ISREG(found.st_mode):
             raise failures.make(PlatformError, f"{path} is not a regular file")
-        if sys.platform != "win32" and found.st_uid != os.geteuid():
-            raise AccessDeniedError(
-                f"{path} is owned by another user (user {found.st_uid})",
-                hint=f"run the command as that user (in a container, pass `--user {found.st_uid}`), or change the "
-                f"file's owner with chown",
-                store=failures.store,
-            )
-        if os.name != "nt" and found.st_mode & stat.S_IWOTH:
-            from shlex import quote
-
-            raise AccessDeniedError(
-                f"{path} is writable by all users", hint=f"run `chmod o-w {quote(path)}`", store=failures.store
-            )
+        if found_from is None or not _is_in_checkout(path, found.st_uid, found_from):
+            _check_owner(path, found, failures)
         raw = bytearray(min(longest, found.st_size + 1))
         size = 0
         with memoryview(raw) as view:
@@ -200,6 +193,41 @@ def read_owned(path: str, longest: int, failures: Failures = PLAIN) -> bytes | N
         raise failures.of(error, path, "read") from None
     finally:
         os.close(descriptor)
+
+
+def _is_in_checkout(path: str, owner: int, start: str) -> bool:
+    """Whether a file belongs to the checkout around ``start``, so that it was not planted in a shared directory.
+
+    A ``.git`` beside it proves nothing, because whoever can plant the file can plant that too.
+    """
+    if sys.platform == "win32":
+        return True
+    folder = os.stat(os.path.dirname(path))
+    if folder.st_mode & stat.S_ISVTX:  # such as /tmp
+        return False
+    if owner in (0, os.geteuid()):
+        return True
+    working = os.stat(start)
+    is_inside = os.path.samestat(folder, working) or working.st_uid == owner
+    if folder.st_mode & (stat.S_IWGRP | stat.S_IWOTH):
+        return is_inside and folder.st_uid == owner
+    return is_inside or (folder.st_uid, working.st_uid) == (owner, 0)  # root's build directory in a mounted checkout
+
+
+def _check_owner(path: str, found: os.stat_result, failures: Failures) -> None:
+    if sys.platform != "win32" and found.st_uid != os.geteuid():
+        raise AccessDeniedError(
+            f"{path} is owned by another user (user {found.st_uid})",
+            hint=f"if you trust the file, run the command as that user (in a container, pass `--user {found.st_uid}`), "
+            f"or change its owner with chown",
+            store=failures.store,
+        )
+    if os.name != "nt" and found.st_mode & stat.S_IWOTH:
+        from shlex import quote
+
+        raise AccessDeniedError(
+            f"{path} is writable by all users", hint=f"run `chmod o-w {quote(path)}`", store=failures.store
+        )
 
 
 def status_of(path: str, failures: Failures = PLAIN) -> os.stat_result:

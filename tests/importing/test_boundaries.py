@@ -1,0 +1,159 @@
+"""Where a project begins and ends, which service it gets, and whose files it may be made of."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from factorywager.transports.files.exchange import _give
+from harness.command_line import CommandLine
+
+from .workshop import NEXT, OTHER, SECRET, commit, import_files, read_manifest, run_env, write
+
+STRANGER = 65_534
+needs_root = pytest.mark.skipif(not hasattr(os, "geteuid") or os.geteuid() != 0, reason="only root gives files away")
+
+
+def _enter(folder: Path, *, is_repository: bool = False) -> CommandLine:
+    (folder / ".git" if is_repository else folder).mkdir(parents=True, exist_ok=True)
+    return CommandLine(folder)
+
+
+def _change_all(folder: Path, *, owner: int = -1, mode: int | None = None) -> None:
+    for path in (folder, *folder.rglob("*")):
+        os.chown(path, owner, -1)
+        if mode is not None:
+            path.chmod(mode)
+
+
+def _add_worktree(shop: CommandLine) -> CommandLine:
+    import_files(shop, {**NEXT, ".env": f"API_TOKEN={SECRET}\n", ".gitignore": ".env\n.worktrees\n"})
+    commit(shop, "package.json", "factorywager.toml", ".gitignore")
+    subprocess.run(["git", "worktree", "add", "-q", ".worktrees/feat"], cwd=shop.directory, check=True, timeout=60)
+    feature = CommandLine(shop.directory / ".worktrees/feat")
+    write(feature, {".env": (shop.directory / ".env").read_text() + f"NEW_TOKEN={OTHER}\n"})
+    return feature
+
+
+@pytest.mark.external
+def test_a_worktree_inside_the_checkout_is_imported_by_itself(tmp_path: Path) -> None:
+    shop = _enter(tmp_path / "shop")
+    feature = _add_worktree(shop)
+    import_files(feature, {})
+    assert run_env(feature) == {"API_TOKEN": SECRET, "NEW_TOKEN": OTHER}
+    assert "members" not in read_manifest(shop)["project"]
+
+
+@pytest.mark.external
+def test_an_import_that_was_undone_leaves_nothing_stored(tmp_path: Path) -> None:
+    feature = _add_worktree(_enter(tmp_path / "shop"))
+    manifest = feature.directory / "factorywager.toml"
+    manifest.write_text(manifest.read_text().replace("API_TOKEN = {}", 'API_TOKEN = { type = "int" }'))
+    done = feature("import")
+    assert (done.status != 0, "the import was undone" in done.err) == (True, True), done.err
+    assert [each["name"] for each in json.loads(feature("list", "--all", "--json").out)] == ["api-token"]
+
+
+def test_a_repository_inside_a_project_is_no_part_of_it(tmp_path: Path) -> None:
+    outer = _enter(tmp_path / "outer", is_repository=True)
+    import_files(outer, {**NEXT, ".env": f"API_TOKEN={SECRET}\n"})
+    inner = _enter(outer.directory / "inner", is_repository=True)
+    import_files(outer, {"inner/.env": f"INNER_TOKEN={OTHER}\n"}, "inner/.env")
+    assert "members" not in read_manifest(outer)["project"]
+    assert (run_env(outer), run_env(inner)) == ({"API_TOKEN": SECRET}, {"INNER_TOKEN": OTHER})
+
+
+def test_a_repository_does_not_inherit_the_service_of_a_folder(tmp_path: Path) -> None:
+    for name, value in (("first", SECRET), ("second", OTHER)):
+        folder = _enter(tmp_path / name)
+        write(folder, {".env": f"API_TOKEN={value}\n"})
+        assert folder("migrate").status == 0
+    assert _enter(tmp_path / "second/docs")("get", "API_TOKEN").out.decode().strip() == OTHER
+    assert _enter(tmp_path / "second/clone", is_repository=True)("get", "API_TOKEN").out.decode().strip() == SECRET
+
+
+@pytest.mark.parametrize("parent", [".tool", "dotfiles"])
+@pytest.mark.parametrize("is_repository", [True, False])
+def test_every_project_gets_its_own_service(parent: str, *, is_repository: bool) -> None:
+    home = Path.home()
+    _enter(home, is_repository=parent == "dotfiles")
+    apps = {value: _enter(home / parent / value[0] / "app", is_repository=is_repository) for value in (SECRET, OTHER)}
+    for value, app in apps.items():
+        import_files(app, {".env": f"API_TOKEN={value}\n"})
+        assert read_manifest(app)["project"]["service"].startswith("local.app")
+    assert [run_env(app)["API_TOKEN"] for app in apps.values()] == [SECRET, OTHER]
+
+
+@pytest.mark.parametrize("files", [NEXT, {}], ids=["app", "plain folder"])
+@pytest.mark.parametrize("from_home", [True, False])
+def test_the_home_directory_takes_no_project_s_secrets(files: dict[str, str], *, from_home: bool) -> None:
+    home = _enter(Path.home())
+    import_files(home, {".env": f"HOME_TOKEN={OTHER}\n"})
+    assert read_manifest(home)["project"]["service"].startswith("local.")
+    shop = _enter(home.directory / "code/shop")
+    write(shop, {**files, ".env": f"API_TOKEN={SECRET}\n"})
+    import_files(*((home, {}, "code/shop/.env") if from_home else (shop, {})))
+    assert run_env(shop) == {"API_TOKEN": SECRET}
+    assert run_env(_enter(home.directory / "Downloads/demo")) == {"HOME_TOKEN": OTHER}
+
+
+@pytest.mark.parametrize(
+    ("owner", "mode"),
+    [(-1, 0o777), pytest.param(STRANGER, None, marks=needs_root), pytest.param(STRANGER, 0o777, marks=needs_root)],
+)
+def test_a_checkout_works_whatever_its_owner_and_mode(tmp_path: Path, owner: int, mode: int | None) -> None:
+    shop = _enter(tmp_path / "shop", is_repository=True)
+    below = _enter(shop.directory / "src")
+    import_files(shop, {".env": f"API_TOKEN={SECRET}\n"})
+    assert shop("team", "init", "alice").status == 0
+    write(shop, {".env": (shop.directory / ".env").read_text() + f"NEW_TOKEN={OTHER}\n"})
+    _change_all(shop.directory, owner=owner, mode=mode)
+    assert "fw run -- " in import_files(shop, {}, "--store", "team")
+    assert below("set", "THIRD_TOKEN", stdin=b"example").status == 0
+    assert below("check").status == 0
+    assert below("get", "NEW_TOKEN").out.decode().strip() == OTHER
+    assert run_env(below) == {"API_TOKEN": SECRET, "NEW_TOKEN": OTHER, "THIRD_TOKEN": "example"}
+    if mode is None:
+        assert run_env(_enter(shop.directory / "build"))["API_TOKEN"] == SECRET
+
+
+@pytest.mark.skipif(os.name == "nt", reason="Windows has no such owners")
+@pytest.mark.parametrize("mode", [0o666, 0o777, 0o644])
+def test_a_file_that_all_may_write_can_change_its_owner(monkeypatch: pytest.MonkeyPatch, mode: int) -> None:
+    def refuse(*_: int) -> None:
+        raise PermissionError
+
+    monkeypatch.setattr(os, "fchown", refuse)
+    own = os.stat(".")
+    if mode == 0o644:
+        with pytest.raises(PermissionError):
+            _give(0, own, own.st_uid + 1, own.st_gid, mode)
+    else:
+        _give(0, own, own.st_uid + 1, own.st_gid, mode)
+
+
+@needs_root
+@pytest.mark.parametrize("with_git", [True, False])
+@pytest.mark.parametrize(
+    ("owner", "mode"), [(0, 0o1777), (0, 0o777), (0, 0o775), (STRANGER, 0o777), (STRANGER, 0o1777)]
+)
+def test_files_planted_in_a_shared_parent_are_rejected(
+    tmp_path: Path, owner: int, mode: int, *, with_git: bool
+) -> None:
+    shared = _enter(tmp_path / "shared", is_repository=with_git)
+    import_files(shared, {".env": f"API_TOKEN={SECRET}\n"})
+    assert shared("team", "init", "mallory").status == 0
+    _change_all(shared.directory, owner=STRANGER)
+    os.chown(shared.directory, owner, -1)
+    shared.directory.chmod(mode)
+    work = _enter(shared.directory / "work")
+    for place in (work, shared) if owner == 0 else (work,):
+        for words in (("run", "--", "true"), ("team", "list")):
+            done = place(*words)
+            assert (done.status, "owned by another user" in done.err) == (4, True), done.err
+    clone = _enter(shared.directory / "clone", is_repository=True)
+    assert clone("set", "token", stdin=b"example").status == 0
