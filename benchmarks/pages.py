@@ -32,6 +32,8 @@ _ROOT: Final = Path(__file__).parents[1]
 # What the tables of docs/performance.md call a group.  `--json` also has the groups that say the same as another.
 _COMMANDS: Final = {
     COMMAND_LINE: "`fw get`",
+    running.IMPORTED_GET: "`fw get` in an imported project with 50 secrets",
+    running.IMPORTED_RUN: "`fw run` in that project",
     running.TIME: "`fw run` with 50 secrets",
     running.MORE: "`fw run` with 200 secrets",
     questions.GIT: "git credential lookup",

@@ -17,7 +17,9 @@ from readiness import Ready
 from factorywager.bench.launcher import Launcher
 from factorywager.bench.measure import Absent, Case
 
-GROUPS = TIME, MORE, MEMORY = (
+GROUPS = IMPORTED_GET, IMPORTED_RUN, TIME, MORE, MEMORY = (
+    "one of an imported project's 50 secrets, from the command line",
+    "a program with an imported project's 50 secrets, from the command line",
     "a program with 50 secrets, from the command line",
     "a program with 200 secrets, from the command line",
     "peak memory of what starts a program",
@@ -45,6 +47,16 @@ def cases(stack: ExitStack, env: Mapping[str, str], ready: Ready | None, others:
         who = "fw run" if size == 50 else f"fw run, {size} secrets"
         yield from both(f"library.run_{size}", group, who, Project([str(_BIN / "fw")], env, directory), "run")
 
+    directory = Path(stack.enter_context(TemporaryDirectory(prefix="fw-imported-")))
+    import_project(directory, 50, env)
+    launcher = Launcher(env, str(directory))
+    stack.callback(launcher.stop)
+    for group, (word, *rest) in ((IMPORTED_GET, ("get", "SECRET_25")), (IMPORTED_RUN, ("run", "--", "true"))):
+        if ready is not None:
+            words = [ready.programs / "fw", word, *rest]
+            yield ready.time(f"library.ready_imported_{word}", group, f"fw {word}, with the daemon", words, directory)
+        yield launcher.time(f"library.imported_{word}", group, f"fw {word}", [str(_BIN / "fw"), word, *rest])
+
     for key, who, of, word in (
         ("fnox", "fnox exec", others.fnox, "exec"),
         ("fnox_daemon", "fnox exec (cached by its daemon)", others.fnox_daemon, "exec"),
@@ -56,6 +68,16 @@ def cases(stack: ExitStack, env: Mapping[str, str], ready: Ready | None, others:
             yield of
         else:
             yield from both(key, TIME, who, of, word)
+
+
+def import_project(directory: Path, size: int, env: Mapping[str, str]) -> None:
+    """Import a python-dotenv project with so many secrets and one setting."""
+    lines = "".join(f"SECRET_{number}=madeUp{number}Zq8Lm4Vx7Kp2Rt9\n" for number in range(size))
+    directory.joinpath(".env").write_text(f"{lines}PORT=3000\n")
+    directory.joinpath("app.py").write_text("from dotenv import load_dotenv\nload_dotenv()\n")
+    subprocess.run(  # noqa: S603 - our own argument list
+        [_BIN / "fw", "import", "--no-input"], env=dict(env), cwd=directory, capture_output=True, check=True, timeout=60
+    )
 
 
 def project(directory: Path, size: int, env: Mapping[str, str], more: str = "") -> None:
