@@ -154,10 +154,12 @@ def test_whoever_leaves_keeps_the_values_and_nothing_else(machine: Machine, tmp_
 
 @pytest.mark.long
 @pytest.mark.settings("bash", "darwin")
-def test_uninstalling_leaves_only_the_manifest(machine: Machine, tmp_path: Path) -> None:
-    home = tmp_path / "ada"
-    shown = _uninstall(machine("ada", "shop"), home, "sh")
-    assert shown == f"{home}/shop/factorywager.toml\n"
+def test_uninstalling_leaves_only_the_manifest(machine: Machine, setting: str, tmp_path: Path) -> None:
+    home, shell = tmp_path / "ada", machine("ada", "shop")
+    assert shell.type("echo made-up-8Hq2Zx9L | fw set token --service com.vendor.cli").status == 0
+    assert _uninstall(shell, home, "sh") == f"{home}/shop/factorywager.toml\n"
+    if setting == "darwin":  # another program's entry in the Keychain; the vault goes with its folder
+        assert shell.type("fw get token --service com.vendor.cli").text == "made-up-8Hq2Zx9L\n"
 
 
 @pytest.mark.settings("powershell")
@@ -174,7 +176,8 @@ def _uninstall(shell: Shell, home: Path, language: str) -> str:
     projects.node(home / "shop")
     _imported(shell)
     projects.write_program(home, "pipx", "exit 0")
-    shown = follow(parts("leave.md")["Uninstall"], shell, language=language)
+    steps = parts("leave.md")["Uninstall"].replace("--service local.shop", "--service local.shop --yes")
+    shown = follow(steps, shell, language=language)
     assert shell.type("factorywager get STRIPE_KEY").status == 3
     return shown
 
