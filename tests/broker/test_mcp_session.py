@@ -17,6 +17,7 @@ from factorywager.errors import CorruptError
 from factorywager.running.environment import environment, inherited
 from factorywager.tools.agent_variables import FORWARDED, is_store_variable
 from factorywager.tools.integrations.codex import TOOL_TIMEOUT
+from factorywager.transports.bus import address
 from factorywager.transports.bus.address import Address, session_bus_addresses
 
 
@@ -25,7 +26,8 @@ def test_the_keyring_is_found_although_the_agent_passes_on_few_variables(
 ) -> None:
     own = tmp_path / str(os.getuid())
     own.mkdir()
-    monkeypatch.setattr(recovery, "_RUNTIME", str(tmp_path))
+    monkeypatch.setattr(address, "_RUNTIME", str(tmp_path))
+    monkeypatch.setattr(address, "_has_own_home", lambda: True)
     recovery.restore_variables({})
     assert os.environ["XDG_RUNTIME_DIR"] != str(own)
     for name in ("DBUS_SESSION_BUS_ADDRESS", "XDG_RUNTIME_DIR"):

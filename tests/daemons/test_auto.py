@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import warnings
 from collections.abc import Callable
 from pathlib import Path
@@ -10,7 +9,6 @@ from pathlib import Path
 import pytest
 
 from factorywager.errors import DeadlineError, FallbackWarning, InteractionNotAllowedError, UnavailableError
-from factorywager.transports.bus import address
 from harness.bus import Bus
 from harness.caller import Caller
 from harness.gnome_keyring import GnomeKeyring
@@ -54,21 +52,6 @@ def test_without_a_bus_the_vault_serves_too(own_environment: None, open_secrets:
     with pytest.warns(FallbackWarning, match="no D-Bus session bus"):
         secrets.set(SERVICE, "token", "one")
     assert secrets.get(SERVICE, "token") == "one"
-
-
-def test_a_job_of_cron_is_told_where_its_users_bus_is(
-    own_environment: None, open_secrets: Callable[..., Caller], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.delenv("XDG_RUNTIME_DIR")
-    monkeypatch.setattr(address, "_RUNTIME", str(tmp_path))
-    own = tmp_path / str(os.getuid())
-    own.mkdir()
-    (own / "bus").touch()
-    with pytest.warns(FallbackWarning, match=f"XDG_RUNTIME_DIR is not set, although a bus exists in {own}"):
-        open_secrets("auto", interactive=False).set(SERVICE, "token", "one")
-    with pytest.raises(UnavailableError) as caught:
-        open_secrets("secret-service", interactive=False).get(SERVICE, "token")
-    assert f"XDG_RUNTIME_DIR={own}" in (caught.value.hint or "")
 
 
 def test_a_locked_keyring_is_an_error_and_no_reason_for_the_vault(

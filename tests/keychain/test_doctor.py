@@ -103,7 +103,7 @@ def test_auto_takes_the_keychain_on_a_mac(mac: KeychainDouble) -> None:
     with warnings.catch_warnings():
         warnings.simplefilter("error")
         secrets.set(SERVICE, "token", "one")
-    assert (auto.name, auto.reason) == ("keychain", "found a default keychain")
+    assert (auto.chosen.name, auto.reason) == ("keychain", "found a default keychain")
     assert Secrets("keychain", interactive=False).get(SERVICE, "token") == "one"
 
 

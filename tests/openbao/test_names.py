@@ -93,7 +93,7 @@ def test_a_redirect_that_is_not_followed_is_named() -> None:
 
 
 def test_only_a_remote_store_has_a_place() -> None:
-    assert open_store(Settings.current(store="openbao://bao.example/kv")).name == "openbao"
+    assert open_store(Settings.current(store="openbao://bao.example/kv")).chosen.name == "openbao"
     with pytest.raises(ArgumentValueError, match="does not accept an address"):
         open_store(Settings.current(store="vault://bao.example"))
     assert PROVIDERS.provider("openbao").summary

@@ -1,9 +1,7 @@
-"""Chains: which store serves, where a value is found, and what is said of every place that did not serve."""
+"""Chains: where a value is found, and what is said of every place that did not serve."""
 
 from __future__ import annotations
 
-import warnings
-from collections.abc import Callable
 from itertools import product
 
 import pytest
@@ -11,94 +9,14 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from factorywager.blocking import HybridConfig, Secrets
-from factorywager.errors import FallbackWarning, LockedError, NotFoundError, StoreError, UnavailableError
+from factorywager.errors import LockedError, NotFoundError
 from factorywager.flow import Flow
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
-from factorywager.stores.chain import Chain, TriedStore, auto, first
+from factorywager.stores.chain import TriedStore, first
 from factorywager.stores.memory import MemoryStore
-from factorywager.stores.store import Store, Terms
 
 REF = Ref("com.example.chain", "token")
-
-
-class _Place(MemoryStore):
-    """A store that can be asked whether it is there."""
-
-    def __init__(self, name: str, failure: StoreError | None = None) -> None:
-        super().__init__()
-        self.name = name
-        self.failure = failure
-        self.closed = 0
-
-    def reach(self, terms: Terms) -> Flow[str]:
-        yield from ()
-        if self.failure is not None:
-            raise self.failure
-        return f"{self.name} answers"
-
-    def close(self) -> None:
-        self.closed += 1
-
-
-def _chain(*stores: _Place) -> Chain:
-    def opener(store: _Place) -> Callable[[], Store]:
-        return lambda: store
-
-    return Chain("several", [(store.name, opener(store)) for store in stores])
-
-
-def _gone(text: str) -> UnavailableError:
-    return UnavailableError(f"{text} is not there")
-
-
-def test_the_first_that_is_there_serves_and_goes_on_serving() -> None:
-    first, second, third = _Place("one", _gone("one")), _Place("two"), _Place("three")
-    chain = _chain(first, second, third)
-    assert chain.name == "several"
-    with Secrets(chain) as secrets:
-        secrets.set(*REF, "made-up")
-        assert (chain.name, chain.reason) == ("two", "two answers")
-        first.failure = None
-        second.failure = _gone("two")
-        assert secrets.get(*REF) == "made-up"
-    assert [(each.place, str(each.failure)) for each in chain.tried] == [("one", "one is not there")]
-    assert (first.closed, second.closed, third.closed) == (1, 1, 0)
-
-
-def test_a_store_that_is_there_and_fails_ends_the_search() -> None:
-    first, second = _Place("one", LockedError("locked")), _Place("two")
-    chain = _chain(first, second)
-    secrets = Secrets(chain)
-    for _ in range(2):
-        with pytest.raises(LockedError):
-            secrets.set(*REF, "made-up")
-    first.failure = None  # unlocked
-    secrets.set(*REF, "made-up")
-    assert (chain.name, second.closed) == ("one", 0)
-
-
-def test_where_none_is_there_every_reason_is_told() -> None:
-    with pytest.raises(UnavailableError, match="one is not there; two is not there"):
-        Secrets(_chain(_Place("one", _gone("one")), _Place("two", _gone("two")))).get(*REF)
-    with pytest.raises(UnavailableError, match="no store"):
-        Secrets(_chain()).get(*REF)
-
-
-def test_auto_is_a_chain_of_two() -> None:
-    vault = _Place("vault")
-    chain = auto(lambda: _Place("native", _gone("native")), lambda: vault)
-    secrets = Secrets(chain)
-    with pytest.warns(FallbackWarning, match=r"native is not there.*using the encrypted vault"):
-        secrets.set(*REF, "made-up")
-    with warnings.catch_warnings():
-        warnings.simplefilter("error")
-        assert secrets.get(*REF) == "made-up"
-    assert isinstance(chain, Chain)
-    assert (chain.name, chain.reason.startswith("native is not there")) == ("vault", True)
-
-
-# --- values -------------------------------------------------------------------------------------------
 
 
 class _Somewhere:

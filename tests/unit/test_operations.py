@@ -109,16 +109,17 @@ def test_a_refused_value_is_wiped(full: FullStore) -> None:
 
 
 def test_a_refusing_link_hides_a_choice_of_store_too() -> None:
-    """The choice asks the system's store whether it is there; a refused operation does not even do that."""
-    from factorywager.stores.chain import Chain
+    """The choice asks the system's store whether it is there; a refused operation chooses nothing."""
+    from factorywager.model.settings import Settings
+    from factorywager.stores.registry import PROVIDERS
 
     def refuse(operation, context, onward) -> Flow[Any]:
         raise AccessDeniedError("not granted")
 
-    choice = Chain("auto", [("full", FullStore)])
+    choice = PROVIDERS.open_default(Settings.current())
     with pytest.raises(AccessDeniedError):
         blocking.run(Operations(choice, links=[link(refuse)]).get(TOKEN))
-    assert choice.name == "auto"
+    assert choice.chosen is None
 
 
 def test_a_link_can_write_down_what_is_about_to_happen(full: FullStore) -> None:

@@ -191,7 +191,7 @@ def test_a_store_is_a_choice_of_one() -> None:
     store = MemoryStore()
     choice = choice_of(store)
     assert isinstance(choice, Only)
-    assert choice.name == "memory"
+    assert choice.chosen is store
     assert run(choice.choose(Operations(choice).terms())) is store
     assert choice_of(choice) is choice
     with Secrets(choice) as first, Secrets(choice) as second:

@@ -173,7 +173,9 @@ class SecretsBody:
         return self._operations
 
     def __repr__(self) -> str:
-        return f"<{type(self).__name__} store={self._operations.name!r} service={self._service!r}>"
+        chosen = self._operations.store.chosen  # a `repr` must not connect
+        store = chosen.name if chosen is not None else self._given["store"] or Settings.current().named_store
+        return f"<{type(self).__name__} store={store!r} service={self._service!r}>"
 
     def __reduce__(self) -> tuple[object, ...]:
         """Pickle only the constructor arguments, so that a worker process gets a new object with its own connection.

@@ -20,7 +20,6 @@ from ..errors import CorruptError
 from ..model.settings import BROKER_ENV, WITHHELD
 
 _LONGEST_VALUE: Final = 2048  # bytes; Windows limits a variable to 32,767 characters
-_RUNTIME: Final = "/run/user"  # has each user's XDG_RUNTIME_DIR (pam_systemd(8))
 
 
 def pack_variables(public: Mapping[bytes, bytes], others: Collection[bytes]) -> bytes:
@@ -48,6 +47,7 @@ def restore_variables(agent: Mapping[str, str]) -> list[str]:
         CorruptError: `BROKER_ENV` was not set by `fw run --broker`.
     """
     from ..tools.agent_variables import FORWARDED, is_store_variable
+    from ..transports.bus.address import find_user_runtime
 
     if agent.get("HOME") != os.environ.get("HOME") and "HOME" in agent and "HOME" in os.environ:
         agent = {}  # agents keep HOME, so the caller has chosen a separate environment
@@ -60,7 +60,8 @@ def restore_variables(agent: Mapping[str, str]) -> list[str]:
     if private and not values:  # behind the broker, only the broker needs the store
         os.environ.update({name: agent[name] for name in private})
         os.environ[WITHHELD] = ",".join(private)
-    _find_keyring()
+    if (runtime := find_user_runtime()) is not None:  # the server's own command may need the bus too
+        os.environ["XDG_RUNTIME_DIR"] = runtime
     return [name for name in names if name not in os.environ]
 
 
@@ -106,12 +107,3 @@ def _unpack_variables(text: str | None) -> tuple[dict[str, str], list[str]]:
         return dict(document["values"]), list(document["names"])
     except (ValueError, KeyError, TypeError, zlib.error):
         raise CorruptError(f"invalid value for {BROKER_ENV}", hint="unset it; only `fw run --broker` sets it") from None
-
-
-def _find_keyring() -> None:
-    """Use the user's session bus if no variable names one."""
-    if sys.platform == "win32":
-        return
-    directory = f"{_RUNTIME}/{os.getuid()}"
-    if os.path.exists(f"{directory}/bus") and not {"DBUS_SESSION_BUS_ADDRESS", "XDG_RUNTIME_DIR"} & os.environ.keys():
-        os.environ["XDG_RUNTIME_DIR"] = directory

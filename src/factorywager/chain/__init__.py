@@ -85,8 +85,9 @@ class ChainedOperations:
 
     @property
     def name(self) -> str:
-        """The name of the store that serves."""
-        return self.store.name
+        """The name of the store; see `Choice.find_name`."""
+        store = self.store.chosen
+        return self.store.find_name(self.terms()) if store is None else store.name
 
     @property
     def every_read(self) -> bool:
@@ -381,6 +382,8 @@ class ChainedOperations:
             from ..transports.files.store_changes import mark_change
 
             mark_change()
+        if (verb.writes or result) and not (self.caller.rehearsing or self.caller.internal):
+            self.store.remember()
         return result
 
     def reject_new_long_names(self, service: str, names: Sequence[str]) -> Flow[None]:

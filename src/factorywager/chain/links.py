@@ -106,8 +106,8 @@ class Context:
 
     @property
     def store(self) -> str:
-        """The store's name, or that of the choice until a store is chosen: ``auto``."""
-        return self.choice.name
+        """The store's name; see `Choice.find_name`."""
+        return self.choice.find_name(self.terms)
 
     def choose(self) -> Flow[Store]:
         """The store itself, chosen if need be."""

@@ -1,4 +1,4 @@
-"""The examination behind `factorywager doctor`: the system, each store, what ``auto`` chooses, a real round trip."""
+"""The examination behind `factorywager doctor`: the system, each store, the default store, a real round trip."""
 
 from __future__ import annotations
 
@@ -7,21 +7,25 @@ import secrets
 import sys
 import time
 import warnings
+from contextlib import closing, suppress
 from typing import TYPE_CHECKING, Final, NamedTuple, cast
 
 from ..detection.login import without_login
 from ..errors import FactoryWagerError, FallbackWarning, PlatformError
 from ..flow import Flow
 from ..model import Ref, Secret
+from ..model.home import default_home
 from ..model.locked import LockedBuffer
 from ..model.operation import Verb
 from ..model.ref import DOCTOR
 from ..model.settings import FORWARDED, PREFIX, SETTINGS, Origin, Settings, describe
+from ..model.shell import quote_argument
 from ..model.suggestions import suggest_name
 from ..operations import Operations
 from ..stores.abilities import Diagnoses, Diagnosis
+from ..stores.default_store import VAULT, format_default_command, is_remembered
 from ..stores.provider import AUTO, is_native, works_here
-from ..stores.registry import PROVIDERS, Registry, opened
+from ..stores.registry import PROVIDERS, Registry, list_other_local_stores, opened
 from ..stores.store import Store, Terms
 from ..stores.surroundings import here
 from .powershell import check_powershell
@@ -77,6 +81,8 @@ def examine(
     sections[ROUND_TRIP] = [
         Diagnosis("ok", name, took) if failure is None else Diagnosis("problem", name, failure.message, failure.hint)
     ]
+    if failure is None:
+        sections["auto"] += yield from _check_other_stores(operations, settings, registry)
     if operations.offline is not None:
         sections["offline"] = yield from _offline(operations, operations.offline)
     from ..vault_admin import repairing
@@ -295,7 +301,6 @@ def _system(operations: Operations) -> list[Diagnosis]:
 def _ready() -> Diagnosis:
     """Whether the daemon listens in this session; a killed one leaves its socket behind."""
     import socket
-    from contextlib import suppress
 
     with suppress(KeyError, OSError):
         for entry in list(os.scandir(f"{os.environ['XDG_RUNTIME_DIR']}/factorywager")):
@@ -328,16 +333,53 @@ def _diagnose_unknown(variable: str) -> Diagnosis:
 
 
 def _choice(settings: Settings, registry: Registry, terms: Terms) -> Flow[Diagnosis]:
-    auto = registry.auto(settings)
+    default = registry.open_default(settings)
     try:
         with warnings.catch_warnings():
             warnings.simplefilter("ignore", FallbackWarning)  # this finding reports it
-            yield from auto.choose(terms)
-        return Diagnosis("ok", "choice", f"{auto.name}: {auto.reason}")
+            store = yield from default.choose(terms)
+        return Diagnosis("ok", "choice", f"{store.name}: {default.reason}")
     except FactoryWagerError as error:
         return Diagnosis("problem", "choice", error.message, error.hint)
     finally:
-        auto.close()
+        default.close()
+
+
+def _check_other_stores(operations: Operations, settings: Settings, registry: Registry) -> Flow[list[Diagnosis]]:
+    """Report secrets that are spread over the keyring and the vault, with the command that brings them together."""
+
+    def list_names(name: str) -> Flow[set[tuple[str, str]] | None]:
+        with closing(operations.on(opened(registry.provider(name), settings))) as other:
+            other.interactive = False
+            with suppress(FactoryWagerError):  # its own section says why
+                return {(info.service, info.name) for info in (yield from other.list())}
+        return None
+
+    try:
+        others, is_stable = list_other_local_stores(operations.name), is_remembered(settings)
+    except FactoryWagerError:  # `_choice` reports it
+        return []
+    if not others or (settings.named_store is not None and is_stable):
+        return []
+    (keyring,) = {operations.name, *others} - {VAULT}
+    in_vault = yield from list_names(VAULT)
+    if is_stable and in_vault:
+        in_vault -= (yield from list_names(keyring)) or set()
+    if in_vault == set() or (is_stable and in_vault is None):
+        return []
+    detail = "you have secrets in both the keyring and the vault; " + (
+        "commands read the vault only if you name it"
+        if is_stable
+        else "commands that cannot reach the keyring use the vault"
+    )
+    backup = quote_argument(os.path.join(default_home(settings), "merge.age"))
+    steps = (
+        f"fw vault backup --store vault --force {backup}",
+        f"fw vault restore --store {keyring} {backup}",
+        format_default_command(keyring, settings),
+    )
+    hint = f"to copy the vault's secrets to the keyring and always use that, run `{' && '.join(steps)}`"
+    return [Diagnosis("note", "two stores", detail, hint)]
 
 
 def _round_trip(operations: Operations) -> Flow[FactoryWagerError | None]:

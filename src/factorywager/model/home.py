@@ -59,6 +59,15 @@ def default_home(settings: Settings | None = None) -> str:
         ) from None
 
 
+def plain_home() -> str:
+    """What `default_home` is for a process that has no variables but HOME.
+
+    Raises:
+        UnavailableError: the user has no home directory.
+    """
+    return _data_directory({}) or _user_home()
+
+
 def records_home(room: str, store: str) -> str:
     """The directory of records about the entries of a store.
 

@@ -184,8 +184,13 @@ class Settings:
 
     @property
     def store(self) -> str:
-        """A provider's name, or ``auto``."""
+        """The setting as it was given, for providers, which find their address in it. Others use `named_store`."""
         return self._text(STORE)
+
+    @property
+    def named_store(self) -> str | None:
+        """The store that the user has named, with its address; ``None`` for the default store."""
+        return None if self.store == STORE.default else self.store
 
     @property
     def service(self) -> str:

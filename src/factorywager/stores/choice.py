@@ -1,18 +1,20 @@
-"""`Choice`: the store that serves.  `Only` is one store; `Named` is chosen late; `chain.Chain` is the first of
-several."""
+"""`Choice`: the store that serves.  `Only` is one store; `Named` is chosen late; `DefaultStore` is the
+keyring or the vault."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
 from typing import Protocol
 
+from ..errors import FactoryWagerError
 from ..flow import Flow
+from ..model.settings import Settings
 from . import isolation
 from .store import Store, Terms
 
 
 class Choice(Protocol):
-    """The source of a store.  `Operations` takes one, so that a chain and a store are the same to it.
+    """The source of a store.  `Operations` takes one, so that the default and a named store are the same to it.
 
     Attributes:
         chosen: the store that serves; ``None`` before the first operation has chosen it.
@@ -23,13 +25,19 @@ class Choice(Protocol):
     @property
     def chosen(self) -> Store | None: ...
 
-    @property
-    def name(self) -> str:
-        """The store's name, or the choice's own before a store is chosen."""
+    def find_name(self, terms: Terms) -> str:
+        """The name of the store that `choose` returns, or that it fails to reach. It is never ``auto``.
+
+        Before the first operation, if no store is named or remembered, this blocks while it looks for a keyring.
+        """
         ...
 
     def choose(self, terms: Terms) -> Flow[Store]:
         """The store that serves.  The first call decides, and all that follow keep to it."""
+        ...
+
+    def remember(self) -> None:
+        """Keep to the chosen store in later processes too, because it has a secret of the user's."""
         ...
 
     def close(self) -> None:
@@ -43,13 +51,15 @@ class Only:
     def __init__(self, store: Store) -> None:
         self.chosen = store
 
-    @property
-    def name(self) -> str:
+    def find_name(self, terms: Terms) -> str:
         return self.chosen.name
 
     def choose(self, terms: Terms) -> Flow[Store]:
         yield from ()
         return self.chosen
+
+    def remember(self) -> None:
+        pass
 
     def close(self) -> None:
         self.chosen.close()
@@ -61,13 +71,11 @@ class Named:
     Args:
         make: makes it; called by the first operation, so that a program may still change its environment after it has
             imported a ready-made ``secrets``.
-        name: what the choice is called until then.
         made: the choice, if it is made already.
     """
 
-    def __init__(self, make: Callable[[], Choice], name: Callable[[], str], made: Choice | None = None) -> None:
+    def __init__(self, make: Callable[[], Choice], made: Choice | None = None) -> None:
         self._make = make
-        self._name = name
         self._made = made
 
     @property
@@ -76,20 +84,27 @@ class Named:
             return isolated
         return None if self._made is None else self._made.chosen
 
-    @property
-    def name(self) -> str:
-        if (isolated := isolation.active()) is not None:
-            return isolated.name
-        return self._name() if self._made is None else self._made.name
+    def find_name(self, terms: Terms) -> str:
+        try:
+            return self._resolve().find_name(terms)
+        except FactoryWagerError:  # the named store cannot be opened, which the first operation reports
+            return Settings.current().store.partition("://")[0]
 
     def choose(self, terms: Terms) -> Flow[Store]:
+        return (yield from self._resolve().choose(terms))
+
+    def remember(self) -> None:
+        if self._made is not None and isolation.active() is None:
+            self._made.remember()
+
+    def _resolve(self) -> Choice:
         if (isolated := isolation.active()) is not None:
-            return isolated
+            return Only(isolated)
         made = self._made
         if made is None:
             # Of several threads at once, one wins; the choices that the others made have opened nothing.
             made = self._made = vars(self).setdefault("_first", self._make())
-        return (yield from made.choose(terms))
+        return made
 
     def close(self) -> None:
         if self._made is not None:

@@ -241,6 +241,11 @@ def is_native(store: str) -> bool:
     return provider is not None and provider.native
 
 
+def find_keyring_name() -> str:
+    """Return the name of this platform's system keyring, or of the vault if it has none."""
+    return next((each.name for each in BUILT_IN if each.native and sys.platform in each.platforms), "vault")
+
+
 def is_alone(store: str) -> bool:
     """Return whether the name refers to the same store for this user in every directory.
 
@@ -249,7 +254,7 @@ def is_alone(store: str) -> bool:
     return store == "vault" or is_native(store)
 
 
-AUTO: Final = "auto"  # `chain.auto`
+AUTO: Final = "auto"  # asks for the default store; not the name of a store
 
 # All that can be chosen without a look at installed packages.
 NAMES: Final = (AUTO, *BY_NAME)

@@ -14,11 +14,11 @@ from ..errors import ArgumentValueError, FactoryWagerError, UnavailableError, un
 from ..model.settings import STORE, Settings, describe
 from . import isolation
 from .choice import Choice, Named, Only
-from .provider import AUTO, BY_NAME, NAMES, BuiltIn, Provider, is_native
+from .provider import AUTO, BY_NAME, NAMES, BuiltIn, Provider, is_alone
 from .store import Store
 
 if TYPE_CHECKING:
-    from .chain import Chain
+    from .default_store import DefaultStore
     from .plugins import Plugins
 
 _MEMBERS: Final = ("scheme", "summary", "platforms", "open")
@@ -100,7 +100,7 @@ class Registry:
         text, origin = settings.find(STORE)
         name, place, _ = (text or AUTO).partition("://")
         if name == AUTO:
-            return self.auto(settings)
+            return self.open_default(settings)
         source = "" if origin == "flag" else describe(STORE, origin)  # the user who gave the option knows its source
         provider = self.provider(name, source)
         if place and not getattr(provider, "placed", False):
@@ -110,11 +110,11 @@ class Registry:
             )
         return Only(opened(provider, settings))
 
-    def auto(self, settings: Settings) -> Chain:
-        """The operating system's own store if it is there, else the vault."""
-        from .chain import auto
+    def open_default(self, settings: Settings) -> DefaultStore:
+        """The store that the user has used before; at first, the system keyring if there is one, else the vault."""
+        from .default_store import DefaultStore
 
-        return auto(lambda: self.native(settings), lambda: self._built_in["vault"].open(settings))
+        return DefaultStore(lambda: self.native(settings), lambda: self._built_in["vault"].open(settings), settings)
 
     def native(self, settings: Settings) -> Store:
         """The operating system's own store; nothing is connected yet.
@@ -157,10 +157,10 @@ def late_store(store: str | None = None) -> Choice:
     """
     settings = Settings.current(store=store)
     if store == "memory":
-        return Named(lambda: _memory(settings), lambda: store)
+        return Named(lambda: _memory(settings))
     chosen = store and isolation.active() is None  # a store that is chosen during such a test ends with it
     made = PROVIDERS.choice(settings) if chosen else None
-    return Named(lambda: PROVIDERS.choice(settings), lambda: settings.store, made)
+    return Named(lambda: PROVIDERS.choice(settings), made)
 
 
 def _memory(settings: Settings) -> Choice:
@@ -189,13 +189,25 @@ def open_named(name: str, source: str = "a reference", settings: Settings | None
 
 
 def open_own() -> Choice:
-    """The user's own store on this machine: the one that the settings name, if it is one, else `auto`.
+    """The user's own store on this machine: the one that the settings name, if it is one, else the default.
 
     .. versionadded:: 1.4
     """
     settings = Settings.current()
-    name = settings.store
-    return PROVIDERS.choice(settings if name == "vault" or is_native(name) else settings.under(store=AUTO))
+    return PROVIDERS.choice(settings if is_alone(settings.store) else settings.under(store=AUTO))
+
+
+def list_other_local_stores(name: str) -> Sequence[str]:
+    """Return the keyring or the vault, if ``name`` is the other one and this user is known to have used both.
+
+    It opens no store, so it never prompts, and the store that it returns may have been emptied since.
+
+    Raises:
+        CorruptError, UnavailableError: the file that remembers the default store is damaged, or from a later version.
+    """
+    from .default_store import list_used_stores
+
+    return [each for each in list_used_stores(Settings.current()) if each != name] if is_alone(name) else []
 
 
 def open_native(settings: Settings | None = None) -> Store:

@@ -18,7 +18,6 @@ from ...model import Ref, Secret
 from ...model.ref import DEMO, VAULT, throwaway
 from ...model.reference import Reference
 from ...model.settings import HISTORY, HOME, INTERACTIVE, PREFIX, SERVICE, STORE, Settings
-from ...stores.provider import AUTO
 from ...stores.vault.store import VaultStore
 from ...stores.vault.wire import Mode, decode_header
 from ...transports.child import Child
@@ -77,8 +76,8 @@ class Sandbox:
             self.store = "vault"
         else:
             session.run(self._operations.get(self._refs[0]))
-        named = session.settings.store
-        self._chosen = self.store if self._has_vault or named == AUTO else named  # with its place, if it has one
+        named = session.settings.named_store  # with its address, if it has one
+        self._chosen = self.store if self._has_vault or named is None else named
         self._folder = Path(gettempdir()).resolve() / f"factorywager-demo-{os.urandom(8).hex()}"
         self._project = self._folder / "blog"
         self._home = self._folder / "home"

@@ -7,14 +7,19 @@ need not be UTF-8.
 from __future__ import annotations
 
 import os
+import sys
 from collections.abc import Iterator
+from contextlib import suppress
 from typing import Final
 
 from ...errors import UnavailableError
+from ...model.home import plain_home
 from ...model.named_tuple import NamedTuple
+from ...model.settings import Settings
 from .connection import NO_BUS_HINT, unreachable
 
 _RUNTIME: Final = "/run/user"  # pam_systemd(8) makes a directory there for each user who is logged in
+USER_BUS_MARK: Final = "user-bus"  # a file in `plain_home`: the keyring of this HOME is on the bus in that directory
 
 
 class Address(NamedTuple):
@@ -32,10 +37,11 @@ class Address(NamedTuple):
 def session_bus_addresses() -> list[Address]:
     """The sockets to try, in order.
 
-    ``DBUS_SESSION_BUS_ADDRESS``, else systemd's ``$XDG_RUNTIME_DIR/bus`` (sd_bus_open_user(3)).
+    ``DBUS_SESSION_BUS_ADDRESS``, else systemd's ``$XDG_RUNTIME_DIR/bus`` (sd_bus_open_user(3)), else the one in
+    `find_user_runtime`.
 
     Raises:
-        UnavailableError: neither names a socket.
+        UnavailableError: there is no such socket.
         AccessDeniedError: this user may not look into the runtime directory, which is another user's.
     """
     address = os.environ.get("DBUS_SESSION_BUS_ADDRESS")
@@ -47,7 +53,7 @@ def session_bus_addresses() -> list[Address]:
             "unsupported D-Bus session bus address",
             hint="set DBUS_SESSION_BUS_ADDRESS to an address that starts with unix:path= or unix:abstract=",
         )
-    runtime = os.environ.get("XDG_RUNTIME_DIR")
+    runtime = os.environ.get("XDG_RUNTIME_DIR") or find_user_runtime()
     if runtime:
         path = os.path.join(runtime, "bus")
         try:
@@ -58,13 +64,43 @@ def session_bus_addresses() -> list[Address]:
             raise unreachable(error if isinstance(error, OSError) else OSError(str(error))) from None
         else:
             return [Address(path)]
-    own = f"{_RUNTIME}/{os.getuid()}" if hasattr(os, "getuid") else ""  # not on Windows
-    if own and not runtime and os.path.exists(f"{own}/bus"):  # as in a job of cron's, or after `su`
-        raise UnavailableError(
-            f"no D-Bus session bus found: XDG_RUNTIME_DIR is not set, although a bus exists in {own}",
-            hint=f"set XDG_RUNTIME_DIR={own}, or use the vault instead of the keyring (FACTORYWAGER_STORE=vault)",
-        )
     raise UnavailableError("no D-Bus session bus found", hint=NO_BUS_HINT)
+
+
+def find_user_runtime() -> str | None:
+    """Return ``/run/user/UID`` if it has a bus and no variable names one, as in a cron job or an MCP server.
+
+    A process that was given another home directory, such as a test, must not get the user's real keyring this way.
+    """
+    if sys.platform == "win32" or os.environ.get("DBUS_SESSION_BUS_ADDRESS") or os.environ.get("XDG_RUNTIME_DIR"):
+        return None
+    directory = f"{_RUNTIME}/{os.getuid()}"
+    with suppress(UnavailableError):
+        if os.path.exists(f"{directory}/bus") and (
+            _has_own_home() or os.path.exists(f"{plain_home()}/{USER_BUS_MARK}")
+        ):
+            return directory
+    return None
+
+
+def needs_user_bus_mark() -> bool:
+    """Return whether the session bus is the one in ``/run/user/UID``, although HOME is not the account's."""
+    try:
+        return not _has_own_home() and os.path.samefile(
+            session_bus_addresses()[0].path, f"{_RUNTIME}/{os.getuid()}/bus"
+        )
+    except (OSError, ValueError):
+        return False
+
+
+def _has_own_home() -> bool:
+    import pwd
+
+    home = os.environ.get("HOME") or Settings.current().home
+    try:
+        return home is None or os.path.samefile(home, pwd.getpwuid(os.getuid()).pw_dir)
+    except (OSError, KeyError):
+        return False
 
 
 def _sockets(address: str) -> Iterator[Address]:
