@@ -274,7 +274,7 @@ def own_seed(request: pytest.FixtureRequest) -> None:
 
 @pytest.fixture
 def command(own_environment: None, tmp_path: Path) -> CommandLine:
-    """The program, with the vault of this test, in a directory of its own."""
+    """The program, with the default store of this test, in a directory of its own."""
     return CommandLine(tmp_path)
 
 

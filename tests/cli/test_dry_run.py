@@ -275,7 +275,7 @@ def test_a_dry_run_refuses_a_vault_that_cannot_be_opened(
 @pytest.mark.long
 def test_a_dry_run_refuses_a_vault_on_a_read_only_disk(filled: CommandLine, tmp_path: Path) -> None:
     home = filled.env["FACTORYWAGER_HOME"]
-    env = {name: filled.env[name] for name in ("FACTORYWAGER_HOME", "FACTORYWAGER_STORE", "HOME")}
+    env = {name: filled.env[name] for name in ("FACTORYWAGER_HOME", "HOME")}
     place = Sandbox(tmp_path, f"mount --bind {home} {home}; mount -o remount,bind,ro {home}", env)
     lines = [each for line in _WRITING for each in ([*line, "--dry-run"], list(line))]
     done = place.run(*lines)

@@ -40,7 +40,7 @@ def test_an_unlocked_vault_is_open_to_other_processes_until_it_is_locked(
 @pytest.mark.long
 def test_a_sealed_vault_opens_with_the_keyring_and_not_without(command: CommandLine, keyring: GnomeKeyring) -> None:
     keyring.start()
-    command.env.update(keyring.bus.variables)
+    command.env.update(keyring.bus.variables, FACTORYWAGER_STORE="vault")
     assert command("vault", "init", "--mode", "sealed").status == 0
     assert command("set", "token", stdin=b"made-up").status == 0
     assert command("get", "token").out == b"made-up\n"

@@ -60,7 +60,8 @@ FOR_COMMAND_LINES += (
 @pytest.fixture
 def fallen_back(command: CommandLine) -> CommandLine:
     """A command line where no OS store answers."""
-    command.env |= {"FACTORYWAGER_STORE": "auto", "DBUS_SESSION_BUS_ADDRESS": "unix:path=/nowhere"}
+    command.show_fallback_notice()
+    command.env |= {"DBUS_SESSION_BUS_ADDRESS": "unix:path=/nowhere"}
     return command
 
 

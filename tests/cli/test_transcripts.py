@@ -15,6 +15,8 @@ _PAGES = sorted((Path(__file__).parent / "transcripts").glob("*.txt"))
 @pytest.mark.long
 @pytest.mark.parametrize("page", _PAGES, ids=lambda page: page.stem)
 def test_transcript(page: Path, command: CommandLine) -> None:
+    if page.stem == "auto":
+        command.show_fallback_notice()
     replay(page.read_text(), command)
 
 
@@ -26,6 +28,5 @@ _ON_ANY_STORE = [page for page in _PAGES if page.stem in ("database", "jwt", "mi
 @pytest.mark.parametrize("page", _ON_ANY_STORE, ids=lambda page: page.stem)
 def test_transcript_on_gnome_keyring(page: Path, keyring: GnomeKeyring, command: CommandLine) -> None:
     keyring.start()
-    command.env["FACTORYWAGER_STORE"] = "secret-service"
     lines = [line for line in page.read_text().splitlines() if not line.startswith("! created a vault")]
     replay("\n".join(lines).replace("the vault", "the keyring").replace("vault", "secret-service"), command)

@@ -10,6 +10,8 @@ from pathlib import Path
 
 import pytest
 
+from harness.default_store import remember_vault
+
 from .index import Index
 
 USER, PASSWORD = "alice", "made-up & long: %40"
@@ -25,7 +27,7 @@ def index() -> Iterator[Index]:
 @pytest.fixture
 def vault(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Path:
     """The store of this test and of the programs that it starts."""
-    monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
+    remember_vault(tmp_path / "vault")
     monkeypatch.setenv("FACTORYWAGER_HOME", str(tmp_path / "vault"))
     return tmp_path / "vault"
 

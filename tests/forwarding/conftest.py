@@ -11,6 +11,7 @@ import pytest
 
 from factorywager.blocking import Secrets
 from harness.command_line import CommandLine
+from harness.default_store import dismiss_fallback_notice
 from harness.process import Process
 
 TOKEN, PASSWORD, LOGIN = "madeUpQ7x9Lm2Zp4Rt8Vw1Yb", "madeUpK3n8Hs5Dw2Fg6Jc9Te", "madeUpB4v7Xr1Ua5Ny8Mq2Lz"
@@ -38,7 +39,8 @@ class Machines:
         self.write_manifest(MANIFEST)
         self.store("com.example.shop", {"api-token": TOKEN, "db-password": PASSWORD})
         path = f"{Path(sys.executable).parent}:{os.environ['PATH']}"
-        self.variables = {"HOME": str(self.home), "PATH": path, "FACTORYWAGER_STORE": "vault"}
+        self.variables = {"HOME": str(self.home), "PATH": path}
+        dismiss_fallback_notice(self.variables)
 
     def store(self, service: str, values: dict[str, str]) -> None:
         with Secrets("vault", strict=None) as secrets:

@@ -4,16 +4,19 @@ from __future__ import annotations
 
 import os
 import re
+import shutil
 import subprocess
 import sys
 from collections.abc import Mapping
 from pathlib import Path
 from typing import NamedTuple
 
+from .default_store import dismiss_fallback_notice
 from .preloaded import preloaded
 
 ON_A_MAC = [sys.executable, "-P", str(Path(__file__).with_name("macos.py"))]  # a double
 _PATIENCE = 60.0
+_FALLBACK = re.compile(r"^warning: no system keyring is available .*\n", re.M)
 
 
 class Done(NamedTuple):
@@ -25,7 +28,10 @@ class Done(NamedTuple):
 
 
 class CommandLine:
-    """``python -m factorywager`` on the vault of this test's own home, in a directory of its own.
+    """``python -m factorywager`` with this test's own home, in a directory of its own.
+
+    No store is named, so it uses the keyring if `env` has a bus with one, and otherwise the vault. The notice about
+    that is hidden; see `show_fallback_notice`.
 
     Args:
         directory: where the commands run.
@@ -33,7 +39,14 @@ class CommandLine:
 
     def __init__(self, directory: Path) -> None:
         self.directory = directory
-        self.env = {**os.environ, "FACTORYWAGER_STORE": "vault", "TZ": "UTC", "COLUMNS": "120"}
+        self.env = {**os.environ, "TZ": "UTC", "COLUMNS": "120"}
+        self._hides_fallback = True
+        dismiss_fallback_notice(self.env)
+
+    def show_fallback_notice(self) -> None:
+        """Start again as a user who has not been told yet that there is no keyring. Call it before any command."""
+        self._hides_fallback = False
+        shutil.rmtree(Path(self.env["HOME"], ".local"))
 
     def __call__(self, *arguments: str, stdin: bytes = b"", env: Mapping[str, str] | None = None) -> Done:
         """Run one command without a terminal."""
@@ -45,7 +58,7 @@ class CommandLine:
         if sys.platform != "linux" or not preloaded().suits(environment):
             return self._finish([sys.executable, "-m", name, *arguments], stdin, env)
         status, out, err = preloaded().run(arguments, stdin, environment, self.directory, _PATIENCE, name)
-        return Done(status, out, err.decode())
+        return self._make_done(status, out, err)
 
     def on_a_mac(self, *arguments: str) -> Done:
         """Run one command in a double of macOS."""
@@ -74,7 +87,11 @@ class CommandLine:
             check=False,
             start_new_session=True,  # no controlling terminal, wherever the tests were started
         )
-        return Done(done.returncode, done.stdout, done.stderr.decode())
+        return self._make_done(done.returncode, done.stdout, done.stderr)
+
+    def _make_done(self, status: int, out: bytes, err: bytes) -> Done:
+        """The notice comes again for each home that a test passes to a command."""
+        return Done(status, out, _FALLBACK.sub("", err.decode()) if self._hides_fallback else err.decode())
 
 
 def replay(page: str, run: CommandLine) -> None:

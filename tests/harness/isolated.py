@@ -21,6 +21,7 @@ from pathlib import Path
 import pytest
 
 from .command_line import Done
+from .default_store import dismiss_fallback_notice
 from .parts import require
 from .terminal import Terminal
 from .web_server import Authority, Script, WebServer
@@ -55,7 +56,7 @@ class Isolated:
     Attributes:
         home: the user's home directory.
         directory: where commands run unless told otherwise; at first the home directory.
-        env: the whole environment of commands.  It has `fw` on PATH, selects the vault and trusts `authority`.
+        env: the whole environment of commands.  It has `fw` on PATH, has no keyring and trusts `authority`.
         authority: the CA that signs for the servers.
     """
 
@@ -74,10 +75,10 @@ class Isolated:
             "PATH": f"{Path(sys.executable).parent}:/usr/local/bin:/usr/bin:/bin",
             "TMPDIR": str(temporary),
             "XDG_RUNTIME_DIR": str(runtime),
-            "FACTORYWAGER_STORE": "vault",
             **dict.fromkeys(("SSL_CERT_FILE", "CURL_CA_BUNDLE", "NODE_EXTRA_CA_CERTS"), str(self.authority.file)),
             **{name: value for name, value in os.environ.items() if name.startswith("COVERAGE_")},  # for .ci/coverage
         }
+        dismiss_fallback_notice(self.env)
         self._addresses: dict[str, str] = {}
         self._cleanup = contextlib.ExitStack()
         (self._etc / "hosts").write_text(f"127.0.0.1 localhost {socket.gethostname()}\n::1 localhost\n")

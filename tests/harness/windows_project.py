@@ -8,6 +8,7 @@ import pytest
 
 import factorywager
 
+from .default_store import remember_vault
 from .terminal import Terminal
 from .wine import Done, Wine
 
@@ -34,6 +35,7 @@ class WindowsProject:
         self.local = directory / "local"
         self.root.mkdir()
         self.local.mkdir()
+        remember_vault(self.local / "factorywager")  # all tests share Wine's Credential Manager
         monkeypatch.chdir(self.root)
         self.python = wine.path(wine.python_home / "python.exe")
         # Wine sets LOCALAPPDATA from its registry, whatever the caller has
@@ -42,7 +44,6 @@ class WindowsProject:
         )
         self.env = {
             "PYTHONPATH": f"{wine.path(Path(factorywager.__file__).parents[1])};{wine.path(directory)}",
-            "FACTORYWAGER_STORE": "vault",
             "LANG": "C.UTF-8",
         }
 

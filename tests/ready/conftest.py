@@ -14,6 +14,7 @@ import pytest
 
 import factorywager
 from harness.command_line import Done
+from harness.default_store import dismiss_fallback_notice
 from harness.parts import require
 from harness.process import PATIENCE, eventually
 from harness.ready_client import NAMES, install, plain_calls, servers
@@ -41,12 +42,12 @@ class Ready:
             "PATH": f"{programs}{os.pathsep}{os.environ['PATH']}",
             "HOME": str(self.home),
             "XDG_RUNTIME_DIR": str(self.runtime),
-            "FACTORYWAGER_STORE": "vault",
             # Not all of `sys.path`: a server ends when such a folder changes, and ruff writes into the checkout.
             "PYTHONPATH": str(Path(factorywager.__file__).parents[1]),
             "PLAIN_CALLS": str(self.calls),
             "TZ": "UTC",
         }
+        dismiss_fallback_notice(self.env)
 
     def __call__(
         self,

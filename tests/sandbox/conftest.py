@@ -16,5 +16,4 @@ def machine(tmp_path: Path) -> Iterator[Isolated]:
     with Isolated(tmp_path) as made:
         made.directory = made.home / "shop"
         made.directory.mkdir()
-        del made.env["FACTORYWAGER_STORE"]
         yield made

@@ -11,6 +11,7 @@ from tempfile import TemporaryDirectory
 
 import pytest
 
+from harness.default_store import dismiss_fallback_notice
 from harness.issuers import GitHub
 from harness.journey import README
 from harness.powershell import PowerShell, locate_profile
@@ -67,7 +68,7 @@ def machine(
             return request.getfixturevalue("darwin_like").open_shell(environment, directory)
         if setting == "windows":
             return WindowsShell(environment, directory, tmp_path_factory.mktemp("windows"))
-        environment["FACTORYWAGER_STORE"] = "vault"
+        dismiss_fallback_notice(environment)
         if setting == "bash":
             return Shell(environment, directory)
         if has_hook:

@@ -1,0 +1,25 @@
+"""Tests name no store, as users do. Without a keyring they get the vault, and these functions keep that quiet."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping
+from pathlib import Path
+from unittest.mock import patch
+
+from factorywager.cli.output import is_new
+from factorywager.model.settings import Settings
+from factorywager.stores.default_store import describe_fallback
+
+
+def dismiss_fallback_notice(env: Mapping[str, str]) -> None:
+    """Make the user of this environment one who has already seen the notice that there is no keyring."""
+    with patch.dict(os.environ, env, clear=True):
+        is_new(describe_fallback("no D-Bus session bus found", Settings.current()), mark=True)
+
+
+def remember_vault(home: Path) -> None:
+    """Make the vault in this directory the default store, also where there is a keyring."""
+    home.mkdir(0o700, parents=True, exist_ok=True)
+    (home / "default-store").touch(0o600)
+    (home / "default-store").write_text("vault\n")
