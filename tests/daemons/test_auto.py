@@ -21,7 +21,7 @@ pytestmark = pytest.mark.external
 
 
 def _vault_of(bus: Bus) -> Path:
-    return Path(bus.variables["FACTORYWAGER_HOME"])
+    return Path(bus.variables["FACTORYWAGER_HOME"], "vault.header")
 
 
 def test_the_os_store_serves_when_it_answers(filled: GnomeKeyring, open_secrets: Callable[..., Caller]) -> None:
@@ -43,7 +43,7 @@ def test_the_vault_serves_where_there_is_none_and_says_so_once(bus: Bus, open_se
         assert secrets.get(SERVICE, "token") == "one"
         assert [info.store for info in secrets.list(SERVICE)] == ["vault"]
     (said,) = (str(one.message) for one in caught if one.category is FallbackWarning)
-    assert str(_vault_of(bus)) in said
+    assert str(_vault_of(bus).parent) in said
     assert _vault_of(bus).exists()
 
 
