@@ -13,31 +13,41 @@ from ...entries.labels import find_manifest, label_secret
 from ...entries.purging import contains_value
 from ...errors import FactoryWagerError
 from ...model import Ref
-from ...project import current
+from ...project import current, requirement
 
 if TYPE_CHECKING:
     from ...cli.session import Session
     from ...entries.protecting import Plan
+    from ...project.inventory import Place
 
 _LARGEST: Final = 1 << 20  # bytes of a dotenv file
 
 
-def list_unreached(session: Session, plans: Sequence[Plan]) -> list[str]:
-    """Return a line for each place that may still have a readable copy."""
+def describe_place(place: Place) -> str:
+    """Return a line for a place of a variable that the command has left as it is."""
+    if place.kind == "manifest":
+        return f"{place.description}, which could not be loaded: {place.error}"
+    where = os.path.relpath(place.description) if place.kind == "dotenv" else place.description
+    unknown = "" if place.error is None else f", which could not be checked: {place.error}"
+    return f"{place.variable} in {requirement.describe_place(where)}{unknown}"
+
+
+def list_unreached(session: Session, plans: Sequence[Plan], others: Sequence[Place]) -> list[str]:
+    """Return a line for each place that may still have a readable copy, besides the variables' ``others``."""
     if not plans:
         return []
-    found = [*_find_in_entries(session, plans), *_find_in_dotenv_files(session, plans)]
+    found = [*_find_in_entries(session, plans, others), *_find_in_dotenv_files(session, plans)]
     if (manifest := find_manifest(session)) is not None:
-        found += ["the team file, if the secret is shared through it"] * manifest.reads_team
-        found += [f"the remote {name}, if it was synced" for name in manifest.sync]
+        remotes = [name for name, said in manifest.sync.items() if said["store"] != "team" or not manifest.reads_team]
+        found += [f"the remote {name}, if it was synced" for name in remotes]
     made = latest(session.store)
     return [*found, "older backups" + (f" (the last one was made on {made:%Y-%m-%d})" if made else " of this computer")]
 
 
-def _find_in_entries(session: Session, plans: Sequence[Plan]) -> Iterator[str]:
+def _find_in_entries(session: Session, plans: Sequence[Plan], others: Sequence[Place]) -> Iterator[str]:
     operations = session.operations.locked().internally("searched for copies")
     operations.interactive = False
-    own = {plan.ref for plan in plans}
+    own = {*(plan.ref for plan in plans), *(each.ref for each in others)}
     for service in sorted({info.service for info in session.run(session.operations.list())}):
         with suppress(FactoryWagerError):  # a keychain item that another program owns
             for name, value in session.run(operations.get_readable(service)).items():

@@ -3,6 +3,9 @@
 A program that reads your files or your keyring, or that runs `fw`, cannot get a protected value without you. Commands
 such as `fw get` and `fw run` prompt once. `fw set` needs no prompt, and the secret stays protected.
 
+In a project, it protects a variable in every profile, mode file and app; with `--profile`, only in that profile. It
+names the places that stay readable, such as the team file, and exits with 21 if it could not load a profile or an app.
+
 The first use asks for a new passphrase and shows a recovery sheet. Protecting a secret deletes its readable previous
 versions and undo data; at a terminal you are asked to confirm, unless you pass `--yes`. If the command is interrupted,
 run it again. Without arguments, it lists the protected secrets. With `--add-key` on first use, that key replaces the
@@ -25,6 +28,7 @@ from ...cli.options import ConfirmedOptions, ProjectOptions, flag, option, remai
 from ...cli.output import shown
 from ...cli.results import Result, Table
 from ...cli.session import Session
+from ...cli.statuses import UNSEARCHED
 from ...entries.labels import label_secret
 from ...entries.protecting import Plan, plan_protection, protect_entry, rewrite_entry
 from ...entries.purging import ROOMS
@@ -33,21 +37,20 @@ from ...formats.age.keys import PrivateKey
 from ...model import Ref, Secret
 from ...model.home import default_home
 from ...model.plurals import format_count
-from ...model.ref import describe_store, is_reserved
-from ...model.reference import holds_reference
 from ...model.secret import is_protected
 from ...model.settings import is_behind_broker
 from ...operations.limits import PlannedEntry, require_fit
-from ...project import current
-from ...project.naming import to_change, words
+from ...project.naming import words
 from ...transports.files import lock
 from ...transports.files.private import make_directory
 from ..envelope import Envelope, encrypt_value
 from ..keys import KeyRecords
-from .copies import list_unreached
+from .copies import describe_place, list_unreached
 from .key_setup import add_key_files, create_key, load_records, open_key, require_new_passphrase
+from .selection import list_other_places, select_named, select_project
 
 if TYPE_CHECKING:
+    from ...project.inventory import Place
     from .documents import ProtectedSecret, Protection
 
 _SINGULAR: Final = {room.name: room.one for room in ROOMS}
@@ -85,7 +88,7 @@ def run(session: Session, options: Options) -> Result[Protection]:
             "protection cannot be changed behind the broker",
             hint="run this command in your own terminal; if you are an agent, ask the user to do so",
         )
-    refs = _select_entries(session, options)
+    refs = select_project(session) if options.project else select_named(session, options.names)
     if options.dry_run:
         return _change(session, options, refs)
     make_directory(default_home())
@@ -112,37 +115,10 @@ def _check_options(options: Options, selects: bool) -> None:
 
 
 def _change(session: Session, options: Options, refs: Sequence[Ref]) -> Result[Protection]:
-    if options.undo:
-        return _unprotect(session, options, refs)
-    return _rekey(session, options) if options.rekey else _protect(session, options, refs)
-
-
-def _select_entries(session: Session, options: Options) -> list[Ref]:
-    if not options.project:
-        refs = list(dict.fromkeys(to_change(session, name) for name in options.names))
-        for ref in refs:
-            if is_reserved(ref.service):
-                raise session.operations.error(
-                    ArgumentValueError, "FactoryWager's own entries cannot be protected", ref
-                )
-        return refs
-    if session.has_named_service:
-        raise ArgumentValueError("--project cannot be used with --service or FACTORYWAGER_SERVICE")
-    manifest, refs = current.project(session).manifest, []
-    settings = [each for each in manifest.declarations.values() if not each.secret]
-    for service in dict.fromkeys(map(manifest.select_service, manifest.services)):
-        found = session.run(session.operations.stored().get_many(service))
-        for name, value in sorted(found.items()):
-            if holds_reference(value):
-                session.output.warning(f"skipped {label_secret(session, Ref(service, name))}, which is a reference")
-            elif not any(manifest.is_entry_of(each, name) for each in settings):
-                refs.append(Ref(service, name))
-            value.wipe()
-    if not refs:
-        raise NotFoundError(
-            f"this project has no secrets in {describe_store(session.store)}", hint="run `fw import` or `fw set NAME`"
-        )
-    return refs
+    if options.rekey:
+        return _rekey(session, options)
+    others = list_other_places(session, refs, is_project=options.project)
+    return (_unprotect if options.undo else _protect)(session, options, refs, others)
 
 
 def _find_all_protected(session: Session) -> list[Ref]:
@@ -159,7 +135,7 @@ def _list_protected(session: Session, options: Options) -> Result[Protection]:
     )
 
 
-def _protect(session: Session, options: Options, refs: Sequence[Ref]) -> Result[Protection]:
+def _protect(session: Session, options: Options, refs: Sequence[Ref], others: Sequence[Place]) -> Result[Protection]:
     plans = [session.run(plan_protection(session.operations, ref)) for ref in refs]
     records, stand_in = load_records(session), PrivateKey(os.urandom(32)).public
     fitting = []
@@ -172,7 +148,8 @@ def _protect(session: Session, options: Options, refs: Sequence[Ref]) -> Result[
     session.run(require_fit(session.operations, fitting, lambda *_: hint))
     _prepare_key(session, options, records)
     changed = [plan for plan in plans if plan.readable]
-    unreached = list_unreached(session, changed)
+    unreached = list_unreached(session, changed, others)
+    left = [describe_place(each) for each in others if not each.is_protected]
     if losses := _describe_losses(changed):
         session.confirm(changed[0].ref, f"This deletes {losses}. Continue?")
     if not options.dry_run:
@@ -189,12 +166,22 @@ def _protect(session: Session, options: Options, refs: Sequence[Ref]) -> Result[
         notes.append(f"{options.done('protected', 'protect').capitalize()} {labels}{deleted}.")
         notes += [f"Not removed: {each}" for each in unreached]
         notes.append(f"To make those copies useless, run `fw rotate {name}`.")
+    notes += [f"Not protected: {each}" for each in left]
     for plan in changed:
         if plan.is_leaked:
             label = label_secret(session, plan.ref)
             session.output.warning(f"{label} has leaked, and protecting it does not undo that; rotate it now")
     action: Literal["protect", "add-key"] = "protect" if refs else "add-key"
-    return Result(lambda: _describe(session, options, action, secrets, unreached), note=notes)
+    return Result(
+        lambda: _describe(session, options, action, secrets, [*unreached, *left]),
+        note=notes,
+        status=_choose_status(others),
+    )
+
+
+def _choose_status(others: Sequence[Place]) -> int:
+    """A profile or an app that could not be loaded may have entries that should have been changed."""
+    return UNSEARCHED if any(each.kind == "manifest" for each in others) else 0
 
 
 def _prepare_key(session: Session, options: Options, records: KeyRecords) -> None:
@@ -227,7 +214,7 @@ def _describe_losses(plans: Sequence[Plan]) -> str:
     return re.sub(r"migration(s?)", r"import\1 or \g<0>", text)
 
 
-def _unprotect(session: Session, options: Options, refs: Sequence[Ref]) -> Result[Protection]:
+def _unprotect(session: Session, options: Options, refs: Sequence[Ref], others: Sequence[Place]) -> Result[Protection]:
     stored = {ref: session.run(session.operations.stored().require(ref)) for ref in refs}
     changed = [ref for ref in refs if is_protected(stored[ref])]
     if not options.dry_run:
@@ -237,9 +224,12 @@ def _unprotect(session: Session, options: Options, refs: Sequence[Ref]) -> Resul
             session.run(rewrite_entry(session.operations, ref, stored[ref], value))
             value.wipe()
     note = f"{options.done('removed', 'remove').capitalize()} the protection of {_list_labels(session, changed)}."
+    notes = [note if changed else f"Not protected: {_list_labels(session, refs)}."]
+    notes += [f"Not changed: {describe_place(each)}" for each in others if each.is_protected or each.kind == "manifest"]
     return Result(
         lambda: _describe(session, options, "undo", [_describe_secret(ref, ref in changed) for ref in refs]),
-        note=note if changed else f"Not protected: {_list_labels(session, refs)}.",
+        note=notes,
+        status=_choose_status(others),
     )
 
 
