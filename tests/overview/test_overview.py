@@ -76,7 +76,7 @@ def test_the_project_and_its_entries(shop: CommandLine) -> None:
     assert [info.name for info in overview.entries] == ["api-token"]
     assert overview.elsewhere == {"com.example.other": 1}
     assert overview.variables == {token: "API_TOKEN"}
-    assert overview.absent == ["MISSING"]
+    assert overview.missing == ["MISSING"]
     assert overview.governed == {token}
     assert overview.needy == []
     assert len(unknown(overview)) == 2  # nothing was searched, and there is no audit log
@@ -92,7 +92,9 @@ def test_no_value_is_read(shop: CommandLine) -> None:
     records: list[dict[str, Any]] = json.loads(shop("audit", "show", "--json").out)
     heard = [each for each in records if each["command"] == "status"]
     assert heard
-    assert [each for each in heard if each["operation"] != "list" and not is_reserved(each["service"])] == []
+    assert [
+        each for each in heard if each["operation"] not in ("list", "exists") and not is_reserved(each["service"])
+    ] == []
 
 
 def test_a_leaked_value_is_told_from_the_next_one(shop: CommandLine) -> None:
@@ -158,15 +160,15 @@ def test_outside_of_a_project(command: CommandLine, tmp_path: Path) -> None:
 
 def test_status_leads_with_the_result(shop: CommandLine) -> None:
     assert shop("status").err.splitlines() == [
-        "shop: 1 secret, no problems found.",
-        "Required but not in this store: MISSING. Run `fw check` to see what is missing.",
+        "shop: 1 secret, 1 missing.",
+        "Missing: MISSING. Run `fw setup` to enter the values.",
         "Not checked: plaintext copies, unused secrets, other services (see --verbose).",
     ]
     verbose = shop("status", "--verbose").err
     assert all(text in verbose for text in ("`fw status .`", "`fw audit on`", "com.example.other (1)"))
     Uses(os.path.realpath(shop.directory)).note("refused", "API_TOKEN", "POST api.example.com/orders")
     done = shop("status")
-    assert done.err.startswith("shop: 1 secret, 1 needs attention.\n")
+    assert done.err.startswith("shop: 1 secret, 1 needs attention, 1 missing.\n")
     assert done.out.splitlines()[-1].split()[:2] == [b"API_TOKEN", b"blocked"]
 
 

@@ -185,7 +185,7 @@ def test_long_names_are_neither_cut_nor_joined(width: int, is_leaked: bool) -> N
         variables=variables,
         leaked=dict.fromkeys(variables, reason) if is_leaked else {},
         refused=[],
-        absent=["M" * 90],
+        missing=["M" * 90],
     )
     lines = _render(entry_rows(found, width), width)
     words, joined = " ".join(lines).split(), "".join("".join(lines).split())

@@ -44,5 +44,6 @@ def gathering(
         paths,
         session.store_option,
         session.settings.store,
+        not session.has_named_service,
     )
     return Gathering(subject, datetime.now(UTC))

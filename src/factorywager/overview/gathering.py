@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import closing
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -20,6 +21,7 @@ from .overview import UNUSED_NOT_CHECKED, Overview, with_copies
 if TYPE_CHECKING:
     from ..broker.uses import Use
     from ..ledger.leaks import Leak
+    from ..project.manifest.compiled import Manifest
     from ..project.resolver import Resolver
 
 _RECENT: Final = timedelta(days=7)  # a request that was refused before then needs nobody any more
@@ -38,6 +40,7 @@ class Subject(NamedTuple):
         paths: where copies in plain text are searched for.
         option: as in `Overview`.
         store: the store of ``operations``, as ``--store`` names it.
+        in_project: whether the services are the project's, and not one that the user has named.
     """
 
     operations: Operations
@@ -50,6 +53,7 @@ class Subject(NamedTuple):
     paths: Sequence[str] = ()
     option: str = ""
     store: str = "auto"
+    in_project: bool = True
 
 
 class Gathering:
@@ -64,6 +68,7 @@ class Gathering:
     def __init__(self, subject: Subject, now: datetime) -> None:
         self.subject = subject
         self.overview = Overview(now, services=subject.services, option=subject.option)
+        self._manifests: list[Manifest] = []  # of the project's folders and profiles
 
     def all(self) -> Flow[Overview]:
         """Every part.
@@ -130,33 +135,21 @@ class Gathering:
             return None
 
     def _project(self) -> Flow[None]:
-        """What the project's file says about its entries; no source is asked for a value."""
-        yield from ()
+        """The project's secrets, wherever they are; no value is kept."""
         resolver = self._resolver()
         if resolver is None:
             return
-        from ..rotation.status import due_dates, kept_here
+        from ..project.inventory import take_inventory
+        from .variables import add_variables
 
-        entries: Sequence[Info] = self.overview.entries
-        variables, absent, by_hand = {}, [], set()
-        for declaration, info in kept_here(entries, resolver):
-            if info is not None:
-                ref = Ref(info.service, info.name)
-                variables[ref] = declaration.variable
-                if (declaration.rotate or {}).get("driver") == "by-hand":
-                    by_hand.add(ref)
-            elif resolver.manifest.requires(declaration) and declaration.default is None:
-                absent.append(declaration.variable)
-        dates = due_dates(entries, resolver)
-        now = self.overview.now
-        self._add(
-            project=resolver.manifest.project,
-            variables=variables,
-            absent=absent,
-            by_hand=by_hand,
-            due={ref: due.said(now) for ref, due in dates.items() if due.at <= now},
-            governed=frozenset(dates),
-        )
+        is_whole = self.subject.in_project
+        with closing((yield from take_inventory(resolver, everywhere=is_whole))) as inventory:
+            self.overview = add_variables(self.overview, inventory, is_whole=is_whole)
+            self._manifests = [each.manifest for each in inventory.resolvers]
+
+    def _list_own(self) -> list[Info]:
+        """The entries that are in the store itself."""
+        return [info for info in self.overview.entries if Ref(info.service, info.name) not in self.overview.origins]
 
     def _refused(self) -> Flow[None]:
         """Requests that `run --broker` has refused, and that no rule allows by now."""
@@ -167,7 +160,7 @@ class Gathering:
         from ..broker.uses import Uses, rule_for
 
         since = (self.overview.now - _RECENT).timestamp()
-        entries = {variable: ref for ref, variable in self.overview.variables.items()}
+        entries = {variable: ref for ref, variable in reversed([*self.overview.variables.items()])}
         found = []
         for use in Uses(resolver.project.root).all():
             declaration = resolver.manifest.declarations.get(use.name)
@@ -182,13 +175,16 @@ class Gathering:
         """Values that others may have seen, each with the command that ends them."""
         from ..ledger.leaks import recorded
 
-        self._add_leaks((yield from recorded(self.subject.operations, self.overview.entries)), self.overview)
+        leaks = yield from recorded(self.subject.operations, self._list_own())
+        self._add_leaks(leaks, self.overview._replace(origins={}))
 
     def _add_leaks(self, leaks: Sequence[Leak], overview: Overview) -> None:
         """Add the leaks of one store; the overview's option names it."""
         present, replaced = dict(overview.leaked), list(overview.replaced)
+        manifests = self._manifests if self.subject.in_project else ()
+        services = {*overview.services, *(service for each in manifests for service in each.services)}
         for leak in leaks:
-            if leak.is_revoked or not (overview.is_everywhere or leak.ref.service in overview.services):
+            if leak.is_revoked or not (overview.is_everywhere or leak.ref.service in services):
                 continue
             entry = overview.words(leak.ref)
             seen = f"leaked on {leak.found:%Y-%m-%d} ({leak.where})"
@@ -214,7 +210,7 @@ class Gathering:
         try:
             team = yield from Teams(operations).status()
             if resolver is not None and not is_here:
-                yield from self._compare(resolver, operations)
+                yield from self._compare(operations)
         except FactoryWagerError as error:  # in a clone of somebody who is no member yet
             self._say(f"could not check what removed team members had access to: {error}")
             return
@@ -228,15 +224,17 @@ class Gathering:
         ]
         self._add(replaced=[*overview.replaced, *known])
 
-    def _compare(self, resolver: Resolver, team: Operations) -> Flow[None]:
+    def _compare(self, team: Operations) -> Flow[None]:
         """Secrets whose value in the team file is not the user's, and leaks that were noted for that file."""
         from ..ledger.leaks import recorded
         from ..project.team_copies import TeamCopies
 
-        manifest = resolver.manifest
-        copies = TeamCopies(manifest, self.subject.operations, team, self.subject.store)
-        found = yield from copies.find_differences(manifest.declarations.values())
-        self._add(differing=[(each.pair.own, each.detail) for each in found])
+        differing: dict[Ref, str] = {}
+        for manifest in self._manifests:
+            copies = TeamCopies(manifest, self.subject.operations, team, self.subject.store)
+            found = yield from copies.find_differences(manifest.declarations.values())
+            differing |= {each.pair.own: each.detail for each in found}
+        self._add(differing=list(differing.items()))
         leaks = yield from recorded(team, (yield from team.list()))
         self._add_leaks(leaks, self.overview._replace(option=f" --store {team.name}", variables={}))
 
@@ -264,7 +262,7 @@ class Gathering:
             self._say(f"{UNUSED_NOT_CHECKED}: run `fw audit on` to start tracking usage")
             return
         usage = count_usage(activity, self.overview.now)
-        found = unused(self.overview.entries, usage, since, reaches=activity.reaches)
+        found = unused(self._list_own(), usage, since, reaches=activity.reaches)
         self._add(usage=usage, unused=found)
         if found is None:
             day = f"{since.astimezone():%Y-%m-%d}"

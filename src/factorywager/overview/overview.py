@@ -20,6 +20,20 @@ if TYPE_CHECKING:
 UNUSED_NOT_CHECKED: Final = "unused secrets were not checked"  # starts an item of `unknown`
 
 
+class Origin(NamedTuple):
+    """Where a secret of the project is, if not in the store that the overview is about.
+
+    Attributes:
+        description: see `Place.description`.
+        store: as ``--store`` names it; ``None`` if no command can change the value there, as in the environment.
+        is_used: whether `get` with the variable's name reads it.
+    """
+
+    description: str
+    store: str | None
+    is_used: bool
+
+
 class OverviewParts(NamedTuple):
     """The parts arrive one after the other; until then they are empty.
 
@@ -29,14 +43,16 @@ class OverviewParts(NamedTuple):
         option: what names the store in a command, if another one would serve without it: `` --store team``.
         is_everywhere: whether it is about every service.
         project: the project's name; empty outside of one.
-        entries: those that it is about.
+        entries: those that it is about; in a project, also its secrets in other profiles, apps and sources.
+        origins: of the entries that are not in the store.
         elsewhere: the number of entries of other services, as far as that is cheap to know.
         listed: the number of all entries that the store has named.
         saved: when the store was last backed up on this computer.
         spared: the path of a backup with entries that have vanished since.
         unsaved: the number of entries that changed since, or of all without a backup.
         variables: the project's variable of each entry that has one.
-        absent: variables that the project requires and that have no entry in this store.
+        missing: variables that the project requires and that no source has.
+        failures: sources that could not be read, each with the reason.
         by_hand: entries whose next value a person creates, by that file.
         due: what the project's file wants replaced, each as a clause.
         governed: the entries for which that file sets a date.
@@ -59,13 +75,15 @@ class OverviewParts(NamedTuple):
     is_everywhere: bool = False
     project: str = ""
     entries: Sequence[Info] = ()
+    origins: Mapping[Ref, Origin] = {}
     elsewhere: Mapping[str, int] = {}
     listed: int = 0
     saved: datetime | None = None
     spared: str | None = None
     unsaved: int = 0
     variables: Mapping[Ref, str] = {}
-    absent: Sequence[str] = ()
+    missing: Sequence[str] = ()
+    failures: Sequence[str] = ()
     by_hand: Set[Ref] = frozenset()
     due: Mapping[Ref, str] = {}
     governed: Set[Ref] = frozenset()
@@ -104,13 +122,20 @@ class Overview(OverviewParts):
         """The entries that need somebody."""
         return [each for each in self.found if each.why is not AttentionReason.FREE]
 
+    @property
+    def has_problems(self) -> bool:
+        """Whether a secret needs attention, is missing or could not be checked."""
+        return bool(self.needy or self.missing or self.failures)
+
     def get_name(self, ref: Ref) -> str:
         """The name that the user knows: the project's variable, if the secret has one."""
         return self.variables.get(ref, ref.name)
 
     def get_label(self, ref: Ref) -> str:
         """The same, with the service where the name alone could mean another secret."""
-        return self.get_name(ref) if ref in self.variables or ref.service in self.services[:1] else str(ref)
+        if ref not in self.variables:
+            return ref.name if ref.service in self.services[:1] else str(ref)
+        return self.variables[ref] if ref.service in self.services else f"{self.variables[ref]} ({ref.service})"
 
     def get_argument(self, ref: Ref) -> str:
         """The name to pass to a command without ``--service``: the variable, if it is named after the secret."""
@@ -121,7 +146,8 @@ class Overview(OverviewParts):
         """An entry as a command takes it here: by its name alone, if that is enough."""
         is_plain = ref.service == next(iter(self.services), None) and not ref.name.startswith("-")
         name = quote_argument(self.get_argument(ref)) if is_plain else words_of(*ref)
-        return f"{name}{self.option}"
+        store = self.origins[ref].store if ref in self.origins else None
+        return f"{name}{self.option if store is None else f' --store {store}'}"
 
 
 def with_copies(overview: Overview, findings: Sequence[Mapping[str, Any]]) -> Overview:

@@ -16,7 +16,7 @@ from ..model import Info, Ref
 from ..transports.files.writing import rehearse_over, write_over
 from .overview import Overview
 from .usage import DAYS, Usage
-from .wording import LABELS, answer, unknown
+from .wording import LABELS, answer, describe_missing, unknown
 
 _PATIENCE: Final = 10.0  # seconds for the file
 _BARS: Final = 30
@@ -83,8 +83,9 @@ class _Page:
         yield f'<meta http-equiv="Content-Security-Policy" content="{_POLICY}">'
         yield f"<title>{self._text(title)} - fw status</title><style>{_STYLE}</style></head><body>"
         yield f"<h1>{self._foreign(title)}</h1>"
-        yield f'<p class="{"soon" if needy else "good"}">{self._text(answer(overview))}</p>'
+        yield f'<p class="{"soon" if overview.has_problems else "good"}">{self._text(answer(overview))}</p>'
         yield f'<p class="quiet">{overview.now.astimezone():%Y-%m-%d %H:%M}. This report contains no secret values.</p>'
+        yield from (f"<p>{self._sentence(note)}</p>" for note in describe_missing(overview))
         if needy:
             yield "<h2>Needs attention</h2><table><thead><tr><th>secret<th>problem<th>details</tr></thead><tbody>"
             yield from map(self._needy, needy)

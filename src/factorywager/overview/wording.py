@@ -19,7 +19,7 @@ LABELS: Final = {**{why: why.value for why in AttentionReason}, AttentionReason.
 
 def answer(overview: Overview) -> str:
     """The result in one line: ``shop: 5 secrets, no problems found.``"""
-    where = f"{overview.store} store"
+    where = f"{overview.store} store" + (f" and {overview.project}" if overview.origins else "")
     if not overview.is_everywhere:
         is_project = overview.project and len(overview.services) == 1
         where = overview.project if is_project else " and ".join(overview.services)
@@ -29,9 +29,14 @@ def answer(overview: Overview) -> str:
 
 
 def describe_outcome(overview: Overview) -> str:
-    """``no problems found``, or ``2 need attention``."""
+    """``no problems found``, or ``2 need attention, 1 missing``."""
     needy = len({each.ref for each in overview.needy})
-    return f"{needy} {'needs' if needy == 1 else 'need'} attention" if needy else "no problems found"
+    problems = {
+        f"{needy} {'needs' if needy == 1 else 'need'} attention": needy,
+        f"{len(overview.missing)} missing": overview.missing,
+        "some could not be checked": overview.failures,
+    }
+    return ", ".join(text for text, found in problems.items() if found) or "no problems found"
 
 
 def notes(overview: Overview, *, verbose: bool = False) -> list[str]:
@@ -40,17 +45,17 @@ def notes(overview: Overview, *, verbose: bool = False) -> list[str]:
         lines = [*_free(overview), *_elsewhere(overview), *unknown(overview)]
     else:
         failed = [each for each in overview.unknown if not each.startswith(UNUSED_NOT_CHECKED)]
-        lines = [*_list_unscanned(overview), *failed, *_summarize_unchecked(overview)]
+        lines = [*_list_unscanned(overview), *overview.failures, *failed, *_summarize_unchecked(overview)]
     if overview.is_everywhere:
         lines.append(f"This covers only the store. Run `fw checkup{overview.option}` to find plaintext credentials.")
-    return [*_list_absent(overview), *_unsaved(overview), *lines]
+    return [*describe_missing(overview), *_unsaved(overview), *lines]
 
 
-def _list_absent(overview: Overview) -> list[str]:
-    """Required variables without a stored secret; another source may have them, which only `fw check` finds out."""
-    more = len(overview.absent) - _MOST_NAMED
-    names = ", ".join(overview.absent[:_MOST_NAMED]) + (f" and {more} more" if more > 0 else "")
-    return [f"Required but not in this store: {names}. Run `fw check` to see what is missing."] if names else []
+def describe_missing(overview: Overview) -> list[str]:
+    """A note on the required variables that have no value."""
+    more = len(overview.missing) - _MOST_NAMED
+    names = ", ".join(overview.missing[:_MOST_NAMED]) + (f" and {more} more" if more > 0 else "")
+    return [f"Missing: {names}. Run `fw setup{overview.option}` to enter the values."] if names else []
 
 
 def _summarize_unchecked(overview: Overview) -> list[str]:
@@ -74,7 +79,7 @@ def unknown(overview: Overview) -> list[str]:
     unsearched = _list_unscanned(overview)
     if not overview.is_searched:
         unsearched = [f"plaintext copies were not checked: run `fw status .{overview.option}` to scan this directory"]
-    return [*unsearched, *overview.unknown]
+    return [*unsearched, *overview.failures, *overview.unknown]
 
 
 def counted(entries: int) -> str:

@@ -23,7 +23,7 @@ from .known_copies import mark_written
 from .leftovers import create_named_set
 from .naming import declared
 from .team_copies import Pair, TeamCopies, read_entries, wipe_entries
-from .team_file import in_team_file, list_team_entries
+from .team_file import list_team_entries
 
 if TYPE_CHECKING:
     from ..cli.session import Session
@@ -221,13 +221,12 @@ def choose_session(session: Session, name: str) -> Session:
     declaration = declared(session, name)
     if declaration is None or session.options.store is not None or find_other_copies(session) is None:
         return session
-    manifest = current.project(session).manifest
-    if not any(manifest.sources[link.source]["kind"] == STORE for link in declaration.chain):
-        return session
-    refs = [Ref(service, declaration.entry) for service in manifest.services_of(declaration.variable)]
-    if not in_team_file(manifest, [declaration.variable]) or any(
-        session.run(session.operations.exists(ref)) for ref in refs
-    ):
+    from .inventory import take_inventory
+
+    resolver = current.resolver(session)
+    places = session.run(take_inventory(resolver, [declaration.variable], everywhere=False)).places
+    kinds = {resolver.manifest.sources[each.source.name]["kind"] for each in places if each.source is not None}
+    if STORE not in kinds or "store" in kinds:
         return session
     session.output.note(f"{declaration.variable} is stored in {FILE}. Commit that file after it changes.")
     return session.once(_open_team_session)

@@ -56,15 +56,19 @@ class Selection(NamedTuple):
     has_named_service: bool = False
     ref: Ref | None = None
 
-    def of(self, command: str, *options: str) -> str:
-        """A command about the selected entry."""
+    def of(self, command: str, *options: str) -> str | None:
+        """A command about the selected entry, in its own store; ``None`` if no command reaches it there."""
         ref = self.ref or Ref("", "")
+        origin = self.overview.origins.get(ref)
+        if origin is not None and origin.store is None:
+            is_read = command == "get" and origin.is_used
+            return self.alone(command, self.overview.get_name(ref), *options) if is_read else None
         words = [command]
         name = shlex.quote(self.overview.get_argument(ref))
         if self.has_named_service or ref.service not in self.overview.services[:1]:
             words.append(f"--service {shlex.quote(ref.service)}")
             name = shlex.quote(ref.name)
-        words += [*self.given, *options]
+        words += [*(self.given if origin is None else [f"--store {origin.store}"]), *options]
         if ref.name.startswith("-"):
             return " ".join([*words, "--", name])
         return " ".join([command, name, *words[1:]])
@@ -84,7 +88,7 @@ def mending(selection: Selection) -> str | None:
     reasons = [each for each in selection.overview.needy if each.ref == selection.ref]
     for needy in reasons:
         if (named := split_fix(needy)[1]) is not None:
-            return " ".join([named, *selection.given])
+            return named if " --store " in named else selection.alone(named)
     if not reasons or reasons[0].why is AttentionReason.DIFFERS:  # the user has to choose a side
         return None
     return selection.of("delete" if reasons[0].why is AttentionReason.UNUSED else "rotate")

@@ -23,10 +23,10 @@ _LABEL: Final = 11  # columns
 
 def summary(overview: Overview, width: int = 78) -> list[Piece]:
     """The line at the top: how many there are, and how many need attention."""
-    state: Piece = (describe_outcome(overview), Tone.SOON if overview.needy else Tone.GOOD)
-    if overview.is_partial and not overview.needy:
+    state: Piece = (describe_outcome(overview), Tone.SOON if overview.has_problems else Tone.GOOD)
+    if overview.is_partial and not overview.has_problems:
         state = ("Loading…", Tone.QUIET)
-    where = f"{counted(len(overview.entries))} in {overview.store}"
+    where = counted(len(overview.entries)) + ("" if overview.origins else f" in {overview.store}")
     project, rest = shown(overview.project), [(where, Tone.PLAIN), (" · ", Tone.QUIET), state]
     if not project:
         return rest
@@ -45,7 +45,8 @@ def about(overview: Overview, ref: Ref, found: Details | None, width: int) -> It
                 yield [(f"{'' if number else mark:<2}", tone), (line, tone)]
             if command is not None:
                 yield from _wrapped("  press f to run: ", f"fw {command}", width, Tone.PLAIN)
-    yield from _wrapped(f"{'stored as':<{_LABEL}}", str(ref), width, Tone.PLAIN)
+    head, where = ("from", overview.origins[ref].description) if ref in overview.origins else ("stored as", str(ref))
+    yield from _wrapped(f"{head:<{_LABEL}}", where, width, Tone.PLAIN)
     info = next((each for each in overview.entries if Ref(each.service, each.name) == ref), None)
     if info is None:
         yield [(f"Not found in {describe_store(overview.store)}.", Tone.QUIET)]

@@ -153,10 +153,10 @@ def entry_rows(overview: Overview, width: int, service: str = EVERYTHING, text: 
             cells = partial(_cells, overview, info, width - 2 - column)
             rows += _name_rows(ref, _NO_MARK, overview.get_name(ref), [cells], column, width)
         sections.append(rows)
-    absent = [name for name in overview.absent if fold_text(text) in fold_text(name)]
-    if absent and service in (EVERYTHING, *overview.services):
-        rows = [row for name in absent for row in _wrap_row(name, _NO_MARK, (name, Tone.QUIET), width)]
-        sections.append([*_heading("Required but not in this store", width), *rows])
+    missing = [name for name in overview.missing if fold_text(text) in fold_text(name)]
+    if missing and service in (EVERYTHING, *overview.services):
+        rows = [row for name in missing for row in _wrap_row(name, _NO_MARK, (name, Tone.SOON), width)]
+        sections.append([*_heading("Missing", width), *rows])
     if not sections:
         empty = "No matches. Press Esc to clear the filter." if text else "No secrets yet. Press + to add one."
         return _wrap_row(None, _NO_MARK, (empty, Tone.QUIET), width)

@@ -6,7 +6,7 @@ import os
 import shlex
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import closing, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
@@ -21,6 +21,7 @@ from ..overview.details import Details, details
 from ..overview.overview import Overview
 from ..project import current
 from ..project.location import LOCAL, NAME, PYPROJECT
+from ..stores.team.file import FILE
 
 if TYPE_CHECKING:
     from ..cli.options import CommonOptions
@@ -28,7 +29,7 @@ if TYPE_CHECKING:
     from ..model import Ref
     from ..stores.abilities import Watch
 
-_FILES: Final = (NAME, LOCAL, PYPROJECT)
+_FILES: Final = (NAME, LOCAL, PYPROJECT, FILE)
 
 
 class Source:
@@ -77,7 +78,13 @@ class Source:
         """What is known about one entry."""
         session = self._opened()
         resolver = partial(current.resolver, session)
-        return session.run(details(session.operations, resolver, overview.variables.get(ref), ref))
+        variable = overview.variables.get(ref) if ref.service in overview.services else None
+        if (origin := overview.origins.get(ref)) is None:
+            return session.run(details(session.operations, resolver, variable, ref))
+        if origin.store is None:
+            return Details()
+        with closing(session.another(origin.store)) as operations:
+            return session.run(details(operations, resolver, variable, ref))
 
     def perform(self, words: str) -> Result[Any]:
         """Run a command that asks nothing, and return its outcome.

@@ -143,3 +143,23 @@ class Demonstrated(TypedDict):
     scenes: list[SceneShown]
     deleted: int
     dry_run: DryRun
+
+
+class StatusFinding(TypedDict):
+    """An entry that needs attention."""
+
+    why: Literal["due", "leaked", "differs", "refused", "unused", "no policy"]
+    service: str
+    name: str
+    detail: str
+
+
+class StatusReport(TypedDict):
+    """The entries of a store or a project that need attention."""
+
+    store: str
+    entries: int
+    found: list[StatusFinding]
+    missing: Annotated[list[str], Schema(description="the project's required variables that have no value")]
+    unknown: Annotated[list[str], Schema(description="checks that could not be completed, with the reason")]
+    backup: Annotated[Moment | None, Schema(description="when this store was last backed up on this computer")]

@@ -4,7 +4,9 @@ A secret needs attention if it is due for rotation, has leaked, differs from the
 the broker blocked, or is unused. It is due when it expires within two weeks or has reached the rotation date set in
 factorywager.toml. Unused secrets are only detected while the audit log is on (`fw audit on`).
 
-Pass one or more PATHs to also scan them for plaintext copies. Exits with 21 if part of a PATH could not be scanned.
+In a project, it covers every profile, app and source, such as the team file, and names the missing variables. Pass one
+or more PATHs to also scan them for plaintext copies. Exits with 21 if a source could not be read, or part of a PATH
+could not be scanned.
 
 `--html` writes a report that you can share: it has names and dates, but no values. `--json` also lists the secrets
 that have no expiry or rotation date.
@@ -26,8 +28,8 @@ from ...scan.document import coverage, left_out
 from ..attention import AttentionReason
 
 if TYPE_CHECKING:
-    from ...history.commands.documents import Standing
     from ...overview.overview import Overview
+    from .documents import StatusReport
 
 _MOST: Final = 8  # rows of one kind, so that all fits on a screen
 
@@ -48,7 +50,7 @@ class Options(RehearsedOptions, ReadingOptions):
     )
 
 
-def run(session: Session, options: Options) -> Result[Standing]:
+def run(session: Session, options: Options) -> Result[StatusReport]:
     found = gathering(session, everywhere=options.all, unused=options.unused, paths=options.paths)
     overview = session.run(found.all())
     needy, report = overview.needy, overview.report
@@ -71,13 +73,14 @@ def run(session: Session, options: Options) -> Result[Standing]:
                 {"why": each.why.value, "service": each.ref.service, "name": each.ref.name, "detail": each.detail}
                 for each in overview.found
             ],
+            "missing": list(overview.missing),
             "unknown": unknown(overview),
             "backup": iso(overview.saved),
         },
         answer=answer(overview),
         table=Table(("SECRET", "PROBLEM", "DETAILS"), _rows(overview)) if needy else None,
         note=[*scanned, *notes(overview, verbose=options.verbose), *written],
-        status=UNSEARCHED if report is not None and report.has_gaps else 0,
+        status=UNSEARCHED if overview.failures or (report is not None and report.has_gaps) else 0,
     )
 
 

@@ -1,0 +1,91 @@
+"""`status` and `ui` show a project's secrets wherever they are, and agree with `check` about what is missing."""
+
+from __future__ import annotations
+
+import json
+from contextlib import closing
+from typing import Any
+
+import pytest
+
+from factorywager.cli.options import CommonOptions
+from factorywager.cli.reader import read
+from factorywager.model import Ref
+from factorywager.overview.overview import Overview
+from factorywager.ui.actions import ACTIONS, Selection
+from factorywager.ui.source import Source
+from harness.command_line import CommandLine
+
+pytestmark = pytest.mark.long
+
+TOKEN = "madeUp8d7f6g5h4j3k2l1ZxQ"
+PROJECT = '[project]\nname = "shop"\nservice = "local.shop"\n'
+
+
+def _report(command: CommandLine, **env: str) -> dict[str, Any]:
+    return json.loads(command("status", "--json", env=env).out)
+
+
+@pytest.fixture
+def shared(command: CommandLine) -> CommandLine:
+    """Only the team file has the value."""
+    (command.directory / ".env").write_text(f"API_TOKEN={TOKEN}\n")
+    assert command("team", "init", "alice").status == command("import", "--store", "team").status == 0
+    return command
+
+
+def test_status_shows_the_team_s_secrets(shared: CommandLine) -> None:
+    done = shared("status")
+    assert (done.status, done.err.splitlines()[0].partition(": ")[2]) == (0, "1 secret, no problems found.")
+    assert shared("set", "API_TOKEN", "--store", "team", "--expires", "1d", stdin=TOKEN.encode()).status == 0
+    assert shared("status").out.splitlines()[-1].split()[:2] == [b"API_TOKEN", b"due"]
+
+
+def test_status_fails_if_it_cannot_read_the_team_file(shared: CommandLine) -> None:
+    done = shared("status", env={"FACTORYWAGER_HOME": str(shared.directory / "no member")})
+    assert (done.status, "no problems" in done.err, "could not read team" in done.err) == (21, False, True)
+
+
+@pytest.mark.parametrize(
+    ("declared", "missing"),
+    [
+        ("[secrets.A]", ["A"]),
+        ("[secrets.GIVEN]", []),
+        ('[secrets.A]\ndefault = "x"', []),
+        ('[secrets.GIVEN]\n[secrets.A]\ncompose = "x${GIVEN}"', []),
+        ('[secrets.A]\n[secrets.B]\n[groups.login]\nat_least_one = ["A", "B"]', ["A or B"]),
+    ],
+)
+def test_status_misses_what_check_misses(command: CommandLine, declared: str, missing: list[str]) -> None:
+    (command.directory / "factorywager.toml").write_text(f"{PROJECT}{declared}\n")
+    assert command("check", env={"GIVEN": TOKEN}).status == (3 if missing else 0)
+    assert _report(command, GIVEN=TOKEN)["missing"] == missing
+    assert ("no problems found" in command("status", env={"GIVEN": TOKEN}).err) is not bool(missing)
+
+
+def test_status_covers_other_profiles(command: CommandLine) -> None:
+    (command.directory / "factorywager.toml").write_text(f"{PROJECT}[secrets.A]\n[profiles.staging]\n")
+    staging = {"FACTORYWAGER_PROFILE": "staging"}
+    assert command("set", "A", "--expires", "1d", stdin=TOKEN.encode(), env=staging).status == 0
+    report = _report(command)
+    assert (report["missing"], report["found"][0]["service"]) == (["A"], "local.shop/staging")
+
+
+@pytest.mark.filterwarnings("ignore:no system keyring")
+def test_an_action_goes_to_the_store_of_its_row(shared: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
+    manifest = shared.directory / "factorywager.toml"
+    manifest.write_text(manifest.read_text().replace("API_TOKEN = {}", "API_TOKEN = {}\nGIVEN = {}"))
+    monkeypatch.chdir(shared.directory)
+    monkeypatch.setenv("GIVEN", TOKEN)
+    seen: list[Overview] = []
+    with closing(Source(read(CommonOptions, [], "fw"))) as source:
+        source.gather(seen.append, anew=False)
+        overview = seen[-1]
+        assert source.details(overview, Ref(overview.services[0], "api-token")).sources
+    words = {
+        (variable, action.key): action.words(Selection(overview, ref=ref))
+        for ref, variable in overview.variables.items()
+        for action in ACTIONS
+    }
+    assert words["API_TOKEN", "d"] == "delete API_TOKEN --store team"
+    assert (words["GIVEN", "v"], words["GIVEN", "d"]) == ("get GIVEN", None)
