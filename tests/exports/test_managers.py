@@ -143,7 +143,7 @@ def test_values_in_the_clear_go_only_where_they_are_sent(full: CommandLine) -> N
     _exported(full, "keepass", "all.xml")
     assert full("export", "--all", "--format", "keepass", "--output", "all.xml").status == 12
     assert full("export", "--all", "--format", "keepass", "--output", "all.xml", "--force").status == 0
-    for refused in (["--all"], ["--format", "keepass"], ["--output", "x"], ["--all", "--format", "keepass", "--json"]):
+    for refused in (["--all"], ["--format", "keepass"], ["--all", "--format", "keepass", "--json"]):
         assert full("export", *refused).status == 2
     ours, theirs = pty.openpty()
     argv = [sys.executable, "-m", "factorywager", "export", "--all", "--format", "keepass"]

@@ -331,3 +331,13 @@ def test_imported_app_started_by_run_loads_without_a_prompt(command: CommandLine
     store_protected(json.loads(command("list", "--json").out)[0]["service"], "api-token", STRIPE)
     program = "import os, factorywager; factorywager.load(); print(os.environ['API_TOKEN'])"
     assert STRIPE in answer_once(command, *FW, "run", "--", sys.executable, "-c", program).screen
+
+
+def test_nested_run_reuses_a_protected_value_until_it_changes(shop: CommandLine) -> None:
+    done = answer_once(shop, *FW, "run", "--", "sh", "-c", "env -0 > environment")
+    assert done.status == 0, done.screen
+    inner = dict(each.split("=", 1) for each in (shop.directory / "environment").read_text().split("\0") if each)
+    nested = shop("run", "--", "printenv", "STRIPE_KEY", env=inner)
+    assert (nested.out.decode(), nested.err) == (f"{STRIPE}\n", "")
+    store_protected("shop", "stripe-key", OTHER)
+    assert shop("run", "--", "printenv", "STRIPE_KEY", env=inner).out == b""

@@ -226,6 +226,7 @@ RUNNING = READING - {"entries", "entries.commands"} | {
     "project", "project.current", "project.location", "project.sources", "project.sources.bulk",
     "running", "running.commands", "running.commands.run", "running.environment", "running.preparation",
     "running.execution", "running.plan", "running.references", "running.resources",
+    "running.recording", "project.record", "model.digests",
     # it looks whether a `.env` beside the project's file has other values
     "detection", "detection.credential_patterns", "detection.spelling", "detection.tokens",
     "formats", "formats.document", "formats.dotenv", "formats.found", "formats.names",
@@ -313,7 +314,7 @@ def test_what_a_shells_hook_imports_where_nothing_has_changed(tmp_path: Path) ->
     _imported(f"{there}os.dup2(os.open({str(state)!r}, os.O_CREAT | os.O_WRONLY), 1)\n{hook}", **env)
     name, _, value = state.read_text().splitlines()[0].removeprefix("export ").partition("=")
     imported = _imported(there + hook, **env, **{name: value.strip("'")})
-    assert "factorywager.running.hook_state" in imported
+    assert "factorywager.project.hook_state" in imported
     unwanted = DEAR | BUS | ENGINE | VAULT | CRYPTO | CACHE | FACADES | LIBRARY | {"datetime", "tomllib"}
     unwanted |= {"factorywager.operations", "factorywager.chain", "factorywager.stores.registry"}
     unwanted |= {"factorywager.running.exports.export"}

@@ -13,11 +13,12 @@ from ..model import Secret
 from ..model.named_tuple import NamedTuple
 from ..model.operation import Caller
 from ..model.reference import is_reference
-from ..model.settings import UNLOCKED, Settings, is_behind_broker, may_prompt
+from ..model.settings import Settings, is_behind_broker, may_prompt
 from ..operations import Operations, make_unlocker
-from ..project.delivery import check_declared, deliverable, identify_values, visible
+from ..project.delivery import check_declared, deliverable, visible
+from ..project.inheritance import record_values
 from ..project.manifest.delivered import end_in_file
-from ..project.outcome import ValueOutcome, ValueStatus, wipe
+from ..project.outcome import ValueOutcome, ValueStatus, revealed, wipe
 from ..project.resolver import Resolver
 from ..stores.registry import late_store
 from .place import found_project, program_files
@@ -75,7 +76,8 @@ class ProjectCall:
         self._files = program_files() if directory is None else ()  # now: another thread may look for the project
         profile = where.get("profile")
         named = profile if isinstance(profile, str) else ",".join(profile or ())
-        self._profiles = Settings.current(profile=named).profiles
+        self._settings = Settings.current(profile=named)
+        self._profiles = self._settings.profiles
         self._secrets = where.get("secrets")
         self._is_brokered = is_behind_broker() and self._secrets is None and not real
         self._timeout = where.get("timeout", 30.0)
@@ -119,16 +121,13 @@ class ProjectCall:
             from ..project.brokered_resolver import BrokeredResolver
 
             kind = BrokeredResolver
-        elif self._secrets is None and os.environ.get(UNLOCKED) == identify_values(project.manifest):
-            from ..project.brokered_resolver import UnlockedResolver
-
-            kind = UnlockedResolver
         return kind(
             project,
             operations,
             environment=os.environ,
             timeout=self._timeout,
             allowed=lambda: Trust().is_allowed(project),
+            settings=self._settings,
         )
 
     def close(self, resolver: Resolver) -> None:
@@ -141,7 +140,8 @@ class ProjectCall:
         """The outcomes of these declarations and settings."""
         settings = yield from resolver.read_settings(names, callers_first=True)
         declared = [name for name in names if name not in settings]
-        return (yield from resolver.resolve_all(declared, mint=self._mint)) | settings
+        find = resolver.resolve_for_program if self._secrets is None else resolver.resolve_all
+        return (yield from find(declared, mint=self._mint)) | settings
 
 
 def program_version() -> str:
@@ -194,7 +194,7 @@ def find(names: Sequence[str] | None, where: Where) -> Flow[ProjectValues]:
 
 
 def secrets_of(where: Where) -> Flow[dict[str, str]]:
-    """The values of all declared secrets, as far as there are any; protected ones only from the environment."""
+    """The values of all declared secrets, as far as there are any; others only from the environment."""
     call = ProjectCall(where, real=True)  # they are to be redacted
     resolver = yield from call.resolver()
     try:
@@ -203,9 +203,7 @@ def secrets_of(where: Where) -> Flow[dict[str, str]]:
         outcomes = yield from resolver.resolve_all(names, mint=where.get("mint", False), unlock=False)
         try:
             found = {name: each.value.reveal() for name, each in outcomes.items() if each.value is not None}
-            return found | {
-                name: os.environ[name] for name in names if outcomes[name].is_protected and name in os.environ
-            }
+            return found | {name: os.environ[name] for name in names if name not in found and name in os.environ}
         finally:
             wipe(outcomes)
     finally:
@@ -251,20 +249,33 @@ def load(override: bool, environment: MutableMapping[str, str], where: Where) ->
         return False  # as `load_dotenv` without a file: in production, say, the variables are set in a different way
     try:
         names = [name for name in visible(resolver.manifest, "run") if not resolver.is_inherited(name)]
-        if resolver.manifest.dotenvs:
-            return (
-                yield from _load_imported(
-                    resolver, names, environment, override=override, mint=where.get("mint", False)
-                )
-            )
-        there = {} if override else _there(resolver, names, environment)
-        outcomes = yield from call.outcomes(resolver, [name for name in names if name not in there])
+        own, delivery = resolver.environment, None
+        if resolver.manifest.dotenvs:  # its settings are only in its dotenv files
+            from ..project.dotenv.loading import begin_delivery, load_variables
+
+            delivery = begin_delivery(resolver, own, override=override)
+        governed = resolver.dotenv.by_name if delivery is not None else ()
+        there = {} if override else _there(resolver, [name for name in names if name not in governed], own)
+        outcomes = yield from resolver.resolve_for_program(
+            [name for name in names if name not in there], mint=where.get("mint", False), callers_first=not override
+        )
         try:
-            resolver.require({**outcomes, **there})
+            resolver.require({**(outcomes if delivery is None else delivery.excuse(outcomes)), **there})
             given = deliverable(resolver.manifest, outcomes, "run")
-            for name, outcome in given.items():
-                _set(environment, name, outcome)
-            return bool(given)
+            files = {name: each for name, each in given.items() if each.declaration.file}
+            variables = revealed({name: each for name, each in given.items() if name not in files})
+            if delivery is not None:
+                variables = yield from load_variables(resolver, delivery, variables, own, override=override)
+            for name, each in files.items():
+                variables |= _write_file(name, each)
+            record = record_values(variables, resolver, resolver.list_settings(), delivery.modes if delivery else ())
+            replaced = resolver.inheritance.list_replaced(resolver)
+            restored = {name: own[name] for name in replaced if name in own}
+            for name in {*replaced, *(delivery.unset if delivery else ())} - variables.keys():
+                environment.pop(name, None)
+            is_new = any(environment.get(name) != value for name, value in variables.items())
+            _update(environment, {**restored, **variables, **record})
+            return is_new or (bool(variables or given) and (override or delivery is not None))
         finally:
             wipe(outcomes)
             wipe(there)
@@ -272,39 +283,15 @@ def load(override: bool, environment: MutableMapping[str, str], where: Where) ->
         call.close(resolver)
 
 
-def _load_imported(
-    resolver: Resolver, names: Sequence[str], environment: MutableMapping[str, str], *, override: bool, mint: bool
-) -> Flow[bool]:
-    """`load` for a project with a ``[dotenv]`` table, whose settings are only in its dotenv files."""
-    from ..project.dotenv.loading import begin_delivery, load_variables
-
-    delivery = begin_delivery(resolver, environment, override=override)
-    there = (
-        {}
-        if override
-        else _there(resolver, [name for name in names if name not in resolver.dotenv.by_name], environment)
-    )
-    outcomes = yield from resolver.resolve_all(
-        [name for name in names if name not in there], mint=mint, callers_first=not override
-    )
+def find_resolver(path: str) -> Flow[Resolver | None]:
+    """A closed resolver of a dotenv file's project, which tells what its variables are; ``None`` outside a project."""
+    call = ProjectCall({"directory": os.path.dirname(os.path.abspath(path))})
     try:
-        resolver.require({**delivery.excuse(outcomes), **there})
-        given = deliverable(resolver.manifest, outcomes, "run")
-        values = {
-            name: each.value.reveal()
-            for name, each in given.items()
-            if each.value is not None and not each.declaration.file
-        }
-        variables = yield from load_variables(resolver, delivery, values, environment, override=override)
-        for name in delivery.unset:
-            environment.pop(name, None)
-        _update(environment, variables)
-        for name in given.keys() - values.keys():
-            _set(environment, name, given[name])
-        return bool(variables or given)
-    finally:
-        wipe(outcomes)
-        wipe(there)
+        resolver = yield from call.resolver()
+    except NotFoundError:
+        return None
+    call.close(resolver)
+    return resolver
 
 
 def read_imported(path: str, commented: Sequence[str] = ()) -> Flow[dict[str, str]]:
@@ -321,13 +308,12 @@ def read_imported(path: str, commented: Sequence[str] = ()) -> Flow[dict[str, st
         return {}
     try:
         from ..project.dotenv.loading import begin_delivery
-        from ..project.outcome import revealed
 
         if resolver.dotenv.layouts:
-            return (yield from begin_delivery(resolver, os.environ, override=True).read_file(path))
+            return (yield from begin_delivery(resolver, resolver.environment, override=True).read_file(path))
         declared = resolver.manifest.declarations
         names = [name for name in commented if name in declared and declared[name].reaches("get")]
-        outcomes = yield from resolver.resolve_all(names)
+        outcomes = yield from resolver.resolve_for_program(names)
         resolver.require(outcomes)
         return revealed(outcomes)
     finally:
@@ -358,18 +344,19 @@ def _update(environment: MutableMapping[str, str], variables: Mapping[str, str])
         keep_case(variables)
 
 
-def _set(environment: MutableMapping[str, str], name: str, outcome: ValueOutcome) -> None:
-    assert outcome.value is not None
+def _write_file(name: str, outcome: ValueOutcome) -> dict[str, str]:
+    """The variable with the path of a value that is delivered as a file."""
     file = outcome.declaration.file
-    if file is None:
-        _update(environment, {name: outcome.value.reveal()})
-    elif sys.platform == "linux":
-        environment[file.variable] = _in_memory(file.name, file.mode, outcome.value)
+    assert outcome.value is not None
+    assert file is not None
+    if sys.platform == "linux":
+        return {file.variable: _in_memory(file.name, file.mode, outcome.value)}
     else:
         warn(
             f"skipped {name}: load() cannot deliver a secret as a file on this platform; use `fw run` instead",
             FallbackWarning,
         )
+        return {}
 
 
 def _in_memory(name: str, mode: int, value: Secret) -> str:

@@ -12,18 +12,25 @@ declared in a manifest, use `factorywager.load`.
 from __future__ import annotations
 
 import os
+from contextlib import suppress
 from functools import cached_property
 from types import FunctionType
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from dotenv import find_dotenv, main
 
+from ..errors import FactoryWagerError
+from ..model.reference import is_reference
+from ..model.settings import HOOK_STATE
 from ..project.dotenv.layout import LONGEST
+from ..project.record import RECORD
 from ..transports.files.reading import read_found
 
 if TYPE_CHECKING:
     import builtins
     from collections.abc import Callable, Iterator
+
+    from ..project.resolver import Resolver
 
 F = TypeVar("F", bound="Callable[..., Any]")
 
@@ -48,31 +55,78 @@ class _DotEnv(main.DotEnv):
 
     def set_as_environment_variables(self) -> bool:
         """Set them, also where a reader that follows no references was first: ``flask run``, or an editor."""
+        from ..project.inheritance import record_values
+
+        before, project, replaceable = dict(os.environ), self._resolver, self._replaceable
+        settings = () if project is None else project.list_settings()
+        declared = () if project is None else project.manifest.declarations
+        for name, text in self.parse() if replaceable and self._raw else ():  # a stream can be read only once
+            is_replaced = (
+                name in self._imported or name in settings or (name not in declared and is_reference(text or ""))
+            )
+            if is_replaced and name in replaceable:
+                os.environ.pop(name, None)
         written = super().dict()
         for name in self._imported:
             if os.environ.get(name) == "":  # what that reader made of the reference
                 del os.environ[name]
-        for name, value in self._read.items():
-            if value is not None and value != written[name] == os.environ.get(name):
-                os.environ[name] = value
+        try:
+            found = self._read
+        except BaseException:
+            os.environ.update(before)
+            raise
+        values = {
+            name: value
+            for name, value in found.items()
+            if value is not None and (self.override or os.environ.get(name, written[name]) == written[name])
+            if name in self._imported or name in settings or value != written[name]
+        }
+        os.environ.update({**values, **(record_values(values, project, settings) if values else {})})
         return super().set_as_environment_variables()
 
     @cached_property
+    def _resolver(self) -> Resolver | None:
+        """That of the file's project, unless neither the file nor the environment has anything of `fw`."""
+        if not (self._has_references or (self._raw and (RECORD in os.environ or HOOK_STATE in os.environ))):
+            return None
+        from ..api.project import find_resolver
+        from ..flow import blocking
+
+        with suppress(FactoryWagerError):  # `_imported` reports it, if the file needs the project
+            return blocking.run(find_resolver(os.fspath(self.dotenv_path or "")))
+        return None
+
+    @cached_property
+    def _replaceable(self) -> set[str]:
+        """The variables that `fw` has set, and not the caller."""
+        from ..project.inheritance import Inheritance
+
+        if self._resolver is not None:
+            return self._resolver.inheritance.replaceable
+        found = Inheritance(os.environ)
+        return found.replaceable - found.reusable.keys()
+
+    @cached_property
+    def _has_references(self) -> bool:
+        return b"fw://" in self._raw or b"FW_" in self._raw
+
+    @cached_property
+    def _raw(self) -> bytes:
+        with suppress(OSError):  # python-dotenv reports it, or reads a stream
+            return read_found(os.path.realpath(self.dotenv_path or ""), LONGEST)
+        return b""
+
+    @cached_property
     def _imported(self) -> builtins.dict[str, str]:
-        path = os.fspath(self.dotenv_path or "")
-        try:
-            raw = read_found(os.path.realpath(path), LONGEST)
-        except OSError:
-            return {}  # python-dotenv reports it, or reads a stream
-        if b"fw://" not in raw and b"FW_" not in raw:
+        if not self._has_references:
             return {}
         from ..api.project import read_imported
         from ..flow import blocking
         from ..formats.dotenv import commented_references
 
-        taken = {name for name, _ in super().parse()} | set(() if self.override else os.environ)
-        commented = [each.key for each in commented_references(raw) if each.key not in taken]
-        return blocking.run(read_imported(path, commented))
+        taken = {name for name, _ in super().parse()} | (set() if self.override else {*os.environ} - self._replaceable)
+        commented = [each.key for each in commented_references(self._raw) if each.key not in taken]
+        return blocking.run(read_imported(os.fspath(self.dotenv_path or ""), commented))
 
     @cached_property
     def _read(self) -> builtins.dict[str, str | None]:

@@ -63,7 +63,9 @@ class _Secrets:
         if said.env:
             import os
 
-            os.environ.update(values)
+            from ..project.inheritance import record_values
+
+            os.environ.update({**values, **record_values(values, None)})
         else:
             self._shell.push({re.sub(r"\W", "_", name): value for name, value in values.items()})
 

@@ -1,22 +1,18 @@
-"""The library's resolvers in a program that `fw run` has started: behind the broker, or with protected secrets."""
+"""The library's resolver in a program that `fw run --broker` has started."""
 
 from __future__ import annotations
 
-import os
-from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Final
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 from ..errors import AccessDeniedError
-from ..model import Secret
-from ..transports.files.reading import read_found
+from .inheritance import read_inherited
 from .outcome import ValueOutcome, ValueStatus
 from .resolver import Resolver
 
 if TYPE_CHECKING:
     from ..flow import Flow
     from .manifest.compiled import Declaration
-
-_LONGEST: Final = 1 << 24  # bytes of a value that is passed as a file
 
 
 class BrokeredResolver(Resolver):
@@ -48,7 +44,7 @@ class BrokeredResolver(Resolver):
 
     def _inherit(self, declaration: Declaration) -> ValueOutcome:
         name = declaration.variable
-        if (inherited := _read_inherited(declaration, self._environment)) is not None:
+        if (inherited := read_inherited(declaration, self._environment)) is not None:
             return inherited
         if not self.manifest.requires(declaration):
             return ValueOutcome(declaration, ValueStatus.MISSING_OPTIONAL)
@@ -57,33 +53,3 @@ class BrokeredResolver(Resolver):
             hint=f"run `fw rule add {name}` in another terminal, or restart with `--give {name}`",
         )
         return ValueOutcome(declaration, ValueStatus.FAILED, None, None, (), error.message, error)
-
-
-class UnlockedResolver(Resolver):
-    """Takes protected secrets from the environment, so that the user is not asked again after `fw run`."""
-
-    def resolve_all(
-        self,
-        names: Sequence[str] | None = None,
-        *,
-        mint: bool = False,
-        ask: bool = False,
-        callers_first: bool = False,
-        unlock: bool = True,
-    ) -> Flow[dict[str, ValueOutcome]]:
-        found = yield from super().resolve_all(names, mint=mint, ask=ask, callers_first=callers_first, unlock=False)
-        for name, each in found.items():
-            if each.is_protected:
-                found[name] = _read_inherited(each.declaration, self._environment) or each
-        if unlock and (rest := [name for name, each in found.items() if each.is_protected]):
-            found |= yield from super().resolve_all(rest, mint=mint, ask=ask, callers_first=callers_first)
-        return found
-
-
-def _read_inherited(declaration: Declaration, environment: Mapping[str, str]) -> ValueOutcome | None:
-    file = declaration.file
-    text = environment.get(declaration.variable if file is None else file.variable)
-    if text is None or (file is not None and not os.path.exists(text)):
-        return None
-    value = os.fsencode(text) if file is None else read_found(text, _LONGEST)
-    return ValueOutcome(declaration, ValueStatus.RESOLVED, Secret(value), "the environment")

@@ -82,11 +82,6 @@ def withheld(manifest: Manifest, names: Iterable[str]) -> list[str]:
     return hidden
 
 
-def identify_values(manifest: Manifest) -> str:
-    """Return the value of ``FACTORYWAGER_UNLOCKED`` for a program that gets this project's protected secrets."""
-    return " ".join([manifest.service, *manifest.profiles])
-
-
 def check_declared(manifest: Manifest, names: Iterable[str]) -> None:
     """
     Raises:

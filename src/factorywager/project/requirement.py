@@ -170,6 +170,8 @@ def describe_place(place: str) -> str:
     store, colon, ref = detail.partition(": ")
     if source == "store" and colon and place.endswith(")"):
         return f"{describe_store(store)} ({ref})"
+    if os.path.isabs(place):  # a dotenv file
+        return os.path.relpath(place)
     return f"the environment ({detail})" if source == "env" and detail.startswith("$") else place
 
 

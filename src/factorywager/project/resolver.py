@@ -15,6 +15,7 @@ from __future__ import annotations
 
 import os
 import re
+from collections import ChainMap
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import cached_property
@@ -32,7 +33,7 @@ from ..errors import (
 from ..flow import Deadline, Flow
 from ..model import Secret
 from ..model.fields import InvalidError
-from ..model.settings import FORWARDED
+from ..model.settings import FORWARDED, HOOK_STATE, Settings
 from ..model.utf8 import is_utf8
 from ..operations import Operations
 from . import requirement
@@ -40,15 +41,16 @@ from .delivery import check_declared
 from .manifest import delivered
 from .manifest.compiled import DEFAULT, Declaration
 from .outcome import ValueOutcome, ValueStatus
+from .record import RECORD, describe_choice
 from .sources.search import Search
-from .sources.source import Source, SourceAttempt
+from .sources.source import EnvironmentSource, Source, SourceAttempt
 from .sources.sources import Sources
 
 if TYPE_CHECKING:
     from ..leases.leases import Leases
     from ..model import Info, Ref
-    from ..model.settings import Settings
     from .dotenv.resolving import DotenvSources
+    from .inheritance import Inheritance
     from .manifest.policy import Due
     from .project import Project
     from .sources.store_source import StoreSource
@@ -65,7 +67,7 @@ class Resolver:
     Args:
         project: the project.
         operations: the store in use.
-        environment: the variables for the source ``env``, and for programs that are started.
+        environment: the variables for programs that are started and, if `fw` has not set them, for the source ``env``.
         timeout: seconds for one call, all sources together; ``None`` for no limit.
         ask: prompts for a value, hidden; ``None`` if prompts are not possible.
         allowed: whether the project's manifests may start programs and read files outside of the project; asked only if
@@ -93,17 +95,34 @@ class Resolver:
         self.operations = operations
         self.is_allowed = allowed
         self.differing: list[str] = []  # variables whose value in the store in use is not the team's
-        self.environment = self._environment = environment
+        self._environment = environment
         self._timeout = timeout
         self._settings = settings
+        self.is_nested = RECORD in environment or HOOK_STATE in environment  # whether `fw` may have set variables
         self._sources = Sources(project, operations, environment, ask, allowed, settings, leases)
+
+    @cached_property
+    def inheritance(self) -> Inheritance:
+        """Which variables of the environment `fw` has set."""
+        from .inheritance import Inheritance
+
+        return Inheritance(self._environment, self.project, self._settings)
+
+    @property
+    def environment(self) -> Mapping[str, str]:
+        """The caller's own variables."""
+        return self.inheritance.own if self.is_nested else self._environment
+
+    def describe_choice(self, modes: Collection[str] = ()) -> str:
+        """See `record.describe_choice`."""
+        return describe_choice(self.manifest, self._settings or Settings.current(), modes)
 
     @cached_property
     def dotenv(self) -> DotenvSources:
         """The dotenv files of the project's ``[dotenv]`` tables."""
         from .dotenv.resolving import DotenvSources
 
-        return DotenvSources(self.project, self._environment)
+        return DotenvSources(self.project, self.environment)
 
     def open_other(self, directory: str, profile: str | None) -> Resolver:
         """A resolver for another folder of the repository or another profile; the caller closes it.
@@ -223,6 +242,48 @@ class Resolver:
                 outcome.value.wipe()
         return {name: outcomes[name] for name in wanted}
 
+    def resolve_for_program(
+        self,
+        names: Sequence[str],
+        *,
+        mint: bool = False,
+        ask: bool = False,
+        callers_first: bool = False,
+        unlock: bool = True,
+    ) -> Flow[dict[str, ValueOutcome]]:
+        """Like `resolve_all`, but what an outer `fw run` has delivered stands in for a value that is out of reach."""
+        if not (self.is_nested and self.inheritance.reusable):
+            return (yield from self.resolve_all(names, mint=mint, ask=ask, callers_first=callers_first, unlock=unlock))
+        check_declared(self.manifest, names)
+        operations = self.operations.unprompted()
+        operations.interactive = False
+        quiet = Resolver(
+            self.project,
+            operations,
+            environment=self._environment,
+            timeout=self._timeout,
+            allowed=self.is_allowed,
+            settings=self._settings,
+        )
+        quiet.inheritance, quiet.dotenv, quiet.differing = self.inheritance, self.dotenv, self.differing
+        try:
+            found = yield from self.inheritance.resolve_reusable(quiet, names, callers_first=callers_first)
+        finally:
+            quiet.close()
+        rest = [name for name in names if name not in found]
+        found |= yield from self.resolve_all(rest, mint=mint, ask=ask, callers_first=callers_first, unlock=unlock)
+        return {name: found[name] for name in self.manifest.declarations if name in found}
+
+    def predict_run(self, names: Sequence[str]) -> Flow[dict[str, ValueOutcome]]:
+        """Return outcomes whose ``source`` is the place from which a program under `run` gets each value."""
+        outcomes = yield from self.resolve_for_program(names, callers_first=True)
+        for name, each in outcomes.items():
+            if each.value is not None and self.dotenv.read_caller(name) is not None:
+                outcomes[name] = self._checked(each.declaration, each.value, f"env (${name})", (), is_extracted=True)
+            else:
+                outcomes[name] = self.dotenv.prefer_file(each)
+        return outcomes
+
     def list_settings(self) -> Collection[str]:
         """Return the variables that an imported file sets and the manifest does not declare. No value is read."""
         return self.dotenv.settings.keys() if self.manifest.dotenvs else ()
@@ -288,11 +349,13 @@ class Resolver:
 
         return dates(outcomes, self._sources)
 
-    def info(self, outcome: ValueOutcome) -> Flow[Info | None]:
+    def info(
+        self, outcome: ValueOutcome, listed: dict[tuple[str, str], Mapping[str, Info]] | None = None
+    ) -> Flow[Info | None]:
         """The store's information on the entry that has a value, such as the times of its change and its end."""
         from .dates import info_of
 
-        return info_of(outcome, self._sources, {})
+        return info_of(outcome, self._sources, {} if listed is None else listed)
 
     def destination(self, declaration: Declaration) -> StoreSource | None:
         """The store to which a new value goes; ``None`` if no link of the chain keeps values."""
@@ -313,9 +376,17 @@ class Resolver:
             for ref in self._sources.store(link.source).refs(each)
         ]
 
-    def open_sources(self) -> Mapping[str, Source]:
-        """Return the manifest's sources by name; they never prompt, and nothing is connected yet."""
-        return self._sources.opened(ask=False)
+    def open_sources(self, *, ask: bool = False, keeps: bool = False) -> Mapping[str, Source]:
+        """Return the manifest's sources by name; nothing is connected yet. See `Sources.opened`."""
+        opened = self._sources.opened(ask=ask, keeps=keeps)
+        if not self.is_nested:
+            return opened
+        own = {
+            name: EnvironmentSource(name, said.get("prefix", ""), self.environment)
+            for name, said in self.manifest.sources.items()
+            if said["kind"] == "env"
+        }
+        return ChainMap[str, Source](own, opened)  # type: ignore[arg-type]  # it is only read
 
     def read_forwarded(
         self, declarations: Sequence[Declaration], deadline: Deadline
@@ -324,7 +395,7 @@ class Resolver:
         from .sources.forwarded import read_forwarded
 
         operations, declared = self.operations.until(deadline), self.manifest.declarations
-        values, rest = yield from read_forwarded(operations, self.manifest, declarations, self._environment)
+        values, rest = yield from read_forwarded(operations, self.manifest, declarations, self.environment)
         return {
             name: self._checked(declared[name], value, "the forwarded store", (), is_extracted=True)
             for name, value in values.items()
@@ -356,7 +427,7 @@ class Resolver:
         if self.operations.name == FORWARDED and asked:
             forwarded, asked = yield from self.read_forwarded(asked, deadline)
             outcomes |= forwarded
-        search = Search(self._sources.opened(ask=ask, keeps=mint), deadline)
+        search = Search(self.open_sources(ask=ask, keeps=mint), deadline)
         found = yield from search.run([each for each in asked if each.compose is None])
         if unlock and any(walk.failure is not None and walk.failure.is_protected for walk in found.values()):
             yield from self._sources.unlock_values(found.values(), deadline)

@@ -6,7 +6,7 @@ import os
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from ..errors import ConflictError
+from ..errors import ConflictError, FallbackWarning, warn
 from ..flow import Flow
 from ..model.named_tuple import NamedTuple
 from ..project.delivery import visible, withheld
@@ -31,8 +31,10 @@ class DeclaredValues(NamedTuple):
         known: the declarations that were looked for, and the variables that hold files' paths.
         overriding: the values that override a dotenv file, because no ``[dotenv]`` table governs them.
         is_imported: whether a ``[dotenv]`` table governs any, so that the files' values count too.
-        settings: those of its dotenv files, if the project has no loader that reads them.
+        settings: those of its dotenv files, unless they are left to a loader.
         spellings: the names as the project has them; see `respell_names`.
+        choice, services: for the record; see `record.describe_choice` and `Delivery.services`.
+        replaced: the variables that `fw` has set before and that must not stay.
     """
 
     values: Mapping[bytes, bytes]
@@ -44,6 +46,9 @@ class DeclaredValues(NamedTuple):
     is_imported: bool = False
     settings: Mapping[bytes, bytes] = {}
     spellings: Sequence[str] = ()
+    choice: str = ""
+    services: Mapping[str, str] = {}
+    replaced: Sequence[str] = ()
 
     def __repr__(self) -> str:
         return f"Declared({len(self.values)} values, {len(self.files)} files, {len(self.withheld)} withheld)"
@@ -106,7 +111,9 @@ def declared(
 
         delivery = Delivery(resolver, imported)
     callers_first = imported is not None and imported.callers_first
-    outcomes = yield from resolver.resolve_all(names, mint=True, ask=ask, callers_first=callers_first)
+    outcomes = yield from resolver.resolve_for_program(names, mint=True, ask=ask, callers_first=callers_first)
+    if resolver.is_nested:
+        _warn_of_reuse(outcomes)
     outcomes = {name: shown(outcome) for name, outcome in outcomes.items()}
     values: dict[bytes, bytes] = {}
     files, secret, spellings = [], {}, list[str]()
@@ -135,8 +142,12 @@ def declared(
     finally:
         wipe(outcomes)
     hidden = [spelled(name) for name in withheld(manifest, names)]
+    replaced = resolver.inheritance.list_replaced(resolver) if resolver.is_nested else ()
     if delivery is None:
-        return DeclaredValues(values, files, secret, hidden, known, values, spellings=spellings)
+        choice = resolver.describe_choice()
+        return DeclaredValues(
+            values, files, secret, hidden, known, values, spellings=spellings, choice=choice, replaced=replaced
+        )
     texts = {name: os.fsdecode(values[spelled(name)]) for name in outcomes if spelled(name) in values}
     yield from delivery.arrange(texts)
     settings = delivery.read_settings(texts)
@@ -150,7 +161,16 @@ def declared(
         is_imported=bool(resolver.dotenv.by_name),
         settings=_encode(settings),
         spellings=[*settings, *spellings, *delivery.variables],
+        choice=resolver.describe_choice(delivery.modes),
+        services=delivery.services,
+        replaced=replaced,
     )
+
+
+def _warn_of_reuse(outcomes: Mapping[str, ValueOutcome]) -> None:
+    if failed := [each for each in outcomes.values() if each.value is not None and each.problem]:
+        names = ", ".join(each.name for each in failed)
+        warn(f"using {names} from {failed[0].source}, because of {failed[0].problem}", FallbackWarning)
 
 
 def _encode(variables: Mapping[str, str]) -> dict[bytes, bytes]:

@@ -7,10 +7,11 @@ from typing import TYPE_CHECKING, Final
 
 from ..errors import ArgumentValueError, NotFoundError
 from ..model.named_tuple import NamedTuple
-from ..model.settings import BROKER, PROFILE, UNLOCKED
+from ..model.settings import BROKER, PROFILE
 from ..project import current
 from .environment import inherited, spelled
 from .preparation import Prepared, Wish, prepare
+from .recording import Recording
 from .references import references, unread
 
 if TYPE_CHECKING:
@@ -19,6 +20,7 @@ if TYPE_CHECKING:
     from ..model import Ref
     from ..project.manifest.compiled import File
     from ..project.project import Project
+    from ..project.record import Origin
     from .declared import DeclaredValues
     from .resources import RunResources
 
@@ -33,6 +35,7 @@ class CommandInput(NamedTuple):
     prepared: Prepared
     files: Sequence[tuple[File, bytes]]
     of_npm: bytes | None = None
+    origins: Mapping[bytes, Origin] = {}  # for the record
 
     def __repr__(self) -> str:
         return f"CommandInput({self.prepared!r}, {len(self.files)} files)"
@@ -79,17 +82,16 @@ def build_plan(resources: RunResources) -> RunPlan:
     request, broker = resources.request, resources.broker
     command = _find_command(resources)
     parent, warnings, advice = inherited(), list[str](), list[str]()
-    if broker is not None:
-        from .inherited_secrets import unload_hook
+    if broker is not None and not request.contain:  # no server outside can be reached from there
         from .shared_servers import reject_server_commands
 
-        parent = unload_hook(parent, [*broker.given, *request.besides])
-        if not request.contain:  # no server outside can be reached from there
-            reject_server_commands(command.argv)
+        reject_server_commands(command.argv)
     is_inner = BROKER.encode() in parent  # the placeholders are there already
-    unlocker = resources.session.unlocker
-    unlocker.announce(lambda: _list_referred(resources, command, parent))
+    resources.session.unlocker.announce(lambda: _list_referred(resources, command, parent))
     declared = None if is_inner else _find_declared(resources, command, warnings, advice)
+    recording = Recording(command.project, resources.session.settings, declared)
+    kept = [*request.besides, *(() if broker is None else broker.given)]
+    parent = recording.remove_replaced(parent, kept, everything=broker is not None)
     given = () if is_inner else None if broker is None else broker.given
     if command.project is None and not request.env_file:
         warnings += _check_unread(parent)
@@ -99,11 +101,6 @@ def build_plan(resources: RunResources) -> RunPlan:
         from .shared_servers import avoid_codex_server
 
         prepared = prepared._replace(environment=avoid_codex_server(prepared.environment))
-    if unlocker.keys and command.project is not None and broker is None:
-        from ..project.delivery import identify_values
-
-        mark = {UNLOCKED.encode(): os.fsencode(identify_values(command.project.manifest))}
-        prepared = prepared._replace(environment={**prepared.environment, **mark})
     profile = ",".join(resources.session.settings.profiles) or command.profile
     if profile and (broker is not None or any(agent in word for word in command.argv for agent in _AGENTS)):
         selected = {PROFILE.variable.encode(): os.fsencode(profile)}  # the agent's `fw mcp` must use it too
@@ -113,8 +110,9 @@ def build_plan(resources: RunResources) -> RunPlan:
     is_chosen = request.env_file or request.only or request.besides or command.scope
     is_given = prepared.secret or (declared is not None and (declared.values or declared.files or declared.is_imported))
     overriding = {} if declared is None or broker is not None else declared.overriding
+    origins = recording.find_origins(prepared) if broker is None else {}
     return RunPlan(
-        CommandInput(command.argv, prepared, () if declared is None else declared.files, of_npm),
+        CommandInput(command.argv, prepared, () if declared is None else declared.files, of_npm, origins),
         request.masks or command.masks,
         command.project,
         not (is_chosen or is_given or warnings or broker is not None),
@@ -210,13 +208,15 @@ def _find_declared(
     if broker is not None:
         names = broker.admitted(project, names)
     resources.open_for(manifest, names)
+    leases = None if resources.leases is None else resources.leases.leases
+    resolver = current.resolver_of(session, project, resources.ask, leases)
     imported = None
     if manifest.dotenvs or manifest.members:
         from ..project.dotenv.delivery import Request, limit_names
 
         admits = limit_names(manifest, names, only, besides, is_scoped=command.scope is not None)
         imported = Request(
-            os.environ,
+            resolver.environment,
             warnings.append,
             command.argv,
             named=only,
@@ -224,8 +224,6 @@ def _find_declared(
             callers_first=not request.no_inherit,
             advise=advice.append,
         )
-    leases = None if resources.leases is None else resources.leases.leases
-    resolver = current.resolver_of(session, project, resources.ask, leases)
     try:
         may_ask = resources.has_answers or (session.at_terminal and manifest.may_prompt)
         find = declared if broker is None else broker.declared

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Protocol
 
 from ..errors import ArgumentValueError, ConflictError, FactoryWagerError, PlatformError
 from ..model.named_tuple import NamedTuple
+from ..project.record import write_record
 from ..transports.launch import Program
 from .environment import respell_names, spelled
 
@@ -188,6 +189,7 @@ class RunResources:
         """Write the command's files, and return the program that names them."""
         paths = self._write_files(given.files)
         environment = {**given.prepared.environment, **paths}
+        environment |= write_record(environment, given.origins)
         if given.of_npm is not None:
             from .tool_files import name_global_file
 

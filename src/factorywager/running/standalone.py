@@ -12,6 +12,7 @@ from ..model.settings import PREFIX, is_behind_broker
 from .environment import environment, spelled
 from .plan import CommandInput, RunPlan
 from .preparation import Prepared
+from .recording import Recording
 from .references import references, resolved
 
 if TYPE_CHECKING:
@@ -61,4 +62,5 @@ def build_standalone_plan(resources: RunResources, parent: Mapping[bytes, bytes]
     blank = [name for name, value in parent.items() if not value and name.startswith(PREFIX.encode())]
     prepared = Prepared(environment(parent, {name: found[name] for name in variables}, blank), found, {})
     masks = request.masks or is_brokered  # the agent passes the output on to its model
-    return RunPlan(CommandInput([program, *arguments], prepared, ()), masks, None, False, {}, (), ())
+    origins = Recording(None, session.settings, None).find_origins(prepared)
+    return RunPlan(CommandInput([program, *arguments], prepared, (), None, origins), masks, None, False, {}, (), ())

@@ -66,7 +66,7 @@ def run(session: Session, options: Options) -> Result[Checked]:
     if not options.offline:
         from ..outcome import wipe
 
-        outcomes = session.run(current.resolver(session).resolve_all(names, mint=False, ask=False))
+        outcomes = session.run(current.resolver(session).predict_run(names))
         wipe(outcomes)
         due = due_dates(session, outcomes)
         groups = list(map(str, manifest.broken_groups(_present(outcomes), names)))
@@ -99,7 +99,7 @@ def _check_members(session: Session, *, offline: bool) -> tuple[int, FactoryWage
     for member in current.resolver(session).open_members():
         count += 1
         try:
-            outcomes = {} if offline else session.run(member.resolve_all(member.dotenv.layouts[-1].table.variables))
+            outcomes = {} if offline else session.run(member.predict_run(member.dotenv.layouts[-1].table.variables))
             wipe(outcomes)
             member.require(outcomes, at_run=False)
         except FactoryWagerError as error:

@@ -136,6 +136,13 @@ class LinkExplained(TypedDict):
     ]
 
 
+class PlaceExplained(TypedDict):
+    """A place that holds another value of the variable."""
+
+    place: str
+    state: Annotated[str, Schema(description="in words, such as: overridden, used with the profile production")]
+
+
 class Explained(TypedDict):
     schema_version: Literal[1]
     name: str
@@ -143,6 +150,7 @@ class Explained(TypedDict):
     declared: list[str]
     keys: list[KeyExplained]
     links: list[LinkExplained]
+    others: list[PlaceExplained]
     status: Annotated[str | None, Schema(enum=[*get_args(Status), None], description="null with --offline")]
     source: str | None
     problem: str | None

@@ -1,11 +1,13 @@
 """Show where a variable's value comes from.
 
-Lists the sources that were searched and what each returned, the file and line that set each key of the declaration,
-and which commands receive the variable. The value is never printed, prompted for or generated.
+Names the place that `fw run` takes the value from, and the other places that hold one, such as other profiles. Also
+lists the sources that were searched, the file and line that set each key of the declaration, and which commands
+receive the variable. The value is never printed, prompted for or generated.
 """
 
 from __future__ import annotations
 
+import os
 from typing import TYPE_CHECKING, Any
 
 from ...cli.options import ReadingOptions, argument, flag
@@ -14,6 +16,7 @@ from ...cli.results import Result
 from ...cli.session import Session
 from ...cli.spans import iso, iso_of
 from .. import current
+from ..inventory import take_inventory
 from ..manifest import writing
 from ..manifest.compiled import DELIVERIES
 from ..outcome import ValueOutcome, wipe
@@ -23,7 +26,8 @@ from .check import due_dates
 if TYPE_CHECKING:
     from ...audit.format.event import AuditEvent
     from ..manifest.compiled import Declaration, Manifest
-    from .documents import Explained, LinkExplained
+    from ..resolver import Resolver
+    from .documents import Explained, LinkExplained, PlaceExplained
 
 _HIDDEN = "(hidden because the variable is a secret)"
 _RECORDS = 10_000  # of the audit log, the latest ones
@@ -56,31 +60,39 @@ class Options(ReadingOptions):
 
 def run(session: Session, options: Options) -> Result[Explained]:
     manifest = current.project(session).manifest
-    current.resolver(session).check_names([options.name])
-    declaration = manifest.declarations[options.name]
+    resolver = current.resolver(session)
     outcome = changed = read = None
-    if not options.offline:
+    others: list[PlaceExplained] = []
+    if settings := session.run(resolver.read_settings([options.name], callers_first=True)):
+        wipe(settings)
+        outcome, others = settings[options.name], _list_files(resolver, settings[options.name])
+    else:
+        resolver.check_names([options.name])
+    declaration = manifest.declarations[options.name] if outcome is None else outcome.declaration
+    if outcome is None and not options.offline:
         read = _last_read(session, declaration)  # before this reads it
-        found = session.run(current.resolver(session).resolve_all([options.name], mint=False, ask=False))
+        found = session.run(resolver.predict_run([options.name]))
         wipe(found)
         outcome = found[options.name]
-        info = session.run(current.resolver(session).info(outcome))
+        others = _list_others(session, outcome)
+        info = session.run(resolver.info(outcome))
         changed = info and (info.modified or info.created)
     due = None if outcome is None else due_dates(session, {options.name: outcome}).get(options.name)
     links = _links(session, declaration, outcome)
-    keys = _keys(manifest, declaration)
+    keys = [] if settings else _keys(manifest, declaration)
     scopes = [name for name, names in manifest.scopes.items() if options.name in names]
     commands = [name for name, said in manifest.commands.items() if _gets(manifest, declaration, said)]
     document: Explained = {
         "schema_version": 1,
         "name": options.name,
         "profiles": list(manifest.profiles),
-        "declared": list(manifest.declared_at(options.name)),
+        "declared": [] if settings else list(manifest.declared_at(options.name)),
         "keys": [
             {"key": key, "value": value, "place": places[-1] if places else None, "overrode": list(places[:-1])}
             for key, value, places in keys
         ],
         "links": links,
+        "others": others,
         "status": None if outcome is None else outcome.state,
         "source": None if outcome is None else outcome.source,
         "problem": None if outcome is None else outcome.problem,
@@ -93,6 +105,35 @@ def run(session: Session, options: Options) -> Result[Explained]:
         "commands": commands,
     }
     return Result(lambda: document, text="\n".join(map(shown, _lines(document))))
+
+
+def _list_others(session: Session, outcome: ValueOutcome) -> list[PlaceExplained]:
+    """The places besides the one that `run` uses here."""
+    resolver = current.resolver(session)
+    inventory = session.run(take_inventory(resolver, [outcome.name]))
+    inventory.close()
+    others: list[PlaceExplained] = []
+    for place in inventory.places:
+        if (place.is_selected and place.is_used) or place.description == outcome.source:
+            continue
+        folder, profile = place.resolver.project.directory, place.resolver.manifest.profiles[-1]
+        states = [
+            *(["not used here"] if place.is_selected and place.kind != "dotenv" else []),
+            *(["used if your dotenv loader prefers it"] if place.is_selected and place.kind == "dotenv" else []),
+            *([f"for {os.path.relpath(folder)}"] if folder != resolver.project.directory else []),
+            *([f"for the profile {profile}"] if profile not in resolver.manifest.profiles else []),
+            *(["protected"] if place.is_protected else []),
+            *([f"could not be checked: {place.error}"] if place.error else []),
+        ]
+        others.append({"place": place.description, "state": ", ".join(states)})
+    return others
+
+
+def _list_files(resolver: Resolver, setting: ValueOutcome) -> list[PlaceExplained]:
+    """The dotenv files that set a setting, besides its source."""
+    files = resolver.dotenv.settings[setting.name].find_rivals(setting.name, None)
+    state = "used if your dotenv loader prefers it"
+    return [{"place": file.path, "state": state} for file in files if file.path != setting.source]
 
 
 def _last_read(session: Session, declaration: Declaration) -> AuditEvent | None:
@@ -167,7 +208,7 @@ def _lines(document: Explained) -> list[str]:
         source = f" {describe_place(document['source'] or '')}" if status == "resolved" else ""
         problem = (
             f": {document['problem']}"
-            if document["problem"] and (status != "protected" or not document["source"])
+            if document["problem"] and (status not in ("protected", "resolved") or not document["source"])
             else ""
         )
         is_sentence = status == "invalid" and document["source"] is not None
@@ -178,6 +219,11 @@ def _lines(document: Explained) -> list[str]:
         lines.append(f"Last changed on {document['changed'][:10]}.")
     if document["read"] is not None:
         lines.append(f"Last read on {document['read'][:10]} by {document['read_by']}.")
+    if document["others"]:
+        lines += ["", "Other values:"]
+        lines += [f"  {describe_place(each['place'])}: {each['state']}" for each in document["others"]]
+    if not document["declared"]:
+        return [*lines, "", f"{name} is a setting: it is not declared in the manifest. Edit the file to change it."]
     if document["links"]:
         lines += ["", "Sources, in order:"]
         lines += [

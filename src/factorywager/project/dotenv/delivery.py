@@ -78,6 +78,8 @@ class Delivery:
         routing: decides on the plain variables.
         known: the names that other profiles and apps declare.
         protected: the variables that were skipped for a shell, whose hook never prompts.
+        modes: those whose files gave plain variables, because the command evidently runs in them.
+        services: of the apps of a monorepo that gave plain variables, by variable.
     """
 
     def __init__(self, resolver: Resolver, request: Request) -> None:
@@ -85,6 +87,8 @@ class Delivery:
         self.unset: list[str] = []
         self.known: set[str] = set()
         self.protected: list[str] = []
+        self.modes: set[str] = set()
+        self.services: dict[str, str] = {}
         self._resolver = resolver
         self._request = request
         environment = resolver.dotenv.select_callers(request.environment, callers_first=request.callers_first)
@@ -99,11 +103,9 @@ class Delivery:
         """The outcomes that must be complete: without those whose value the loader finds in a file."""
         dotenv, kept = self._resolver.dotenv, {}
         for name, outcome in outcomes.items():
-            layout = dotenv.by_name.get(name)
-            home = None if layout is None else layout.find_home(name)
             if dotenv.is_from_file(outcome):
                 self._from_files.add(name)
-            if outcome.is_present or layout is None or not self._is_in_file(layout, name, home):
+            if outcome.is_present or dotenv.find_fallback(name, self.routing.is_loaded) is None:
                 kept[name] = outcome
         return kept
 
@@ -192,11 +194,6 @@ class Delivery:
 
     # --- one folder ---------------------------------------------------------------------------
 
-    def _is_in_file(self, layout: Layout, name: str, home: DotenvFile | None) -> bool:
-        if home is not None and home.lines[name].form == "value" and home.lines[name].text.strip("'\""):
-            return True
-        return any(self.routing.is_loaded(layout, file) for file in layout.find_rivals(name, home))
-
     def _is_plain(self, layout: Layout, name: str, value: str) -> bool:
         if name in self._request.named or self._is_callers(self._resolver, name):
             return True
@@ -243,6 +240,7 @@ class Delivery:
         if not lines or not self.routing.is_loaded(layout, file):
             return {}
         unset = [line for line in lines if not self._is_callers(resolver, line.name)]
+        self.modes.update([file.mode] if unset and file.mode else ())
         return (yield from self._read_lines(resolver, layout, file, unset))
 
     def _read_lines(
@@ -316,7 +314,7 @@ class Delivery:
         if not names:
             return {}
         skipped = self.protected if self._request.level == "shell" else skipped
-        outcomes = yield from resolver.resolve_all(names, unlock=skipped is None)
+        outcomes = yield from resolver.resolve_for_program(names, unlock=skipped is None)
         if skipped is not None:
             skipped += [name for name, each in outcomes.items() if each.is_protected]
             outcomes = {name: each for name, each in outcomes.items() if not each.is_protected}
@@ -384,6 +382,8 @@ class Delivery:
                 if not self._request.trusted_only or member.is_allowed():
                     for name, value in (yield from self._serve_member(member)).items():
                         plain.setdefault(name, {})[folder] = value
+                        if name not in own:
+                            self.services[name] = member.manifest.service
             finally:
                 member.close()
         for name, by_folder in plain.items():

@@ -40,7 +40,7 @@ def load_variables(
     made = dict(delivery.variables)
     outer = {name: value for name, value in environment.items() if name not in delivery.unset}
     for layout in reversed(resolver.dotenv.layouts):
-        for file in layout.imported:
+        for file in layout.select_modes(resolver.manifest.profiles).imported:
             if file.mode is not None or not file.lines or not is_within(file.real, layout.top):
                 continue
             known = {**outer, **values, **made}

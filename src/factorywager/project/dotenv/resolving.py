@@ -14,8 +14,8 @@ from ..location import here
 from ..manifest.compiled import Declaration
 from ..outcome import ValueOutcome, ValueStatus, wipe
 from .forms import is_store_first
-from .layout import Layout
-from .values import Expander, collect_parts, list_parts, read_caller
+from .layout import DotenvFile, Layout
+from .values import Expander, collect_parts, is_sample, list_parts, read_caller
 
 if TYPE_CHECKING:
     from ...flow import Flow
@@ -84,6 +84,28 @@ class DotenvSources:
         """Whether a value is neither from a file nor from the environment."""
         is_callers = outcome.source in (_CALLER, f"env (${outcome.name})")
         return outcome.value is not None and not is_callers and not self.is_from_file(outcome)
+
+    def find_fallback(self, name: str, is_loaded: Callable[[Layout, DotenvFile], bool]) -> DotenvFile | None:
+        """The file in which a loader finds a variable that has no stored value."""
+        if (layout := self.by_name.get(name)) is None:
+            return None
+        home = layout.find_home(name)
+        if home is not None and home.lines[name].form == "value" and home.lines[name].text.strip("'\""):
+            return home
+        return next((file for file in layout.find_rivals(name, home) if is_loaded(layout, file)), None)
+
+    def prefer_file(self, outcome: ValueOutcome) -> ValueOutcome:
+        """The outcome with a dotenv file as its source, if `run` leaves the variable to that file."""
+        name, layout = outcome.name, self.by_name.get(outcome.name)
+        file = self.find_fallback(name, lambda _, each: each.mode in self._profiles)
+        if layout is None or file is None or self.is_from_file(outcome):
+            return outcome
+        is_stronger = layout.loaders and file is layout.find_home(name) and not is_sample(layout, file.lines[name])
+        if outcome.status not in _MISSING and not (is_stronger and outcome.is_present):
+            return outcome
+        wipe({name: outcome})
+        value = Secret(os.fsencode(file.lines[name].text))
+        return ValueOutcome(outcome.declaration, ValueStatus.RESOLVED, value, file.path, outcome.tried)
 
     def take_callers(self, declarations: Iterable[Declaration]) -> dict[str, ValueOutcome]:
         """The outcomes of those variables that the caller has set."""

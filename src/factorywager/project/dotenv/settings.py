@@ -72,7 +72,11 @@ def read_settings(
     settings = {name: resolver.dotenv.settings[name] for name in names}
     parts = {name: sorted(collect_parts(layout, [name]) & declared.keys()) for name, layout in settings.items()}
     readable = [name for name in {each for own in parts.values() for each in own} if declared[name].reaches("get")]
-    inputs = (yield from resolver.resolve_all(readable, callers_first=callers_first, unlock=unlock)) if readable else {}
+    inputs = (
+        (yield from resolver.resolve_for_program(readable, callers_first=callers_first, unlock=unlock))
+        if readable
+        else {}
+    )
     secrets = revealed(inputs)
     values = expand_settings(settings, environment, secrets)
     outcomes = {}

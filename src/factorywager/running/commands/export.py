@@ -31,6 +31,7 @@ from ...errors import ArgumentValueError, ConflictError
 from ...flow import Deadline
 from ...project import current
 from ...project.outcome import revealed
+from ...project.record import EXTENDED
 from ..exports import logins
 from ..exports.kept_names import kept, left_out
 from ..exports.managers import FORMS
@@ -45,7 +46,7 @@ if TYPE_CHECKING:
 
 _GITHUB = "github"
 _SYSTEMD = "systemd-creds"
-_SETTINGS = ("NODE_OPTIONS", "TOX_OVERRIDE")  # of a delivery, and no secrets
+_UNDATED = 1 << 50  # the time in the record, in ms: the same values must give the same output
 _OF_PROJECTS = (*EXPORTS, _GITHUB, _SYSTEMD)
 _FORMS = (*_OF_PROJECTS, *FORMS)
 
@@ -133,7 +134,7 @@ def _export(session: Session, options: Options, selection: Selection) -> tuple[d
         from ...formats.classification import suspect
 
         session.run(delivery.arrange(values))
-        secret += [name for name, value in delivery.variables.items() if value and name not in (*values, *_SETTINGS)]
+        secret += [name for name, value in delivery.variables.items() if value and name not in (*values, *EXTENDED)]
         settings = {name: text for name, text in delivery.read_settings(values).items() if name in selection.settings}
         secret += [name for name, text in settings.items() if suspect(name, text)]
         given = {**delivery.variables, **settings}
@@ -153,6 +154,11 @@ def _export(session: Session, options: Options, selection: Selection) -> tuple[d
     fitting, remarks = form.fitting(values)
     for remark in remarks:
         session.output.warning(remark)
+    if delivery is not None and options.output is None:  # it goes to this very shell
+        from ...project.inheritance import record_values
+
+        resolver = current.resolver(session)
+        fitting |= record_values(fitting, resolver, selection.settings, delivery.modes, when=_UNDATED)
     return values, form.write(fitting), notes
 
 

@@ -1,4 +1,4 @@
-"""`export --all`: every entry of the store, for another password manager."""
+"""`export --all`: every entry of the store, and the current project's other secrets, for another password manager."""
 
 from __future__ import annotations
 
@@ -9,9 +9,16 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ...cli.results import Result
 from ...cli.spans import iso
 from ...cli.statuses import PERSON
-from ...errors import ArgumentValueError, CorruptError, NotFoundError
+from ...errors import (
+    AccessDeniedError,
+    ArgumentValueError,
+    CanceledError,
+    CorruptError,
+    FactoryWagerError,
+    NotFoundError,
+)
 from ...model import Ref, Secret
-from ...model.ref import describe_store
+from ...project import current
 from ..exports.managers import FORMS, MANAGERS, ExportedEntry, Manager, describe_steam_seed
 from ..exports.seeds import find_seed
 from .export import write_output
@@ -19,6 +26,7 @@ from .export import write_output
 if TYPE_CHECKING:
     from ...cli.session import Session
     from ...project.commands.documents import ExportedAll
+    from ...project.inventory import Inventory, Place
     from .export import Options
 
 
@@ -119,7 +127,13 @@ def _convert_seed(ref: Ref, value: Secret) -> tuple[Secret, str | None]:
 
 def _entries(session: Session) -> Iterator[_Entry]:
     infos = session.run(session.operations.list())
-    if not infos:
+    stored, inventory = {Ref(info.service, info.name) for info in infos}, None
+    try:
+        inventory = current.find_inventory(session)
+    except (ArgumentValueError, AccessDeniedError) as error:
+        session.output.warning(f"exporting only the store, not this project's other sources: {error}")
+    elsewhere = [place for place in (inventory.places if inventory else ()) if _is_elsewhere(place, session.store)]
+    if not infos and not elsewhere:
         raise NotFoundError(
             "the store has no secrets to export", hint="run `fw doctor` to see which other stores are available"
         )
@@ -132,6 +146,35 @@ def _entries(session: Session) -> Iterator[_Entry]:
                 yield _Entry(Ref(service, name), None, None, found.unreadable[name].message)
             elif name in found:
                 yield _Entry(Ref(service, name), found[name], iso(info.expires))
+    if inventory is not None:
+        yield from filter(None, (_read_place(session, inventory, place, stored) for place in elsewhere))
+
+
+def _is_elsewhere(place: Place, store: str) -> bool:
+    """Whether a place keeps a secret for the project outside of this store, or may do so."""
+    if place.operations is not None:
+        return place.operations.name != store
+    is_used = place.is_used and place.kind in ("store", "file", "forwarded", "command")
+    return place.error is not None or (is_used and place.declaration.secret)
+
+
+def _read_place(session: Session, inventory: Inventory, place: Place, taken: set[Ref]) -> _Entry | None:
+    """One of those values, unless the store has the same.  If its name is taken, the source's name is added."""
+    ref = place.ref or Ref(place.resolver.manifest.home_of(place.variable), place.declaration.entry)
+    if place.kind == "command":
+        return _Entry(ref, None, None, f"it comes from {place.description}")
+    try:
+        value = session.run(inventory.read_value(place))
+        if ref in taken and value == session.run(session.operations.get(ref)):
+            return None
+    except CanceledError:
+        raise
+    except FactoryWagerError as error:
+        return _Entry(ref, None, None, f"cannot read {place.description}: {error.message}")
+    if ref in taken:
+        ref = Ref(ref.service, f"{ref.name}.{place.kind if place.source is None else place.source.name}")
+    taken.add(ref)
+    return _Entry(ref, value, iso(place.info and place.info.expires), f"it is no longer in {place.description}")
 
 
 def _report(
@@ -160,6 +203,6 @@ def _report(
     if output is not None:
         notes[0] += f" to {output}; the file is not encrypted, so delete it after importing"
     if left:
-        notes.append(f"not exported (still in {describe_store(session.store)}):")
+        notes.append("not exported:")
         notes += [f"{ref}: {why}" for ref, why in left]
     return Result(lambda: document, text=text, note=notes, status=PERSON if left else 0)

@@ -62,9 +62,9 @@ def run(session: Session, options: Options) -> Result[HookScript]:
 
 def _update(session: Session, shell: str, *, loads: bool) -> tuple[str, list[str]]:
     """Code for the shell, and notes for its user; a mistake in a project's file never breaks a prompt."""
+    from ...project.hook_state import HookState, changes, hashed, hook_key, sealed, stamp, too_long
     from ...project.location import here, may_have_project
     from ...transports.files.store_changes import daemons_paths
-    from ..hook_state import HookState, changes, hashed, hook_key, sealed, stamp, too_long
 
     hook = HOOKS[shell]
     notes: list[str] = []
@@ -111,12 +111,19 @@ def _update(session: Session, shell: str, *, loads: bool) -> tuple[str, list[str
             del values[name], former[name]
         hashes = {name: hashed(value, key) for name, value in values.items()}
         fresh = HookState(project.root, digest, hashes, sealed(former, key))
-        text += hook.load(values)
+        text += hook.load(_add_record(session, values) if shell == "direnv" else values)
     if fresh != state:
         text += hook.state(fresh.written() if fresh.root else None)
     if shell != "direnv":  # which shows that itself
         notes += fresh.news(state)
     return text + watch, notes
+
+
+def _add_record(session: Session, values: dict[str, str]) -> dict[str, str]:
+    """direnv keeps no `HookState`, so it gets the record that `run` writes."""
+    from ...project.inheritance import record_values
+
+    return values and values | record_values(values, current.resolver(session))
 
 
 def _watched(session: Session, since: str, notes: list[str]) -> Watched:

@@ -17,14 +17,13 @@ from ..model.digests import blake2b
 from ..model.home import state_directory
 from ..model.json_reading import read
 from ..model.named_tuple import NamedTuple
-from ..transports.files.private import create_whole, make_directory, read_private
+from ..transports.files.private import make_directory
 from ..transports.files.store_changes import changes_path
 from ..transports.files.writing import write_over
+from .record import read_key
 
 if TYPE_CHECKING:
     from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
-
-_SIZE = 32  # bytes
 
 
 def hook_key(environment: Mapping[str, str] = os.environ) -> bytes:
@@ -37,13 +36,9 @@ def hook_key(environment: Mapping[str, str] = os.environ) -> bytes:
     state = state_directory(environment)
     if state is None:
         raise UnavailableError("cannot store the shell hook's key: no home directory found")
-    path = os.path.join(state, "hook", "key")
-    raw = bytearray(_SIZE)
-    if read_private(path, memoryview(raw)) is None:
-        make_directory(os.path.dirname(path))
-        create_whole(path, os.urandom(_SIZE))  # another shell may be first
-        read_private(path, memoryview(raw))
-    return bytes(raw)
+    key = read_key(state, create=True)
+    assert key is not None
+    return key
 
 
 def stamp(shell: int, environment: Mapping[str, str] = os.environ) -> str:

@@ -1,0 +1,178 @@
+"""Who set this variable?  A value that `fw` has delivered is not the caller's own.
+
+There are two exceptions, both within one project.  What the user chose for the outer command (a profile, a store, an
+env file or a reference) stays in force.  And a value that cannot be read again, such as a protected one, is reused.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Collection, Mapping, Sequence
+from typing import TYPE_CHECKING, Final
+
+from ..model import Secret
+from ..model.settings import HOOK_STATE, Settings
+from ..transports.files.reading import read_found
+from .outcome import ValueOutcome, ValueStatus, wipe
+from .record import DECLARED, EXTENDED, GIVEN, SETTING, Origin, describe_choice, find_key, read_record, write_record
+
+if TYPE_CHECKING:
+    from ..flow import Flow
+    from ..model import Info
+    from .manifest.compiled import Declaration
+    from .project import Project
+    from .resolver import Resolver
+
+OUTER_RUN: Final = "an outer `fw run`"
+
+_OF_HOOK: Final[Origin] = (DECLARED, "", "", 1)  # it never loads a value that cannot be read again
+_PER_RUN: Final = frozenset({"prompt", "lease"})
+_LONGEST: Final = 1 << 24  # bytes of a value that is passed as a file
+
+
+class Inheritance:
+    """An environment, as one project sees it.
+
+    Attributes:
+        own: the caller's own variables.
+        origins: of all variables that `fw` has set.
+        replaceable: those of them that do not count as the caller's own.
+        reusable: those of these that may stand in for a value of this project.
+    """
+
+    def __init__(
+        self, environment: Mapping[str, str], project: Project | None = None, settings: Settings | None = None
+    ) -> None:
+        self._environment = environment
+        self.own = dict(environment)
+        self.replaceable = self._undo_hook(project) if HOOK_STATE in environment else set()
+        self.origins = dict.fromkeys(self.replaceable, _OF_HOOK)
+        self.reusable: dict[str, Origin] = {}
+        settings = settings or Settings.current()
+        current = "" if project is None else describe_choice(project.manifest, settings)
+        for name, origin in read_record(self.own).items():
+            kind, service, choice, _ = self.origins.setdefault(name, origin)
+            is_related = project is not None and _is_related(project, name, service)
+            if is_related and (kind == GIVEN or (choice and not (current or settings.profiles))):
+                continue
+            del self.own[name]
+            self.replaceable.add(name)
+            if (is_related and choice == current) or (kind == GIVEN and not service):
+                self.reusable[name] = origin
+
+    def list_replaced(self, resolver: Resolver) -> list[str]:
+        """Return the replaceable variables that the project declares or has in a dotenv file, so none may stay."""
+        if not self.replaceable:
+            return []
+        names: set[str] = set()
+        for each in (resolver, *resolver.open_members()):
+            declarations = each.manifest.declarations
+            names.update(declarations, (one.file.variable for one in declarations.values() if one.file))
+            names.update(name for layout in each.dotenv.layouts for file in layout.files for name in file.lines)
+        return [*self.replaceable & ({name.upper() for name in names} if os.name == "nt" else names)]
+
+    def resolve_reusable(
+        self, quiet: Resolver, names: Sequence[str], *, callers_first: bool
+    ) -> Flow[dict[str, ValueOutcome]]:
+        """Return the current values of those names that were delivered before, or else the delivered ones.
+
+        Args:
+            quiet: a resolver that never prompts.
+        """
+        declared = quiet.manifest.declarations
+        origins = {name: origin for name in names if (origin := self.reusable.get(_name_variable(declared[name])))}
+        if not origins:
+            return {}
+        found = yield from quiet.resolve_all(list(origins), callers_first=callers_first)
+        listed: dict[tuple[str, str], Mapping[str, Info]] = {}
+        for name, outcome in list(found.items()):
+            if _may_reuse(quiet, outcome, origins[name]):
+                info = (yield from quiet.info(outcome, listed)) if outcome.is_protected else None
+                is_changed = info and info.modified and info.modified.timestamp() * 1000 > origins[name][3] + 1
+                if not is_changed and (earlier := read_inherited(outcome.declaration, self._environment)):
+                    wipe({name: outcome})
+                    problem = None if outcome.is_protected or outcome.error is None else outcome.problem
+                    found[name] = earlier._replace(source=OUTER_RUN, tried=outcome.tried, problem=problem)
+            elif outcome.status is ValueStatus.DEFAULTED:
+                wipe({name: found.pop(name)})  # a prompt may come first
+        return {name: each for name, each in found.items() if each.value is not None}
+
+    def _undo_hook(self, project: Project | None) -> set[str]:
+        """Restore `own` to what it was before the shell hook ran, and return the variables that it had loaded."""
+        from .hook_state import HookState
+
+        state, key = HookState.read(self.own[HOOK_STATE]), find_key()
+        if key is None:
+            return set()
+        former = state.former(key)
+        loaded = {name.upper() if os.name == "nt" else name: name for name in state.still_set(self._environment, key)}
+        changed = {name for name in loaded if name not in EXTENDED and former.get(loaded[name]) != self.own.get(name)}
+        for name in changed:
+            self.own.pop(name, None)
+            if loaded[name] in former and (project is None or project.root != state.root):  # in it, the hook's wins
+                self.own[name] = former[loaded[name]]
+        return changed
+
+
+def record_values(
+    values: Mapping[str, str],
+    resolver: Resolver | None,
+    settings: Collection[str] = (),
+    modes: Collection[str] = (),
+    when: int = 0,
+) -> dict[str, str]:
+    """Return the record for this process's environment once these values are added to it; call it before that.
+
+    Args:
+        resolver: of their project, if they have one.
+        settings, modes: those of the variables that are settings; see `Delivery.modes`.
+        when: see `Origin`.
+    """
+    before = Inheritance(os.environ) if resolver is None else resolver.inheritance
+    service, choice = ("", "") if resolver is None else (resolver.manifest.service, resolver.describe_choice(modes))
+    origins = {name: each for name, each in before.origins.items() if name in os.environ}
+    for name, value in values.items():
+        if before.own.get(name) != value and name not in EXTENDED:
+            origins[name] = (SETTING if name in settings else DECLARED if service else GIVEN, service, choice, when)
+    variables = {
+        os.fsencode(name): os.fsencode(values[name] if name in values else os.environ[name]) for name in origins
+    }
+    record = write_record(variables, {os.fsencode(name): origin for name, origin in origins.items()})
+    return {name.decode(): text.decode() for name, text in record.items()}
+
+
+def read_inherited(declaration: Declaration, environment: Mapping[str, str]) -> ValueOutcome | None:
+    """Return the value that `fw run` has passed for a declaration, in its variable or in a file."""
+    text = environment.get(_name_variable(declaration))
+    if text is None or (declaration.file is not None and not os.path.exists(text)):
+        return None
+    value = os.fsencode(text) if declaration.file is None else read_found(text, _LONGEST)
+    return ValueOutcome(declaration, ValueStatus.RESOLVED, Secret(value), "the environment")
+
+
+def _name_variable(declaration: Declaration) -> str:
+    name = declaration.variable if declaration.file is None else declaration.file.variable
+    return name.upper() if os.name == "nt" else name
+
+
+def _is_related(project: Project, name: str, service: str) -> bool:
+    """Whether a variable was delivered for this project, or for the folder above that declares it."""
+    manifest = project.manifest
+    return service == manifest.service or (name in manifest.declarations and service in manifest.services_of(name))
+
+
+def _may_reuse(resolver: Resolver, outcome: ValueOutcome, origin: Origin) -> bool:
+    """Whether a delivered value is the only way to this one, short of asking the user again."""
+    manifest, (kind, service, _, _) = resolver.manifest, origin
+    if outcome.error is not None and outcome.is_protected:
+        is_own_entry = (outcome.error.service or "").startswith(manifest.service)
+        return service == manifest.service or (bool(service) and not is_own_entry)
+    kinds = [manifest.sources[link.source]["kind"] for link in outcome.declaration.chain]
+    if outcome.name not in resolver.dotenv.by_name and not (
+        "env" in kinds and _PER_RUN.isdisjoint(kinds[: kinds.index("env")])
+    ):
+        return False  # the manifest does not take it from the environment
+    if outcome.status in (ValueStatus.RESOLVED, ValueStatus.INVALID):
+        return False
+    is_unreadable = outcome.status in (ValueStatus.FAILED, ValueStatus.WOULD_ASK, ValueStatus.WOULD_LEASE)
+    return is_unreadable or kind == GIVEN or not _PER_RUN.isdisjoint(kinds)

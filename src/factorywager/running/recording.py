@@ -1,0 +1,83 @@
+"""`Recording`: what one run inherits from earlier deliveries, and what it records for later ones."""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING
+
+from ..model.reference import SCHEME
+from ..model.settings import HOOK_STATE
+from ..project.record import DECLARED, EXTENDED, GIVEN, RECORD, SETTING, Origin
+from .environment import inherited, spelled
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Mapping
+
+    from ..model.settings import Settings
+    from ..project.project import Project
+    from .declared import DeclaredValues
+    from .preparation import Prepared
+
+
+class Recording:
+    """See the module, and `project.record`."""
+
+    def __init__(self, project: Project | None, settings: Settings | None, declared: DeclaredValues | None) -> None:
+        self._service = "" if project is None else project.manifest.service
+        self._declared = declared
+        self._before = None
+        if RECORD in os.environ or HOOK_STATE in os.environ:
+            from ..project.inheritance import Inheritance
+
+            self._before = Inheritance(os.environ, project, settings)
+
+    def remove_replaced(
+        self, parent: Mapping[bytes, bytes], kept: Collection[str], *, everything: bool
+    ) -> Mapping[bytes, bytes]:
+        """Return the caller's environment without earlier settings, and without values that this project decides on.
+
+        Args:
+            everything: whether to remove all other delivered values too, as the broker must.
+        """
+        if (before := self._before) is None or self._declared is None:
+            return parent
+        settings = [name for name in before.replaceable if before.origins[name][0] == SETTING]
+        made = dict(parent)
+        for name in {*(before.origins if everything else ()), *settings, *self._declared.replaced}:
+            if name not in kept or name in self._declared.replaced:
+                made.pop(spelled(name), None)
+                if name in before.own and name in before.replaceable:  # its value before the shell hook ran
+                    made[spelled(name)] = os.fsencode(before.own[name])
+        return made
+
+    def find_origins(self, prepared: Prepared) -> dict[bytes, Origin]:
+        """Return the origins of the command's variables that are not the caller's own, and of those that name files."""
+        variables, declared, before, service = prepared.environment, self._declared, self._before, self._service
+        fresh: dict[bytes, Origin] = {}
+        if declared is not None:
+            fresh = dict.fromkeys(declared.values, (DECLARED, service, declared.choice, 0))
+            fresh |= {spelled(name): (DECLARED, each, declared.choice, 0) for name, each in declared.services.items()}
+            fresh |= {
+                name: (SETTING, service, declared.choice, 0)
+                for name, value in declared.settings.items()
+                if variables.get(name) == value
+            }
+        given: Origin = (GIVEN, service, "", 0)
+        origins = dict.fromkeys((*prepared.written, *prepared.secret), given) | fresh
+        parent = inherited()
+        own = parent if before is None else {spelled(name): os.fsencode(text) for name, text in before.own.items()}
+        for name in origins.keys() & own.keys():
+            if own[name] == variables.get(name):
+                del origins[name]
+            elif own[name].startswith(SCHEME.encode()):
+                origins[name] = given
+        if before is not None:
+            earlier = {spelled(name): origin for name, origin in before.origins.items()}
+            origins = {
+                name: each for name, each in earlier.items() if variables.get(name) == parent.get(name)
+            } | origins
+        for name in (origins.keys() - variables.keys()) | {*map(spelled, EXTENDED)}:
+            origins.pop(name, None)
+        if declared is not None:
+            origins |= {spelled(file.variable): (DECLARED, service, declared.choice, 0) for file, _ in declared.files}
+        return origins
