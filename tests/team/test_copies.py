@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.blocking import Secrets
 from factorywager.stores.vault.store import VaultStore
 from harness import protection
 from harness.backups import KEY
@@ -404,3 +405,15 @@ def test_the_advice_to_share_a_protected_value_works(protected: CommandLine) -> 
     _unlock(protected, *unprotect)
     _succeed(protected, *share)
     assert _read_values(protected) == (NEW, NEW)
+
+
+def test_a_copy_under_the_variable_s_name_is_compared_too(shared: CommandLine) -> None:
+    service = json.loads(_succeed(shared, "get", "API_TOKEN", "--json").out)["service"]
+    with Secrets("vault") as secrets:  # as a Bun program stores it
+        secrets.set(service, "API_TOKEN", OLD)
+    assert _succeed(shared, "run", "--", "true").err == ""
+    _pull(shared, NEW)
+    done = _succeed(shared, "run", "--", "printenv", "API_TOKEN")
+    assert (done.out.decode().strip(), "is outdated" in done.err) == (NEW, True)
+    _follow_advice(shared, done.err.partition("to update")[2])
+    assert _succeed(shared, "run", "--", "true").err == ""

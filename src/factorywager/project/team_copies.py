@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime
 from functools import cached_property
+from itertools import groupby
 from typing import Final, NamedTuple, TypeAlias
 
 from ..errors import FactoryWagerError
@@ -74,7 +75,9 @@ class TeamCopies:
         own, team = (self._list_refs(declaration, kind) for kind in ("store", STORE))
         if own and team and len(own) != len(team):  # one source names a single service, whatever the profile
             own, team = (own, [*team] * len(own)) if len(team) == 1 else ([*own] * len(team), team)
-        return [Pair(declaration.variable, *refs) for refs in zip(own, team, strict=False)]
+        return [
+            Pair(declaration.variable, ref, shared[0]) for refs, shared in zip(own, team, strict=False) for ref in refs
+        ]
 
     def find_pair(self, ref: Ref, *, in_team: bool) -> Pair | None:
         """The pair of an entry; ``None`` if the entry is not the project's, or its variable is not shared."""
@@ -93,7 +96,10 @@ class TeamCopies:
         shared = {pair.name for pair in pairs if pair.team in theirs}
         own: dict[Ref, Secret | None] = {}
         try:
-            own = yield from read_entries(self.own, (pair.own for pair in pairs if pair.name in shared))
+            usual = {(pair.name, pair.own.service): pair for pair in reversed(pairs) if pair.name in shared}
+            own = yield from read_entries(self.own, (pair.own for pair in usual.values()))
+            shared -= {pair.name for pair in pairs if pair.own in own}  # the rest may have the other spelling
+            own |= yield from read_entries(self.own, (pair.own for pair in pairs if pair.name in shared))
             used = {pair.name: pair for pair in reversed(pairs) if pair.own in own}
             both = [pair for pair in reversed(used.values()) if pair.team in theirs]
             same = {pair: theirs[pair.team] == own[pair.own] for pair in both if own[pair.own] is not None}
@@ -161,12 +167,13 @@ class TeamCopies:
     def _spell_own(self) -> str:
         return "" if self._own_store == Settings.current().store else f"--store {quote_argument(self._own_store)} "
 
-    def _list_refs(self, declaration: Declaration, kind: str) -> Sequence[Ref]:
+    def _list_refs(self, declaration: Declaration, kind: str) -> Sequence[Sequence[Ref]]:
+        """For each service of a source, the entry in its spellings."""
         for link in declaration.chain:
             said = self._manifest.sources[link.source]
             if said["kind"] == kind:
                 source = StoreSource(link.source, self.own, self._manifest, said.get("service"), lambda _: False)
-                return source.list_usual_refs(declaration)
+                return [list(refs) for _, refs in groupby(source.refs(declaration), lambda ref: ref.service)]
         return ()
 
     def _read_dates(self, pairs: Collection[Pair]) -> Flow[dict[Pair, _Dates]]:
