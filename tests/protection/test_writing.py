@@ -252,9 +252,30 @@ def test_a_later_import_leaves_a_protected_secret_alone(shop: Shop) -> None:
     assert "STRIPE_KEY" in (shop.directory / "factorywager.toml").read_text().partition("[dotenv]")[2]
     shop("import", "--undo")
     env.write_text(f"{env.read_text()}DATABASE_URL=postgres://app:${{STRIPE_KEY}}@db/shop\n")
-    shop("import", status=_LOCKED)
-    shop.unlock("import", "--yes")
+    shop("import")
+    assert "DATABASE_URL" in (shop.directory / "factorywager.toml").read_text()
     assert (shop.reveal(), shop.find_exposed()) == (FIRST, [])
+
+
+@pytest.mark.parametrize(
+    "change",
+    [{".env.test": "STRIPE_KEY=test\n"}, {"app.py": "from dotenv import dotenv_values\ndotenv_values('.env')\n"}],
+)
+def test_a_protected_secret_gets_a_reference_without_a_prompt(shop: Shop, change: dict[str, str]) -> None:
+    env = shop.directory / ".env"
+    env.write_text(f"STRIPE_KEY={FIRST}\n")
+    (shop.directory / "requirements.txt").write_text("python-dotenv\n")
+    (shop.directory / "app.py").write_text("from dotenv import load_dotenv\nload_dotenv()\n")
+    shop("import", "--service", SERVICE)
+    shop.protect_stored()
+    for name, text in change.items():
+        (shop.directory / name).write_text(text)
+    shop("import")
+    assert env.read_text().startswith("STRIPE_KEY=${FW_STRIPE_KEY_")
+    assert (shop.reveal(), shop.find_exposed()) == (FIRST, [])
+    shop("import", "--undo", "--all", status=_LOCKED)
+    shop.unlock("import", "--undo", "--all")
+    assert env.read_text() == f"STRIPE_KEY={FIRST}\n"
 
 
 def test_a_migration_is_undone_after_one_prompt(shop: Shop) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from ..errors import FactoryWagerError
@@ -16,7 +17,9 @@ from . import drafts
 
 if TYPE_CHECKING:
     from ..ledger.journal import Journal
+    from ..operations import Operations
     from ..project.project import Project
+    from ..project.resolver import Resolver
     from .notes import FileNote
 
 
@@ -69,6 +72,16 @@ def load_project(folder: str, profiles: Sequence[str] = ()) -> Project | None:
         return load(folder, profiles, os.environ, __version__)
     except FactoryWagerError:
         return None
+
+
+def open_resolver(operations: Operations, project: Project) -> Resolver:
+    """The resolver that `run` has if the caller sets none of the declared variables; the caller closes it."""
+    from ..project.resolver import Resolver
+    from ..project.trust import Trust
+
+    environment = {name: value for name, value in os.environ.items() if name not in project.manifest.declarations}
+    allowed = partial(Trust().is_allowed, project)
+    return Resolver(project, operations, environment=environment, timeout=operations.timeout, allowed=allowed)
 
 
 def is_below(path: str, folder: str) -> bool:

@@ -88,11 +88,13 @@ class Edit(NamedTuple):
         batch: the same for all migrations of one `fw import`.
         contents: the new bytes, by `ValueFile.path`; a file may be absent or unchanged.
         replaces: entries that may be overwritten without force.
+        relinked: by path and variable, the lines that change although their value is stored already, wherever that is.
     """
 
     batch: str
     contents: Mapping[str, bytes]
     replaces: frozenset[str] = frozenset()
+    relinked: frozenset[tuple[str | None, str]] = frozenset()
 
 
 class MigrationPlan(NamedTuple):
@@ -179,7 +181,9 @@ def make(
         ArgumentValueError: a value cannot be taken out of its source.
         ConflictError: without the values, something else in the file would change.
     """
-    held = yield from operations.stored().get_readable(service, list(dict.fromkeys(one.name for one in chosen)))
+    relinked = frozenset() if edit is None else edit.relinked
+    names = dict.fromkeys(one.name for one in chosen if (one.source.path, one.found.key) not in relinked)
+    held = yield from operations.stored().get_readable(service, list(names))
     lost, held.unreadable = held.unreadable, {}
     for error in lost.values():
         if not error.message.startswith("the value was lost"):  # any other damage may be repairable
@@ -189,6 +193,9 @@ def make(
         held[name] = yield from operations.decrypt(Ref(service, name), held[name])
     steps = []
     for one in chosen:
+        if (one.source.path, one.found.key) in relinked:
+            steps.append(MigrationStep(*one, Secret(b""), "reference", ""))
+            continue
         value = _encode_value(one.found) if edit else (yield from value_of(operations, one.found, follow=follow))
         step = _step(one, value, held.get(one.name), fingerprints)
         steps.append(step._replace(is_protected=one.name in protected, is_lost=one.name in lost))

@@ -140,6 +140,8 @@ def _steps(
             if file.path is None:
                 _all_stored(file, held, prints)
             continue
+        if not file.entries:  # only the form of its lines changes
+            steps.append(MigrationStep(left[number], Found("", ""), "", Secret(b""), "reference", ""))
         by_key = left[number].by_key()
         for note in file.entries:
             if given is None:

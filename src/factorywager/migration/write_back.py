@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
-from functools import cache, partial
+from functools import cache
 from typing import TYPE_CHECKING, NamedTuple
 from zlib import crc32
 
 from ..errors import CorruptError, FactoryWagerError
+from ..formats import dotenv
 from ..model import Ref, Secret
 from ..model.reference import SCHEME, parse
 from ..project.dotenv.file_names import is_copy, is_dotenv_name, is_example, parse_mode
 from ..project.dotenv.lines import Line, index_lines, name_shadowed_entry
-from ..project.dotenv.loaders import LOADERS, UNKNOWN, Loader
-from ..project.dotenv.values import unquote_template
+from ..project.dotenv.loaders import Loader
+from ..project.dotenv.values import is_unresolved, list_parts, unquote_template
 from ..project.trust import Trust
 from . import drafts
 from .checkout import Checkout, load_project
@@ -42,6 +43,8 @@ class Mark(NamedTuple):
         places: the entries that may have the value, the strongest first.
         is_foreign: whether the line names another project's service, which `run` would not read either.
         is_template: whether the stored text has ``${NAME}`` for the loader to expand.
+        is_declared: whether `run` takes its value from the declaration, wherever the line points.
+        is_shadowed: see `Line.is_shadowed`.
     """
 
     number: int
@@ -49,6 +52,8 @@ class Mark(NamedTuple):
     places: Sequence[Place]
     is_foreign: bool = False
     is_template: bool = False
+    is_declared: bool = False
+    is_shadowed: bool = False
 
 
 class DotenvFile(NamedTuple):
@@ -56,6 +61,7 @@ class DotenvFile(NamedTuple):
 
     Attributes:
         loaders: their names, as the manifest has them; ``None`` if it does not list the file.
+        project: that of its folder, in the profile of its mode.
     """
 
     path: str
@@ -63,6 +69,7 @@ class DotenvFile(NamedTuple):
     statements: Sequence[Statement]
     marks: Sequence[Mark]
     loaders: Sequence[str] | None
+    project: Project | None = None
 
     def __repr__(self) -> str:
         return f"DotenvFile({self.path!r})"
@@ -120,44 +127,65 @@ def read_dotenvs(
         folder, name, loaders = paths[path]
         raw = contents.get(path) or (drafts.read(path) if os.path.isfile(path) else None)
         if raw is not None:
-            statements = split_statements(raw)
-            marks = _find_marks(statements, folder, [mode] if (mode := parse_mode(name)) else checkout.profiles)
-            files.append(DotenvFile(path, raw, statements, marks, loaders))
+            project = load_project(folder, [mode] if (mode := parse_mode(name)) else checkout.profiles)
+            file = DotenvFile(path, raw, split_statements(raw), (), loaders, project)
+            files.append(file._replace(marks=_find_marks(file, folder)))
     return files
 
 
-def plan_write_back(
-    file: DotenvFile, values: Mapping[Place, Secret], find_loaders: Callable[[str], Sequence[str]]
-) -> WriteBack:
-    """The file with these values in place of its marks, and every other byte unchanged.
+def mark_outdated(
+    file: DotenvFile, before: DotenvFile, delivered: Mapping[str, Secret | str], loaders: Sequence[Loader]
+) -> list[Mark]:
+    """Marks for the lines that undoing gives another value than the one that `run` delivers now.
 
     Args:
-        find_loaders: returns the loaders of a file that the manifest does not list.
+        file, before: the same file, after and before undoing.
     """
-    names = find_loaders(file.path) if file.loaders is None else file.loaders
-    loaders = [LOADERS[name] for name in names if name in LOADERS] or [LOADERS[UNKNOWN]]
+    lines = {one.line.name: (number, one) for number, one in enumerate(file.statements) if one.line and one.has_value}
+    by_hand = {one.line.name for one in before.statements if one.line and one.has_value}
+    return [
+        mark._replace(number=lines[name][0])
+        for name, mark in {mark.variable: mark for mark in before.marks if mark.is_declared}.items()
+        if name in lines and name in delivered and name not in by_hand
+        if mark.is_template or lines.keys().isdisjoint(list_parts(lines[name][1].text))  # else `op` has built it
+        if not _has_value(lines[name][1], delivered[name], loaders)
+    ]
+
+
+def plan_write_back(
+    file: DotenvFile, delivered: Mapping[str, Secret | str], referred: Mapping[Place, Secret], loaders: Sequence[Loader]
+) -> WriteBack:
+    """The file with the values of `MarkValues` in place of its marks, and every other byte unchanged."""
     statements, written, problems = list(file.statements), [], {}
     for mark in file.marks:
-        if mark.is_foreign:
-            problems[mark.variable] = (
-                f"the secret belongs to another project (to use it anyway, add --service {mark.places[0].ref.service})"
-            )
-            continue
-        value = next((values[place] for place in mark.places if place in values), None)
-        text = None if value is None else _spell_value(value, loaders, is_template=mark.is_template)
-        if text is not None:
+        value = delivered.get(mark.variable) if mark.is_declared else None
+        if value is None and mark.is_foreign:
+            service = mark.places[0].ref.service
+            value = f"the secret belongs to another project (to use it anyway, add --service {service})"
+        if value is None:
+            missing = "not found in the store" if mark.places else "the line does not match any known secret"
+            value = next((referred[place] for place in mark.places if place in referred), missing)
+        if isinstance(value, str):
+            problems[mark.variable] = value
+        elif (text := _spell_value(value, loaders, is_template=mark.is_template)) is not None:
             statements[mark.number] = _assign_value(statements[mark.number], text)
             written.append(mark.variable)
-        elif value is not None:
-            problems[mark.variable] = (
-                f"the value cannot be quoted so that {' and '.join(each.title for each in loaders)} will read it "
-                f"exactly"
-            )
         else:
-            problems[mark.variable] = (
-                "not found in the store" if mark.places else "the line does not match any known secret"
-            )
+            titles = " and ".join(each.title for each in loaders)
+            problems[mark.variable] = f"the value cannot be quoted so that {titles} will read it exactly"
     return WriteBack(file, join_statements(statements, file.raw), [*dict.fromkeys(written)], problems)
+
+
+def _has_value(statement: Statement, value: Secret | str, loaders: Sequence[Loader]) -> bool:
+    """Whether a restored line has this value, or refers to a value that is kept elsewhere."""
+    assert statement.line is not None  # it has a value
+    name, written = statement.line.name, statement.line.text
+    if SCHEME in written or is_unresolved(written):
+        return True
+    readings = {unquote_template(written), *(read_spelling(each, written) for each in loaders)}
+    with suppress(FactoryWagerError):
+        readings.add(dotenv.read_values(os.fsencode(statement.text), name, os.environ).get(name))
+    return isinstance(value, Secret) and os.fsdecode(bytes(value.bytes)) in readings
 
 
 def _list_files(folder: str, project: Project | None) -> Iterator[tuple[str, Sequence[str] | None]]:
@@ -171,24 +199,28 @@ def _list_files(folder: str, project: Project | None) -> Iterator[tuple[str, Seq
                 yield os.path.join(folder, name), None
 
 
-def _find_marks(statements: Sequence[Statement], folder: str, profiles: Sequence[str]) -> list[Mark]:
-    lines = [(number, one.line) for number, one in enumerate(statements) if one.line is not None]
+def _find_marks(file: DotenvFile, folder: str) -> list[Mark]:
+    lines = [(number, one.line) for number, one in enumerate(file.statements) if one.line is not None]
     assigned = {line.name for _, line in lines if line.form != "comment"}
-    if not any(line.form == "reference" or SCHEME in line.text for _, line in lines):
-        return []
-    project = load_project(folder, profiles)
-    is_foreign = cache(partial(_is_foreign, project or load_project(folder)))
-    marks = []
+    project, marks = file.project, []
+    declared = {} if project is None else project.manifest.declarations
+    is_foreign = cache(lambda service: _is_foreign(project or load_project(folder), service))
     for number, line in lines:
         if line.form == "reference":
-            marks.append(Mark(number, line.name, _list_declared(line, project)))
+            mark = Mark(number, line.name, _list_declared(line, project))
         elif (line.name not in assigned or line.form == "value") and line.text.lstrip("'\"").startswith(SCHEME):
             places = _list_named(line)
-            marks.append(Mark(number, line.name, places, any(is_foreign(one.ref.service) for one in places)))
-    declared = {} if project is None else project.manifest.declarations
-    return [
-        mark._replace(is_template=mark.variable in declared and bool(declared[mark.variable].expand)) for mark in marks
-    ]
+            mark = Mark(number, line.name, places, any(is_foreign(one.ref.service) for one in places))
+        else:
+            continue
+        if project is not None and line.name in declared:
+            is_own = file.loaders is not None or all(
+                one.ref.service in project.manifest.services for one in mark.places
+            )
+            is_template, is_declared = bool(declared[line.name].expand), is_own and line.form != "value"
+            mark = mark._replace(is_template=is_template, is_declared=is_declared, is_shadowed=line.is_shadowed)
+        marks.append(mark)
+    return marks
 
 
 def _is_foreign(project: Project | None, service: str) -> bool:
@@ -210,13 +242,8 @@ def _list_declared(line: Line, project: Project | None) -> list[Place]:
     declaration = None if project is None else project.manifest.declarations.get(line.name)
     if project is None or declaration is None:
         return []
-    keeper = project.manifest.keeper(declaration)
-    source = {} if keeper is None else project.manifest.sources[keeper]
-    entry = declaration.named_in(keeper or "") or declaration.entry
-    entry = name_shadowed_entry(entry) if line.is_shadowed else entry
-    services = [source["service"]] if source.get("service") else project.manifest.services_of(line.name)
-    store = None if source.get("kind") in (None, "store") else source["kind"]
-    return [Place(store, Ref(service, entry)) for service in services]
+    entry = name_shadowed_entry(declaration.entry) if line.is_shadowed else declaration.entry
+    return [Place(None, Ref(service, entry)) for service in project.manifest.services_of(line.name)]
 
 
 def _spell_value(value: Secret, loaders: Sequence[Loader], *, is_template: bool) -> str | None:

@@ -116,7 +116,7 @@ def _is_importable(session: Session, file: str, deadline: Deadline) -> bool:
 
 
 def _import(session: Session, options: Options, named: Sequence[ValueFile], migrations: Migrations) -> Result[Any]:
-    session.allow_protected()  # see `Entries.read_earlier`
+    session.allow_protected()  # only to undo a failed import that has replaced a protected value
     journals = session.run(migrations.journals())
     services = Services(session.settings.service, session.has_named_service, journals)
     if any(source.is_encrypted for source in named):

@@ -4,27 +4,29 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Iterable, Mapping, Sequence
-from contextlib import closing, suppress
+from collections.abc import Mapping, Sequence
+from contextlib import closing
 from functools import cache
 from typing import TYPE_CHECKING, Protocol
 
 from ...cli.terminal import progress as line
 from ...errors import FactoryWagerError, NotFoundError
-from ...model import Ref, Secret
+from ...model import Ref
 from ...model.ref import entry_name
-from ...operations.follow import check_reachable
 from ...project.dotenv.file_names import is_dotenv_name
+from ...project.dotenv.loaders import LOADERS, UNKNOWN, Loader
+from ...project.inventory import take_inventory
 from ...transports.repositories import top_of
 from .. import notes
-from ..checkout import Checkout, find_checkout
+from ..checkout import Checkout, find_checkout, open_resolver
+from ..mark_values import MarkValues
 from ..mcp.configs import is_mcp_file
 from ..mcp.undoing import plan_mcp_write_back, read_mcp_files
 from ..migrations import Migrations
 from ..moves import find_moves, select_own
 from ..runs import Which, here, is_of, places
 from ..undo_entries import Prospect
-from ..write_back import DotenvFile, Place, WriteBack, plan_write_back, read_dotenvs
+from ..write_back import DotenvFile, Place, WriteBack, mark_outdated, plan_write_back, read_dotenvs
 from .runs import ask_which
 from .undo_report import UndoReport
 
@@ -57,14 +59,18 @@ def undo_import(session: Session, options: UndoOptions) -> Result[UndoneImport]:
     """
     prospect = Prospect()
     session.allow_protected()
+    values = MarkValues(session.operations, session.another, is_needed=options.all)
     with closing(Migrations(session.operations, session.another, int(time.time()))) as migrations:
         try:
-            return _undo(session, options, migrations, prospect)
+            return _undo(session, options, migrations, prospect, values)
         finally:
             prospect.wipe()
+            values.wipe()
 
 
-def _undo(session: Session, options: UndoOptions, migrations: Migrations, prospect: Prospect) -> Result[UndoneImport]:
+def _undo(
+    session: Session, options: UndoOptions, migrations: Migrations, prospect: Prospect, values: MarkValues
+) -> Result[UndoneImport]:
     start = os.path.dirname(os.path.realpath(options.files[0])) if options.files else here()
     checkout = find_checkout(start)._replace(profiles=session.settings.profiles)
     journals = session.run(migrations.journals() if options.dry_run else migrations.hold())
@@ -82,14 +88,24 @@ def _undo(session: Session, options: UndoOptions, migrations: Migrations, prospe
         report.add_undone(*session.run(migrations.rehearse_undo(one, force=options.force, prospect=prospect)))
     known = [path for journal in (*own, *chosen) for path in notes.paths(journal)]
     files = _read_files(checkout, (), prospect.files, known)
-    writes = []
-    if options.all:
-        named = _read_files(checkout, options.files, prospect.files) if options.files else files
-        writes = _plan_writes(session, options, named, prospect)
+    named = _read_files(checkout, options.files, prospect.files) if options.files else files
+    if options.service is not None:
+        named = [_limit_marks(file, options.service) for file in named]
+    before = {file.path: file for file in _read_files(checkout, (), {}, known) if file.path in prospect.files}
+    wanted = named if options.all else files
+    session.run(values.resolve([*before.values(), *wanted]))
+    session.run(values.follow(wanted))
+    writes = _plan_writes(session, named, before, values, prospect)
+    if not options.all:
+        report.add_outdated(writes)
+        writes = []
+    absent = {place for place in values.absent if place.ref not in prospect.entries}
     removed = {ref for ref, value in prospect.entries.items() if value is None}
     earlier = [one for one in own if one.identity not in prospect.undone]
-    report.add_remaining(files, writes, removed, _find_absent(session, files, prospect), earlier)
+    report.add_remaining(files, writes, removed, absent, earlier)
     report.add_unlisted(_find_unlisted(session, checkout, chosen, files, prospect))
+    for store, refs in _find_unlisted_elsewhere(session, checkout, files).items():
+        report.add_unlisted(refs, store)
     report.manifests = [folder for folder in checkout.own if checkout.projects.get(folder) is not None]
     writes = [write for write in writes if write.written]
     for write in writes:
@@ -176,18 +192,21 @@ def _ask_or_fail(
 
 
 def _plan_writes(
-    session: Session, options: UndoOptions, files: Sequence[DotenvFile], prospect: Prospect
+    session: Session,
+    files: Sequence[DotenvFile],
+    before: Mapping[str, DotenvFile],
+    values: MarkValues,
+    prospect: Prospect,
 ) -> list[WriteBack]:
-    """The files with the values that the store has after the rehearsed undoings, or had before they removed them."""
-    if options.service is not None:
-        files = [_limit_marks(file, options.service) for file in files]
-    wanted = {place for file in files for mark in file.marks if not mark.is_foreign for place in mark.places}
-    values = _read_values(session, wanted)
+    """The files after the rehearsed undoings, with the values that `run` delivers now.
+
+    Args:
+        before: those of them that the undoings restore, as they are now.
+    """
     restored = {
-        place: value
-        for place in wanted
-        if place.store in (None, session.store) and (value := prospect.entries.get(place.ref)) is not None
+        Place(store, ref): value for ref, value in prospect.entries.items() for store in (None, session.store) if value
     }
+    referred, writes = values.referred | restored, []
 
     @cache
     def survey(top: str) -> Survey:
@@ -195,55 +214,42 @@ def _plan_writes(
 
         return Survey(top)
 
-    def find_loaders(path: str) -> list[str]:
-        folder = os.path.dirname(path)
-        return [reader.loader for reader in survey(top_of(folder) or folder).find_readers(path)]
+    def find_loaders(file: DotenvFile) -> list[Loader]:
+        folder, names = os.path.dirname(file.path), file.loaders
+        if names is None:
+            names = [reader.loader for reader in survey(top_of(folder) or folder).find_readers(file.path)]
+        return [LOADERS[name] for name in names if name in LOADERS] or [LOADERS[UNKNOWN]]
 
-    try:
-        return [
-            plan_write_back(file, values | restored, find_loaders)
-            if file.statements
-            else plan_mcp_write_back(file, values | restored)
-            for file in files
-            if file.marks
-        ]
-    finally:
-        for value in values.values():
-            value.wipe()
+    for file in files:
+        delivered = values.delivered.get(file.path, {})
+        if file.marks and not file.statements:
+            writes.append(plan_mcp_write_back(file, referred))
+        elif file.marks or delivered:
+            loaders = find_loaders(file)
+            outdated = mark_outdated(file, before[file.path], delivered, loaders) if file.path in before else []
+            writes.append(plan_write_back(file._replace(marks=[*file.marks, *outdated]), delivered, referred, loaders))
+    return writes
 
 
 def _limit_marks(file: DotenvFile, service: str) -> DotenvFile:
     """The file with only the marks of a service that the user has named."""
     marks = [mark for mark in file.marks if any(one.ref.service == service for one in mark.places)]
-    return file._replace(marks=[mark._replace(is_foreign=False) for mark in marks])
+    return file._replace(
+        marks=[mark._replace(is_foreign=False, is_declared=False) if mark.is_foreign else mark for mark in marks]
+    )
 
 
-def _read_values(session: Session, wanted: Iterable[Place]) -> dict[Place, Secret]:
-    names: dict[tuple[str | None, str], list[str]] = {}
-    for store, ref in wanted:
-        names.setdefault((store, ref.service), []).append(ref.name)
-    values: dict[Place, Secret] = {}
-    for (store, service), own in names.items():
-        check_reachable(session.operations, service)
-        if store is None:
-            found = session.run(session.operations.get_many(service, own))
-        else:
-            with closing(session.another(store)) as operations:
-                found = session.run(operations.get_many(service, own))
-        values |= {Place(store, Ref(service, name)): value for name, value in found.items()}
-    return values
-
-
-def _find_absent(session: Session, files: Sequence[DotenvFile], prospect: Prospect) -> set[Place]:
-    """The places that the files refer to and that have no secret, for example after `rename` or `delete`."""
-    places = {place for file in files for mark in file.marks if not mark.is_foreign for place in mark.places}
-    own = {place for place in places if place.store in (None, session.store) and place.ref not in prospect.entries}
-    absent: set[Place] = set()
-    for service in {place.ref.service for place in own}:
-        with suppress(FactoryWagerError):  # a store that cannot list must not prevent the undoing
-            stored = {info.name for info in session.run(session.operations.list(service))}
-            absent |= {place for place in own if place.ref.service == service and place.ref.name not in stored}
-    return absent
+def _find_unlisted_elsewhere(session: Session, checkout: Checkout, files: Sequence[DotenvFile]) -> dict[str, list[Ref]]:
+    """By store, the entries in the team file and in remote sources for which no file has a line."""
+    lines = {one.line.name for file in files for one in file.statements if one.line}
+    found: dict[str, list[Ref]] = {}
+    for project in filter(None, map(checkout.projects.get, checkout.own)):
+        with closing(open_resolver(session.operations, project)) as resolver:
+            names = project.manifest.declarations.keys() - lines
+            for place in session.run(take_inventory(resolver, names, everywhere=False)).places:
+                if place.is_used and place.ref and place.operations and place.operations.name != session.store:
+                    found.setdefault(place.operations.name, []).append(place.ref)
+    return found
 
 
 def _find_unlisted(

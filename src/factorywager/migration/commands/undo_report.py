@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final, cast
 
 from ...cli.output import STDOUT, fitted, name_program, shown
 from ...cli.results import Result
+from ...model import Ref
 from ...model.plurals import format_count
 from ...model.shell import quote_argument
 from ...project.location import NAME
@@ -16,7 +17,6 @@ from ...project.location import NAME
 if TYPE_CHECKING:
     from ...cli.session import Session
     from ...ledger.journal import Journal
-    from ...model import Ref
     from ..notes import FileNote
     from ..undo_entries import UndoneItem
     from ..write_back import DotenvFile, Place, WriteBack
@@ -45,10 +45,18 @@ class UndoReport:
         self._remaining: list[RemainingSecret] = []
         self._dangling: dict[str, list[str]] = {}  # by file, the variables whose entries are removed
         self._absent: dict[str, list[str]] = {}  # by file, the variables whose entries were gone already
+        self._outdated: list[str] = []  # the variables whose lines get an older value than `run` delivers
+        self._stores: dict[Ref, str] = {}
         self._earlier = 0
 
     def add_undone(self, journal: Journal[FileNote], items: Sequence[UndoneItem]) -> None:
         self.undone.append((journal, items))
+
+    def add_outdated(self, writes: Sequence[WriteBack]) -> None:
+        """Note the restored lines that ``--all`` would change with these writes."""
+        for write in writes:
+            restored = [mark for mark in write.file.marks if mark.is_declared and mark.variable in write.written]
+            self._outdated += [mark.variable for mark in restored if write.file.statements[mark.number].has_value]
 
     def add_remaining(
         self,
@@ -79,8 +87,9 @@ class UndoReport:
                         {"file": path, "name": name, "service": service, "problem": problems.get(name)}
                     )
 
-    def add_unlisted(self, refs: Sequence[Ref]) -> None:
-        """Note the entries for which no file has a line."""
+    def add_unlisted(self, refs: Sequence[Ref], store: str | None = None) -> None:
+        """Note the entries for which no file has a line, and their store if it is not the one in use."""
+        self._stores |= {ref: store for ref in refs if store is not None}
         self._remaining += [{"file": None, "name": ref.name, "service": ref.service, "problem": None} for ref in refs]
 
     def result(self, failure: BaseException | None = None) -> Result[UndoneImport]:
@@ -171,9 +180,15 @@ class UndoReport:
         left = [os.path.relpath(os.path.join(folder, NAME)) for folder in self.manifests]
         if self.writes and (left := [path for path in left if path not in reported and os.path.exists(path)]):
             yield f"{kept} {_join(left)}. Delete it once nobody uses `fw run` in this project."
+        updated = {name for write in self.writes for name in write.written}
+        last = {item.name: name for name, item in entries if item.reason == "changed" and name not in updated}
+        if outdated := [name for name in self._outdated if name not in last.values()]:
+            yield (
+                f"{_join(outdated)} changed after the import: the file {self._choose('got', 'would get')} the OLD "
+                "value. The new value is still in the team file or the manifest's other source."
+            )
         for journal, items in self.undone:
             changed = [item.name for item in items if item.what == "entry" and item.reason == "changed"]
-            last = {item.name: name for name, item in entries if item.reason == "changed"}
             if changed := [name for name in changed if name in last]:
                 yield (
                     f"{_join([last[name] for name in changed])} changed after the import: the file "
@@ -224,7 +239,9 @@ class UndoReport:
             yield f"Stored, but not in any dotenv file: {_join(names)}. To read: {self._make_get(names, service)}"
 
     def _make_get(self, entries: Sequence[str], service: str) -> str:
-        return f"fw get {quote_argument(entries[0])} --service {quote_argument(service)}{self._session.store_option}"
+        store = self._stores.get(Ref(service, entries[0]))
+        option = self._session.store_option if store is None else f" --store {quote_argument(store)}"
+        return f"fw get {quote_argument(entries[0])} --service {quote_argument(service)}{option}"
 
 
 def _count_imports(journals: Iterable[Journal[FileNote]]) -> int:

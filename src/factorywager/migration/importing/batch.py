@@ -95,6 +95,9 @@ def _make_jobs(
             beside = [unwritten.pop(folder) for folder in (root.folder, target.folder) if folder in unwritten]
             if beside and target.file is None and target.service != shared:
                 beside += filter(None, [record_of(target.folder, target.service)])
+            relinked = {
+                (move.file.source.path, move.found.key) for move in moves if not (move.is_new or move.is_displaced)
+            }
             paths = {move.file.source.path for move in moves}
             contents = {path: raw for path, raw in plan.contents.items() if path in paths}
             taking = "overwrite the stored values (force=True), or keep a variable in the file (without=NAME)"
@@ -108,7 +111,7 @@ def _make_jobs(
                     advice=taking
                     if target.file is not None
                     else f"use a separate service for this project (service=NAME), {taking}",
-                    edit=Edit(batch, contents, plan.replaces),
+                    edit=Edit(batch, contents, plan.replaces, frozenset(relinked)),
                 )
             )
     return jobs

@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
-from contextlib import suppress
-from typing import TYPE_CHECKING
+from contextlib import closing, suppress
+from typing import TYPE_CHECKING, Final
 
-from ...errors import CorruptError
+from ...errors import ArgumentValueError, CorruptError
 from ...formats.found import Found
 from ...model import Ref, standard_names
 from ...model.reference import is_reference, parse
-from ...model.secret import is_protected
 from ...project import other_names
 from ...project.dotenv.lines import name_shadowed_entry
+from ...project.outcome import revealed
+from ..checkout import load_project, open_resolver
 
 if TYPE_CHECKING:
     from ...flow import Flow
@@ -21,16 +21,18 @@ if TYPE_CHECKING:
     from ...project.dotenv.layout import DotenvFile
     from .targets import Target
 
+UNREAD: Final = "unread-value"  # stands in for an earlier secret that is protected, missing or out of reach
+
 
 class Entries:
-    """Names entries, so that no two variables share one, and reads those of earlier imports."""
+    """Names entries, so that no two variables share one, and finds those of earlier imports."""
 
     def __init__(self, operations: Operations, target: Target) -> None:
         self._operations = operations
         self._target = target
         self._names = {name: each.entry for name, each in target.declarations.items()}
         self._claims: dict[tuple[str, str], tuple[str, str]] = {}
-        self.decrypted: set[str] = set()  # the protected entries that `read_earlier` has returned
+        self.protected: set[str] = set()  # the variables that `list_earlier` has found to be protected
 
     def name_all(self, service: str, founds: Sequence[Found], file: DotenvFile) -> Flow[None]:
         """Choose the entries of these values, and of the lines that an earlier import left in their file."""
@@ -55,16 +57,11 @@ class Entries:
         other, owner = self._claims.setdefault((service, entry), (value, file))
         return None if other == value else f"{owner} sets it to a different value; import each file from its own folder"
 
-    def read_earlier(
-        self, service: str, file: DotenvFile, texts: Sequence[bytes]
-    ) -> Flow[dict[str, tuple[Found, str]]]:
-        """The stored value and the entry of each comment or reference in a file, as far as the store has them.
+    def list_earlier(self, profile: str | None, file: DotenvFile) -> Flow[list[tuple[Found, str]]]:
+        """The variable and the entry of each comment or reference in a file.  It never prompts.
 
-        Those of a manifest without ``[dotenv]`` stay as they are. So do protected ones, unless another value is
-        built from them; that needs a prompt.
-
-        Args:
-            texts: of all files in the folder.
+        Each has the value that `run` delivers, or else `UNREAD`.  Those of a manifest without ``[dotenv]`` stay as they
+        are.  Those that it does not declare count if their entry exists.
         """
         target = self._target
         governed, own = set(target.table.variables), target.written.get("secrets", {})
@@ -73,17 +70,19 @@ class Entries:
             for name, line in file.lines.items()
             if line.form != "value" and name in self._names and (name in governed or name not in own)
         }
-        held = (yield from self._operations.stored().get_many(service, list(entries.values()))) if entries else {}
-        for name, entry in entries.items():
-            if entry in held and is_protected(held[entry]):
-                stored = held.pop(entry)
-                if any(re.search(rb"\$\{?%s\b" % re.escape(name.encode()), text) for text in texts):
-                    held[entry] = yield from self._operations.decrypt(Ref(service, entry), stored)
-                    self.decrypted.add(entry)
-        found = {name: (Found(name, held[entry].reveal()), entry) for name, entry in entries.items() if entry in held}
-        for value in held.values():
-            value.wipe()
-        return found
+        for name in entries.keys() - governed:
+            if not (yield from self._operations.exists(Ref(target.name_service(profile), entries[name]))):
+                del entries[name]
+        names = [name for name in entries if name in governed and not file.lines[name].is_shadowed]
+        project, values = load_project(target.folder, [profile] if profile else ()) if names else None, {}
+        if project is not None:
+            # without a reason, some profiles give no values
+            with closing(open_resolver(self._operations.locked(), project)) as resolver, suppress(ArgumentValueError):
+                outcomes = yield from resolver.resolve_all(names, unlock=False)
+                self.protected.update(name for name, each in outcomes.items() if each.is_protected)
+                values = revealed(outcomes)
+                values = {name: values[name] for name in values if resolver.dotenv.is_stored(outcomes[name])}
+        return [(Found(name, values.get(name, UNREAD)), entry) for name, entry in entries.items()]
 
 
 def _find_entry(text: str, service: str) -> str | None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Collection, Mapping, Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...errors import ConflictError
 from ...model import Ref
@@ -16,7 +16,7 @@ from ...project.dotenv.loaders import TURBO
 from ...project.dotenv.values import Expander, collect_parts, unquote_template
 from ..plan import value_of
 from .choosing import Candidate, Wishes, list_candidates
-from .entries import Entries
+from .entries import UNREAD, Entries
 from .obstacles import find_reason_to_stay
 from .reading import DOCKER, ImportFile, list_dependents
 from .rewriting import replace_lines, replace_values
@@ -29,6 +29,8 @@ if TYPE_CHECKING:
     from .onepassword import OpValue
     from .targets import Target
 
+_HARDEST: Final = "a=$(b)$&\\\\\r\n"  # a value that every loader alters if it alters any
+
 
 class Move(NamedTuple):
     """One secret that is in the store afterwards.
@@ -36,8 +38,9 @@ class Move(NamedTuple):
     Attributes:
         found: with the text that is stored.
         text: what its line gets: ``fw://…`` for a comment, ``${…}`` for a reference; empty if it stays as it is.
-        delivered: the value that programs get.
+        delivered: the value that programs get; `UNREAD` if an earlier import moved it, and it cannot be read now.
         is_new: whether it leaves the file now; an earlier import moved it otherwise.
+        is_displaced: whether an earlier secret goes to another entry now, because ``.env.local`` takes its own.
     """
 
     file: ImportFile
@@ -48,6 +51,7 @@ class Move(NamedTuple):
     is_new: bool = True
     is_shadowed: bool = False
     reason: str | None = None
+    is_displaced: bool = False
 
     def __repr__(self) -> str:
         return f"Move({self.found.key!r}, {self.entry!r})"
@@ -164,8 +168,7 @@ class _Planner:
                 text = value.reveal()
                 candidate = candidate._replace(found=candidate.found._replace(value=text))  # noqa: PLW2901
             self._plan_value(candidate, indexed, service)
-        earlier = yield from self._entries.read_earlier(service, indexed, [each.source.raw for each in self._files])
-        for found, entry in earlier.values():
+        for found, entry in (yield from self._entries.list_earlier(file.mode or self._context.profile, indexed)):
             self._plan_earlier(file, indexed, found, entry, service)
         moves = [move for move in self._moves.values() if move.file is file and move.text]
         raw = replace_values(file.source.raw, [(move.found, move.text) for move in moves if move.is_new])
@@ -245,15 +248,19 @@ class _Planner:
         name, line = found.key, indexed.lines[found.key]
         stronger = self._moves.get((file.path + ".local", name))
         is_displaced = not line.is_shadowed and stronger is not None and stronger.found.value != found.value
-        if is_displaced and entry in self._entries.decrypted:
+        if is_displaced and found.value == UNREAD and name in self._entries.protected:
             raise ConflictError(
                 f"{name} is protected, and {file.shown}.local sets it too; nothing was imported",
                 hint=f"store that value with `fw set {name}`, and remove it from the file",
             )
+        is_displaced = is_displaced and found.value != UNREAD
         if is_displaced:  # .env.local takes the entry
             self._replaces.add(entry)
             entry = name_shadowed_entry(entry)
-        choice = self._choose_form(indexed, name, found.value)
+        # Without the value, a line changes only if that is safe for any value, or if `run` would fail otherwise.
+        choice = self._choose_form(indexed, name, _HARDEST if found.value == UNREAD else found.value)
+        if choice.form == "value" and found.value == UNREAD:
+            choice = self._choose_form(indexed, name, UNREAD)
         if choice.form == "value":
             raise ConflictError(
                 f"`fw run` can no longer provide {name} from {file.shown} as before: {choice.reason}",
@@ -266,7 +273,9 @@ class _Planner:
         if is_displaced or is_outdated or (choice.form == "reference" and not is_reference_):
             form = "reference" if is_reference_ else choice.form
             text = self._write(form, name, Ref(service, entry), is_shadowed=is_shadowed)
-        self._moves[file.path, name] = Move(file, found, entry, text, found.value, False, is_shadowed)
+        self._moves[file.path, name] = Move(
+            file, found, entry, text, found.value, False, is_shadowed, is_displaced=is_displaced
+        )
 
     def _choose_form(self, file: DotenvFile, name: str, value: str, layout: Layout | None = None) -> Choice:
         is_shared = self._siblings is not None and name in self._siblings

@@ -15,8 +15,9 @@ from ...project.dotenv.forms import encode_value
 from ...project.dotenv.lines import index_lines
 from ...project.dotenv.loaders import LOADERS
 from ...project.outcome import ValueStatus, revealed
-from ...project.resolver import Resolver
 from ...transports.files.reading import text_of
+from ..checkout import open_resolver
+from .entries import UNREAD
 from .targets import load_project
 
 if TYPE_CHECKING:
@@ -91,8 +92,7 @@ def check_stored(
     assert project is not None  # its manifest was just written
     if project.manifest.needs_reason and operations.caller.reason is None:
         return
-    environment = {name: value for name, value in os.environ.items() if name not in project.manifest.declarations}
-    resolver = Resolver(project, operations.unprompted(), environment=environment, timeout=operations.timeout)
+    resolver = open_resolver(operations.unprompted(), project)
     try:
         # without `fw allow`, those that can redirect a program are not resolved
         outcomes = yield from resolver.resolve_all([name for name in values if not is_dangerous(name)])
@@ -117,21 +117,12 @@ def _deliver(
     operations: Operations, folder: str, profiles: Sequence[str], warn: Callable[[str], None]
 ) -> Flow[tuple[dict[str, str], Collection[str]]]:
     """The variables for a caller that sets none, and the declarations that cannot be checked that way."""
-    from ...project.trust import Trust
-
     project = load_project(folder, profiles)
     assert project is not None  # its manifest was just written
     manifest = project.manifest
     if manifest.needs_reason and operations.caller.reason is None:
         return {}, manifest.declarations
-    environment = {name: value for name, value in os.environ.items() if name not in manifest.declarations}
-    resolver = Resolver(
-        project,
-        operations,
-        environment=environment,
-        timeout=operations.timeout,
-        allowed=lambda: Trust().is_allowed(project),
-    )
+    resolver = open_resolver(operations, project)
     try:
         names = [name for name in visible(manifest, "run") if name in resolver.dotenv.by_name]
         delivery = Delivery(resolver, Request({}, warn))
@@ -157,8 +148,8 @@ def _deliver(
 def _arrives(plan: FolderPlan, move: Move, variables: dict[str, str]) -> bool:
     name = move.found.key
     declared = plan.target.declarations.get(name)
-    if not move.is_new and declared is not None and declared.expand:
-        return True  # its stored text is a template
+    if not move.is_new and (move.delivered == UNREAD or (declared is not None and declared.expand)):
+        return True  # there is nothing to compare with, or this import may have changed one of its parts
     if move.is_reference:
         loaders = [LOADERS[each] for each in plan.table.loaders if each in LOADERS]
         return variables.get(move.text[2:-1]) == encode_value(loaders, move.delivered, preload=False)

@@ -1,0 +1,117 @@
+"""`MarkValues`: the values that the comments and references in a project's files stand for, found as `run` does."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Sequence
+from contextlib import closing, nullcontext
+from typing import TYPE_CHECKING
+
+from ..errors import CanceledError, FactoryWagerError
+from ..model import Ref, Secret
+from ..operations.follow import check_reachable
+from ..project.dotenv.lines import name_shadowed_entry
+from ..project.inventory import take_inventory
+from ..project.outcome import ValueStatus, wipe
+from .checkout import open_resolver
+from .write_back import DotenvFile, Mark, Place
+
+if TYPE_CHECKING:
+    from ..flow import Flow
+    from ..operations import Operations
+    from ..project.resolver import Resolver
+
+
+class MarkValues:
+    """Reads the values of marks.  The caller wipes them.
+
+    Args:
+        open_store: opens a store that a reference names.
+        is_needed: whether they are to be written; otherwise nothing is unlocked, and no failure is raised.
+
+    Attributes:
+        delivered: by file and variable, the value that `run` delivers, or why it cannot be read.
+        referred: the values that references lead to, for the marks that no manifest answers.
+        absent: the places of references that have no value.
+    """
+
+    def __init__(self, operations: Operations, open_store: Callable[[str], Operations], *, is_needed: bool) -> None:
+        self.delivered: dict[str, dict[str, Secret | str]] = {}
+        self.referred: dict[Place, Secret] = {}
+        self.absent: set[Place] = set()
+        self._operations = operations if is_needed else operations.locked()
+        self._open_store = open_store
+        self._is_needed = is_needed
+
+    def resolve(self, files: Iterable[DotenvFile]) -> Flow[None]:
+        """Fill `delivered`.  The first file with a variable's mark decides its value."""
+        for file in files:
+            found = self.delivered.setdefault(file.path, {})
+            marks = [mark for mark in file.marks if mark.is_declared and mark.variable not in found]
+            if file.project is not None and marks:
+                with closing(open_resolver(self._operations, file.project)) as resolver:
+                    try:
+                        yield from self._resolve_marks(resolver, marks, found)
+                    except FactoryWagerError as error:
+                        found |= {mark.variable: self._describe(error) for mark in marks if mark.variable not in found}
+
+    def follow(self, files: Iterable[DotenvFile]) -> Flow[None]:
+        """Fill `referred` and `absent` for the marks that `resolve` has not answered."""
+        names: dict[tuple[str | None, str], set[str]] = {}
+        for file in files:
+            for mark in file.marks:
+                if not (mark.is_foreign or (mark.is_declared and mark.variable in self.delivered[file.path])):
+                    for store, ref in mark.places:
+                        names.setdefault((store, ref.service), set()).add(ref.name)
+        for (store, service), own in names.items():
+            try:
+                check_reachable(self._operations, service)
+                with nullcontext(self._operations) if store is None else closing(self._open_store(store)) as opened:
+                    found = yield from (opened if self._is_needed else opened.locked()).get_many(service, sorted(own))
+            except FactoryWagerError:
+                if self._is_needed:
+                    raise
+                continue
+            self.referred |= {Place(store, Ref(service, name)): value for name, value in found.items()}
+            self.absent |= {Place(store, Ref(service, name)) for name in own if name not in found}
+
+    def wipe(self) -> None:
+        """Zero the values."""
+        for value in (*self.referred.values(), *(each for found in self.delivered.values() for each in found.values())):
+            if isinstance(value, Secret):
+                value.wipe()
+
+    def _resolve_marks(self, resolver: Resolver, marks: Sequence[Mark], found: dict[str, Secret | str]) -> Flow[None]:
+        """A file gets the stored text if `run` would expand it, reject it, or prefer that of ``.env.local``."""
+        raw = {mark.variable: mark.is_shadowed for mark in marks if mark.is_shadowed or mark.is_template}
+        outcomes = yield from resolver.resolve_all([mark.variable for mark in marks if mark.variable not in raw])
+        try:
+            for name, outcome in outcomes.items():
+                if outcome.error is not None:
+                    found[name] = self._describe(outcome.error)
+                elif outcome.status is ValueStatus.INVALID:
+                    raw[name] = False
+                elif outcome.value is not None and not resolver.dotenv.is_from_file(outcome):
+                    found[name] = Secret(outcome.value.bytes)
+        finally:
+            wipe(outcomes)
+        if raw:
+            yield from _read_stored(resolver, raw, [name for name in raw if raw[name]], found)
+
+    def _describe(self, error: FactoryWagerError) -> str:
+        """The error as a clause; one that only needs the user's consent is raised before any file is changed."""
+        if isinstance(error, CanceledError) or (self._is_needed and error.is_protected):
+            raise error
+        return error.message if error.hint is None else f"{error.message} ({error.hint})"
+
+
+def _read_stored(
+    resolver: Resolver, names: Collection[str], shadowed: Collection[str], found: dict[str, Secret | str]
+) -> Flow[None]:
+    inventory = yield from take_inventory(resolver, names, everywhere=False)
+    for name in names:
+        entry = name_shadowed_entry(resolver.manifest.declarations[name].entry)
+        for place in inventory.list_places(name):
+            is_wanted = place.ref is not None and place.ref.name == entry if name in shadowed else place.is_used
+            if is_wanted and place.kind != "dotenv" and (value := (yield from inventory.read_value(place))):
+                found[name] = value
+                break

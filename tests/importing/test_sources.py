@@ -1,0 +1,90 @@
+"""`import` and its undo find values where `run` does: in the team file, in other profiles, and behind protection."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+
+from harness.command_line import CommandLine
+
+from .workshop import OTHER, SECRET, find_reference, import_files, read, run_env, write
+
+PYTHON = {"requirements.txt": "python-dotenv\n", "app.py": "from dotenv import load_dotenv\nload_dotenv()\n"}
+ENV = f"API_TOKEN={SECRET}\nPORT=3000\n"
+LATEST = "Zr5Tb8Kc1Vm6Hx3Qd9Fw"
+
+
+def _succeed(command: CommandLine, *words: str, stdin: str = "") -> str:
+    done = command(*words, stdin=stdin.encode())
+    assert done.status == 0, done.err + done.out.decode()
+    return " ".join((done.err + done.out.decode()).split())
+
+
+@pytest.fixture
+def shop(tmp_path: Path) -> CommandLine:
+    (tmp_path / "shop/.git").mkdir(parents=True)
+    return CommandLine(tmp_path / "shop")
+
+
+@pytest.fixture
+def clone(shop: CommandLine, tmp_path: Path) -> CommandLine:
+    """A checkout without the import's record, whose secret is only in the team file."""
+    _succeed(shop, "team", "init", "alice")
+    import_files(shop, {**PYTHON, ".env": ENV}, "--store", "team")
+    shutil.copytree(shop.directory, tmp_path / "clone")
+    return CommandLine(tmp_path / "clone")
+
+
+def test_a_team_s_secret_gets_a_reference_and_no_personal_copy(clone: CommandLine) -> None:
+    import_files(clone, {".env.test": "API_TOKEN=test\n"})
+    assert run_env(clone)[find_reference(clone, ".env", "API_TOKEN")] == SECRET
+    assert "local.shop" not in _succeed(clone, "list", "--all", "--store", "vault")
+    _succeed(clone, "import", "--undo")
+    assert read(clone, ".env").startswith("# API_TOKEN=fw://")
+
+
+@pytest.mark.parametrize("has_reference", [True, False])
+def test_undo_all_writes_the_team_s_value_in_a_clone(clone: CommandLine, *, has_reference: bool) -> None:
+    if has_reference:
+        import_files(clone, {".env.test": "API_TOKEN=test\n"})
+    write(clone, {".env": read(clone, ".env").replace("team@", "")})  # as `fw setup` writes it
+    assert clone("import", "--undo", "--all", env={"API_TOKEN": OTHER}).status == 0
+    assert read(clone, ".env") == ENV
+
+
+def test_undo_all_fails_for_a_value_that_it_cannot_read(clone: CommandLine) -> None:
+    write(clone, {"factorywager.team": "damaged\n"})
+    before, done = read(clone, ".env"), clone("import", "--undo", "--all")
+    assert (done.status, b"Could not write API_TOKEN" in done.out, read(clone, ".env")) == (20, True, before)
+
+
+def test_undo_all_names_a_team_s_secret_that_has_no_line(clone: CommandLine) -> None:
+    _succeed(clone, "set", "NEW_TOKEN", "--store", "team", stdin=OTHER)
+    said = _succeed(clone, "import", "--undo", "--all")
+    assert "To read: fw get new-token --service local.shop --store team" in said
+
+
+@pytest.mark.parametrize("every", [True, False])
+def test_undo_after_a_teammate_has_changed_the_value(shop: CommandLine, *, every: bool) -> None:
+    import_files(shop, {**PYTHON, ".env": ENV})
+    for words in (("team", "init", "alice"), ("allow",), ("sync", "apply")):
+        _succeed(shop, *words)
+    teammate = {"XDG_STATE_HOME": str(shop.directory / "state"), "FACTORYWAGER_STORE": "team"}
+    assert shop("set", "api-token", "--service", "local.shop", stdin=OTHER.encode(), env=teammate).status == 0
+    assert run_env(shop)["API_TOKEN"] == OTHER
+    said = _succeed(shop, "import", "--undo", *["--all"] * every)
+    assert read(shop, ".env") == (ENV.replace(SECRET, OTHER) if every else ENV)
+    assert ("the OLD value" in said) is not every
+
+
+def test_undo_all_writes_the_current_values_of_modes_and_members(shop: CommandLine) -> None:
+    files = {".env": ENV, ".env.production": f"API_TOKEN='{OTHER}'\n", "apps/api/.env": f'DB_PASSWORD="{OTHER}"\n'}
+    import_files(shop, {**PYTHON, **files, "apps/api/package.json": "{}"}, *files)
+    assert shop("set", "API_TOKEN", stdin=LATEST.encode(), env={"FACTORYWAGER_PROFILE": "production"}).status == 0
+    _succeed(CommandLine(shop.directory / "apps/api"), "set", "DB_PASSWORD", stdin=SECRET)
+    done = shop("import", "--undo", "--all", "--json")
+    assert sorted(json.loads(done.out)["written"]) == ["API_TOKEN", "DB_PASSWORD"]
+    assert [read(shop, name) for name in files] == [ENV, f"API_TOKEN={LATEST}\n", f"DB_PASSWORD={SECRET}\n"]
