@@ -126,7 +126,7 @@ def test_secrets_in_both_stores_stay_readable_and_doctor_joins_them(user: User, 
     (hint,) = user.find_doctor_hints()
     line = 'fw() { "$0" -m factorywager "$@"; }; ' + hint.split("`")[1]
     terminal = Terminal(["/bin/sh", "-c", line, sys.executable], env=user.desktop.env, directory=tmp_path)
-    for prompt in ("assphrase", "assphrase", "assphrase"):  # twice for the backup, and once to restore it
+    for prompt in ("New backup passphrase", "Type it again", "Passphrase for"):
         terminal.expect(prompt)
         terminal.expect(": ")
         terminal.type("made-up passphrase for a test\n")

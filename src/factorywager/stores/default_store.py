@@ -19,7 +19,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final, cast
 
-from ..errors import CorruptError, FactoryWagerError, FallbackWarning, StoreError, UnavailableError, warn
+from ..errors import CorruptError, FactoryWagerError, FallbackWarning, UnavailableError, warn
 from ..flow import Flow, Lock, blocking, forks
 from ..model.home import default_home, plain_home
 from ..model.named_tuple import NamedTuple
@@ -99,8 +99,7 @@ class DefaultStore:
             record, self._unsaved = self._unsaved, None
             with suppress(FactoryWagerError):  # without a writable home, every process decides for itself
                 _write_record(default_home(self._settings), record)
-            if is_native(record) and sys.platform == "linux" and os.environ.get("HOME"):
-                with suppress(FactoryWagerError):
+                if is_native(record) and sys.platform == "linux" and os.environ.get("HOME"):
                     _write_plain_records(record)
 
     def close(self) -> None:
@@ -137,7 +136,7 @@ class DefaultStore:
         """Whether the vault may have secrets that were stored without naming it. Never prompts."""
         if is_native(record or "") or not _has_vault(self._settings):
             return False
-        with suppress(StoreError):  # a locked or damaged vault is not an empty one
+        with suppress(FactoryWagerError, ImportError):  # a vault that cannot be opened is not an empty one
             if record is None:
                 return bool((yield from cast("Lists", self._open(vault=True)).list(None, Terms(terms.deadline, False))))
         return True
@@ -246,23 +245,24 @@ def _read_record(settings: Settings) -> str | None:
     )
 
 
-def _write_record(home: str, record: str, name: str = _FILE) -> None:
-    """Of several first uses at once, the first to finish wins. A word that is not final is replaced."""
+def _write_record(home: str, record: str) -> None:
+    """Write the record, unless another process or the user has just written a final one."""
     from ..transports.files.private import create_whole, discard, make_directory, rehearse_directory
 
-    rehearse_directory(home)  # first: an attempt to write makes the daemon give up, on every command
-    make_directory(home)
     if not is_remembered(Settings({"flag": {"home": home}})):
-        discard(f"{home}{os.sep}{name}")
-    create_whole(f"{home}{os.sep}{name}", f"{record}\n".encode())
+        rehearse_directory(home)  # first: an attempt to write would make the daemon give up on every command
+        make_directory(home)
+        discard(f"{home}{os.sep}{_FILE}")
+        create_whole(f"{home}{os.sep}{_FILE}", f"{record}\n".encode())
 
 
 def _write_plain_records(keyring: str) -> None:
     """Let a process with only HOME and PATH, which lacks FACTORYWAGER_HOME and XDG_DATA_HOME, find the keyring too."""
     from ..transports.bus.address import USER_BUS_MARK, needs_user_bus_mark
+    from ..transports.files.private import create_whole
 
     home = plain_home()
     if not _has_vault(Settings({"flag": {"home": home}})):
         _write_record(home, keyring)
     if needs_user_bus_mark():
-        _write_record(home, "", USER_BUS_MARK)
+        create_whole(f"{home}{os.sep}{USER_BUS_MARK}", b"")
