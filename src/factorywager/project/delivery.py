@@ -73,6 +73,8 @@ def withheld(manifest: Manifest, names: Iterable[str]) -> list[str]:
     .. versionadded:: 1.4
     """
     seen = set(names)
+    if seen >= manifest.declarations.keys():
+        return []
     seen |= {file.variable for name in seen if (file := manifest.declarations[name].file) is not None}
     hidden = []
     for name, declaration in manifest.declarations.items():

@@ -7,7 +7,8 @@ env file or a reference) stays in force.  And a value that cannot be read again,
 from __future__ import annotations
 
 import os
-from collections.abc import Collection, Mapping, Sequence
+from collections import UserDict
+from collections.abc import Collection, Mapping, MutableMapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 from ..model import Secret
@@ -30,6 +31,16 @@ _PER_RUN: Final = frozenset({"prompt", "lease"})
 _LONGEST: Final = 1 << 24  # bytes of a value that is passed as a file
 
 
+class _WindowsVariables(UserDict[str, str]):
+    """A copy of ``os.environ`` on Windows, which has the names in capitals and finds them in any case."""
+
+    def __getitem__(self, name: str) -> str:
+        return self.data[name.upper()]
+
+    def __contains__(self, name: object) -> bool:
+        return str(name).upper() in self.data
+
+
 class Inheritance:
     """An environment, as one project sees it.
 
@@ -44,7 +55,7 @@ class Inheritance:
         self, environment: Mapping[str, str], project: Project | None = None, settings: Settings | None = None
     ) -> None:
         self._environment = environment
-        self.own = dict(environment)
+        self.own: MutableMapping[str, str] = (_WindowsVariables if os.name == "nt" else dict)(environment)
         self.replaceable = self._undo_hook(project) if HOOK_STATE in environment else set()
         self.origins = dict.fromkeys(self.replaceable, _OF_HOOK)
         self.reusable: dict[str, Origin] = {}

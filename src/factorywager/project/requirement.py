@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import os
+import time
 from collections.abc import Mapping, Sequence
 
-from ..errors import CorruptError, FactoryWagerError, NotFoundError, again
+from ..errors import CorruptError, ExpiredWarning, FactoryWagerError, NotFoundError, again, warn
 from ..model.ref import describe_store
 from .location import here
 from .manifest.compiled import DEFAULT, Manifest
@@ -14,6 +15,7 @@ from .outcome import ValueOutcome, ValueStatus
 _MISSING = (ValueStatus.MISSING_REQUIRED, ValueStatus.WOULD_GENERATE)
 _ABSENT = ("has no value", "is not set", "does not exist")  # reasons that add nothing to "not found"
 _NAMED = 10  # names in a hint; `setup` finds them all without
+_SOON = 14 * 86_400  # seconds before a token expires
 _FILE = ".env"
 _OF_ONE_MACHINE = ".env.local"  # which programs prefer to the other
 
@@ -73,6 +75,15 @@ def check(manifest: Manifest, outcomes: Mapping[str, ValueOutcome], *, at_run: b
         explain = f"`{spell_command(manifest, 'explain')} NAME`"
         raise NotFoundError(text, hint=hint or f"run {explain} to see where a variable is looked up")
     raise CorruptError(text, hint=hint)
+
+
+def warn_of_expiry(name: str, token: str) -> None:
+    """Warn of a JSON web token that expires soon; one that has expired is not valid."""
+    from .kinds.encoded import end_of_jwt
+
+    ends = end_of_jwt(token)
+    if ends is not None and ends - time.time() < _SOON:
+        warn(f"{name} is a JWT that expires on {time.strftime('%Y-%m-%d', time.gmtime(ends))}", ExpiredWarning)
 
 
 def spell_command(manifest: Manifest, command: str) -> str:

@@ -117,7 +117,7 @@ def declared(
     outcomes = {name: shown(outcome) for name, outcome in outcomes.items()}
     values: dict[bytes, bytes] = {}
     files, secret, spellings = [], {}, list[str]()
-    known = {spelled(name) for name in names}
+    known = {*map(spelled, names)}
     try:
         resolver.require(outcomes if delivery is None else delivery.excuse(outcomes))
         for name, outcome in outcomes.items():
@@ -148,7 +148,7 @@ def declared(
         return DeclaredValues(
             values, files, secret, hidden, known, values, spellings=spellings, choice=choice, replaced=replaced
         )
-    texts = {name: os.fsdecode(values[spelled(name)]) for name in outcomes if spelled(name) in values}
+    texts = {name: os.fsdecode(text) for name in outcomes if (text := values.get(spelled(name))) is not None}
     yield from delivery.arrange(texts)
     settings = delivery.read_settings(texts)
     return DeclaredValues(

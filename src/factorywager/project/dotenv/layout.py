@@ -138,8 +138,7 @@ class Layout:
 
     def find_home(self, name: str) -> DotenvFile | None:
         """The strongest imported file that has a line for a variable in every mode; a moved secret's comes first."""
-        files = [file for file in self.imported if file.mode is None and name in file.lines]
-        return min(files, key=lambda file: file.lines[name].form == "value", default=None)
+        return self._homes.get(name)
 
     def find_line(self, name: str) -> Line | None:
         """The variable's line in that file."""
@@ -167,6 +166,12 @@ class Layout:
         if "\nsops_mac=ENC[" in text:  # no loader can read it
             text = ""
         return DotenvFile(path, real, parse_mode(os.path.basename(path)), index_lines(text))
+
+    @cached_property
+    def _homes(self) -> Mapping[str, DotenvFile]:
+        files = [file for file in reversed(self.imported) if file.mode is None]
+        moved = {name: file for file in files for name, line in file.lines.items() if line.form != "value"}
+        return {name: file for file in files for name in file.lines} | moved
 
     @cached_property
     def _setters(self) -> Mapping[str, Sequence[DotenvFile]]:

@@ -33,7 +33,8 @@ def find_modes(words: Sequence[str], environment: Mapping[str, str], directory: 
     named = [environment[name].lower() for name in MODE_NAMES if environment.get(name)]
     shown = [os.path.basename(word) if os.path.isabs(word) else word for word in words if "\n" not in word]
     text = " ".join(re.sub(_NO_SIGN, " ", each) for each in [*shown, *_find_scripts(shown, directory)])
-    named += re.findall(_NAMED, text)
+    if "=" in text or "--" in text or ".env." in text:  # else the expression need not be compiled
+        named += re.findall(_NAMED, text)
     if re.search(_TESTING, text) or shown[:2] == ["npm", "t"]:
         named.append(TEST)
     return normalize_modes(named)

@@ -38,7 +38,7 @@ class DotenvSources:
     def __init__(self, project: Project, environment: Mapping[str, str]) -> None:
         manifest = project.manifest
         self._declarations = manifest.declarations
-        self._environment = environment
+        self._environment = environment if os.name == "nt" else dict(environment)  # os.environ is slow to say no
         self._profiles = manifest.profiles
         top = top_of(project.root) or project.root
         self.layouts = [Layout(table, top, [here(), *manifest.members]) for table in manifest.dotenvs]
@@ -222,4 +222,4 @@ class DotenvSources:
 
 
 def _is_template(outcome: ValueOutcome) -> bool:
-    return bool(outcome.declaration.expand) and outcome.value is not None and outcome.source != _CALLER
+    return bool(outcome.declaration.said.get("expand")) and outcome.value is not None and outcome.source != _CALLER
