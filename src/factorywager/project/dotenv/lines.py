@@ -38,7 +38,7 @@ class Line(NamedTuple):
         text: the value as it is written, with its quotes; the variable of a reference; the ``fw://…`` of a comment.
         span: the characters from the line's first word to the end of the value.
         exported: whether the line has ``export``.
-        is_bare: whether it is just ``NAME=value``, without the spaces and comments on which loaders differ.
+        is_bare: whether it is the only line, and just ``NAME=value``; loaders differ on spaces, comments and repeats.
     """
 
     name: str
@@ -74,7 +74,8 @@ def index_lines(text: str) -> dict[str, Line]:
             value = "" if is_comment else value.replace("\t#", " #").partition(" #")[0].rstrip()
         span = (begin, found.start("value") + len(value))
         variable = _parse_reference(name, value)
-        is_bare = text.startswith(f"{name}={value}", found.start()) and text[span[1] : span[1] + 1] in ("", "\n")
+        is_bare = text.startswith(f"{name}={value}", found.start()) and text[span[1] : span[1] + 1] in "\r\n"
+        is_bare = is_bare and name not in lines and "\n" not in value
         lines[name] = Line(name, "reference" if variable else "value", variable or value, span, exported, is_bare)
     return lines
 
