@@ -7,8 +7,10 @@ import os
 import re
 import shutil
 import sys
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -238,3 +240,11 @@ def test_an_integration_is_undone_on_the_default_store(user: User, place: str, t
         assert done.status == 0, done.err
     assert credentials.read_text() == text
     assert list(user.record.parent.rglob("auto")) == []
+
+
+def test_the_fixture_with_a_mock_keyring_does_not_use_the_real_vault(fake_secret_service: Callable[[], Any]) -> None:
+    with Secrets() as secrets:
+        secrets.set(SERVICE, "token", "real")
+    fake_secret_service()
+    with Secrets() as secrets:
+        assert secrets.get(SERVICE, "token") is None

@@ -16,9 +16,12 @@ if TYPE_CHECKING:
 def fake_secret_service(monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[..., FakeSecretService]]:
     """A function that starts a `FakeSecretService` and makes it the session bus until the test ends.
 
-    Pass it the daemon to imitate, such as `KWALLET`. The default is GNOME Keyring.
+    Pass it the daemon to imitate, such as `KWALLET`. The default is GNOME Keyring. If no store is named,
+    it also selects this one.
     """
     from contextlib import ExitStack
+
+    from ..model.settings import Settings
 
     with ExitStack() as stack:
 
@@ -27,6 +30,8 @@ def fake_secret_service(monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[..
 
             fake = stack.enter_context(FakeSecretService(personality or GNOME_KEYRING))
             monkeypatch.setenv("DBUS_SESSION_BUS_ADDRESS", fake.address)
+            if Settings.current().named_store is None:  # the developer's own default may be the real vault
+                monkeypatch.setenv("FACTORYWAGER_STORE", "secret-service")
             return fake
 
         yield start
