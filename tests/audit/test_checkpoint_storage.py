@@ -37,7 +37,6 @@ distinguished_name = name
 
 @pytest.fixture(autouse=True)
 def vault(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
     monkeypatch.chdir(tmp_path)
     turned_on()
     write(20)

@@ -214,10 +214,7 @@ def test_an_old_copy_that_has_gone_on_since() -> None:
     assert (fault.where, fault.first + fault.missing) == ("the kernel", end)
 
 
-def test_a_log_that_was_removed_whole_is_missed(
-    monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
-) -> None:
-    monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
+def test_a_log_that_was_removed_whole_is_missed(capfd: pytest.CaptureFixture[str]) -> None:
     assert main(["audit", "verify"]) == 3  # there has never been one
     shutil.rmtree(turned_on())
     assert main(["audit", "verify"]) == 14
@@ -226,9 +223,8 @@ def test_a_log_that_was_removed_whole_is_missed(
 
 @pytest.mark.parametrize("kept", [None, 30])
 def test_a_known_fault_is_recorded_and_only_a_new_one_is_reported(
-    monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str], kept: int | None
+    capfd: pytest.CaptureFixture[str], kept: int | None
 ) -> None:
-    monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
     directory = turned_on()
     write(40)
     content = lines(directory)

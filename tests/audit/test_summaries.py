@@ -337,7 +337,6 @@ def test_writers_and_readers_at_once(history: History) -> None:
 
 @pytest.mark.long
 def test_status_saves_summaries_unless_it_is_a_dry_run(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
     history = History(monkeypatch)
     assert main(["status", "--dry-run"]) == 0
     assert not history.list_files("summary")

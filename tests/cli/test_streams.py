@@ -138,7 +138,6 @@ def test_a_hyphen_is_standard_input_where_a_file_is_read(command: CommandLine) -
 def test_a_directory_that_is_gone(
     line: str, status: int, monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capfd: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
     monkeypatch.chdir(tmp_path)
     (tmp_path / "gone").mkdir()
     os.chdir("gone")

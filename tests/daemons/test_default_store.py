@@ -22,7 +22,7 @@ from harness.command_line import CommandLine
 from harness.gnome_keyring import GnomeKeyring
 from harness.terminal import Terminal
 
-pytestmark = [pytest.mark.external, pytest.mark.filterwarnings("ignore::factorywager.errors.FallbackWarning")]
+pytestmark = pytest.mark.external
 
 SERVICE = "com.example.default"
 

@@ -71,9 +71,8 @@ def test_a_slow_pattern_is_reported(pattern: str, value: str, command: CommandLi
 
 
 @pytest.mark.long
-def test_a_slow_pattern_ends_in_a_thread_too(command: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_slow_pattern_ends_in_a_thread_too(command: CommandLine) -> None:
     _declare(command, SLOW, SLOW_VALUE)
-    monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
     with ThreadPoolExecutor(1) as pool, pytest.raises(FactoryWagerError, match="took more than 1 s"):
         pool.submit(resolve, "TOKEN", directory=command.directory).result()
 

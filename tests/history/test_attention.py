@@ -78,7 +78,6 @@ def test_a_clock_that_was_wrong_once_makes_nothing_unused(
     own_environment: None, monkeypatch: pytest.MonkeyPatch, capfdbinary: pytest.CaptureFixture[bytes]
 ) -> None:
     """As of a machine without a battery, which begins in the past."""
-    monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
 
     def ago(days: int) -> Callable[[], int]:
         return lambda: time.time_ns() - days * 86_400 * 10**9
@@ -102,7 +101,6 @@ def test_the_command_reports_what_it_finds_and_what_it_cannot_know(
     own_environment: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfdbinary: pytest.CaptureFixture[bytes]
 ) -> None:
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
     monkeypatch.setenv("FACTORYWAGER_SERVICE", SERVICE)
 
     def status(*line: str) -> dict[str, Any]:

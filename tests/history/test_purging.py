@@ -146,7 +146,6 @@ def test_a_migration_that_replaced_the_value_cannot_bring_it_back(
     own_environment: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfdbinary: pytest.CaptureFixture[bytes]
 ) -> None:
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
     (tmp_path / ".env").write_text("API_TOKEN=made_up_token_123456\n")
     line = ["--service", SERVICE]
     assert main([*line, "migrate", "--all", "--replace"]) == 0

@@ -35,7 +35,7 @@ def user(programs: Path, tmp_path: Path, bus: Bus, keyring: GnomeKeyring) -> Ite
         for name in NAMES:
             raw.create(bun_attributes(SERVICE, name), f"made-up-{name}".encode())
     made = Ready(tmp_path, programs)
-    made.env |= {"FACTORYWAGER_STORE": "auto", "DBUS_SESSION_BUS_ADDRESS": bus.address, "HOME": str(bus.home)}
+    made.env |= {"DBUS_SESSION_BUS_ADDRESS": bus.address, "HOME": str(bus.home)}
     declared = "".join(f"[secrets.KEY_{number}]\nrequired = false\n" for number in range(len(NAMES)))
     (made.directory / "factorywager.toml").write_text(f'[project]\nname = "{SERVICE}"\n[profiles.staging]\n{declared}')
     assert made.plain(*SHOW).out.count(b"=made-up-") == len(NAMES)
@@ -130,7 +130,7 @@ def test_a_change_by_another_program_shows_at_once(user: Ready, keyring: GnomeKe
 
 def test_signals_alone_reveal_a_change(user: Ready, keyring: GnomeKeyring, bus: Bus, tmp_path: Path) -> None:
     """The caller's data directory is an old copy, so the files that it sees never change."""
-    shutil.copytree(bus.home / ".local/share/keyrings", tmp_path / "data/keyrings")
+    shutil.copytree(bus.home / ".local/share", tmp_path / "data")
     user.env["XDG_DATA_HOME"] = str(tmp_path / "data")
     user.served(*SHOW)
     with keyring.raw() as raw:

@@ -46,9 +46,8 @@ _WAYS = {
 
 
 @pytest.fixture
-def program(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Program:
+def program(tmp_path: Path) -> Program:
     """Runs a program of a project in another directory; what it prints."""
-    monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
     Secrets().set("com.example.shop", "token", "made-up-one")
     (tmp_path / "shop/bin/inner").mkdir(parents=True)
     (tmp_path / "shop/factorywager.toml").write_text(_PROJECT)

@@ -48,7 +48,6 @@ rotate_after = "90d"
 def project(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     """A project with one file in its history that has two values, and is clean by now."""
     (git,) = require("git")
-    monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
     monkeypatch.setenv("FACTORYWAGER_SERVICE", SERVICE)
     monkeypatch.chdir(tmp_path)
     Path("factorywager.toml").write_text(_PROJECT)
