@@ -94,10 +94,13 @@ COMMANDS: Final = {
     "run": "run * -- true; run -- false; run -- no-such-program; run",
     "rule list": "rule list *",
     "rule add": "rule add TOKEN api.example.com *; rule add MISSING api.example.com",
+    "forward": "forward socket * -- true; forward socket --only MISSING -- true; forward",
+    "ssh": "PATH=missing ssh * devbox; ssh",  # without the ssh program, so that nothing connects
     "mcp": "mcp *; mcp missing",
     "ui": "ui *",
     "deny": "deny *",
     "status": "status *; status clean",
+    "checkup": "checkup *; checkup clean; checkup missing",
     "rotate": """set turned made_up_turned_1 | rotate turned --driver generated *; rotate --status; rotate --plan;
         rotate --due; rotate turned; rotate --install-timer cron; rotate turned --undo --no-wait;
         rotate turned --resume; rotate turned --driver generated --with length=40""",
@@ -145,6 +148,11 @@ COMMANDS: Final = {
     "vault lock": """FACTORYWAGER_HOME=third vault lock *; vault lock; --store memory vault lock;
         FACTORYWAGER_HOME=third FACTORYWAGER_VAULT_PASSPHRASE_FILE=phrase vault rekey --mode key-file;
         FACTORYWAGER_HOME=third FACTORYWAGER_VAULT_PASSPHRASE_FILE=phrase get entry""",
+    "protect": """FACTORYWAGER_HOME=fourth set TOKEN made_up_token_3; FACTORYWAGER_HOME=fourth protect TOKEN;
+        FACTORYWAGER_HOME=fourth protect TOKEN --passphrase-file phrase | FACTORYWAGER_HOME=fourth protect TOKEN *;
+        FACTORYWAGER_HOME=fourth protect; FACTORYWAGER_HOME=fourth get TOKEN; FACTORYWAGER_HOME=fourth check;
+        FACTORYWAGER_HOME=fourth run -- true; FACTORYWAGER_HOME=fourth protect --project;
+        FACTORYWAGER_HOME=fourth protect --rekey --sheet clean; protect missing; protect TOKEN --store team""",
     "doctor": "doctor *",
     "demo": "demo *",
     "bench": "bench --rounds 1 --svg picture.svg; bench --rounds 0",
@@ -158,13 +166,19 @@ VALUES: Final = {
     **dict.fromkeys(("--about", "--docs", "--example", "--default", "--mask-with", "--reason", "--program"), "text"),
     **dict.fromkeys(("--only", "--except", "--here", "--there", "--newer", "--adopt", "--also"), "entry"),
     **dict.fromkeys(
-        (f"{name} {flag}" for name in ("export", "run", "env-file") for flag in ("--only", "--except")), "TOKEN"
+        (
+            f"{name} {flag}"
+            for name in ("export", "run", "env-file", "forward", "ssh")
+            for flag in ("--only", "--except")
+        ),
+        "TOKEN",
     ),
     **dict.fromkeys(("migrate --only", "migrate --except", "import --except"), "COLOUR"),
     **dict.fromkeys(("--since", "--until"), "2020-01-01"),
     **dict.fromkeys(("--output", "-o", "--save", "--cursor", "--write-baseline"), "made"),
     **dict.fromkeys(("--git", "--openbao", "--run"), "missing"),
     **dict.fromkeys(("--key", "--checkpoint", "--plan", "--baseline", "--verify"), "missing"),
+    "--add-key": "missing",
     "--adopt": "entry",
     "--at": "nothing",
     "--clear": "1",
@@ -181,10 +195,12 @@ VALUES: Final = {
     "--from": "keytar",
     "--give": "TOKEN",
     "--hook": "pre-commit",
+    "--host": "api.example.com",
     "--install-timer": "cron",
     "--keep": "2",
     "--largest": "1000000",
     "--limit": "1",
+    "--lines": "first",
     "--map": "COLOUR=hue",
     "--mode": "key-file",
     "--new-key-file": "new.key",
@@ -193,6 +209,7 @@ VALUES: Final = {
     "--places": "archive",
     "--profile": "ci",
     "--scope": "web",
+    "--secret": "entry",
     "--split": "2/3",
     "--stamp": "text",
     "--symbols": "_",

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import functools
 import json
+import os
 import shutil
 import signal
 import subprocess
@@ -87,6 +88,11 @@ class Filling:
     def python(self, text: str) -> None:
         """Run a program that uses the released library."""
         self._ended(self._run(Line([text]), [self._python, "-c"]), 0)
+
+    @property
+    def path_variable(self) -> dict[str, str]:
+        """A ``PATH`` on which other tools find the released program."""
+        return {"PATH": f"{self._program.parent}:{os.environ['PATH']}"}
 
     def write(self, name: str, text: str, mode: int = 0o644) -> None:
         """A file of the user's own."""

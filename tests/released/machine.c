@@ -1,12 +1,15 @@
 /* What a program that preloads this library finds of the machine: a clock that goes CLOCK_BEHIND seconds after the real
-   one, and a kernel without keyrings (keyctl(2)), which would remember one copy of a home in the next. */
+   one; a kernel without keyrings (keyctl(2)), which would remember one copy of a home in the next; and a fixed host name,
+   because backups are named after it. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
 #include <stdarg.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
+#include <sys/utsname.h>
 #include <time.h>
 
 static long forward(long number, long a, long b, long c, long d, long e, long f) {
@@ -26,6 +29,12 @@ long syscall(long number, ...) {
     for (int n = 0; n < 6; n++) at[n] = va_arg(rest, long);
     va_end(rest);
     return forward(number, at[0], at[1], at[2], at[3], at[4], at[5]);
+}
+
+int uname(struct utsname *names) {
+    int failed = (int)forward(SYS_uname, (long)names, 0, 0, 0, 0, 0);
+    if (!failed) strcpy(names->nodename, "laptop");
+    return failed;
 }
 
 int clock_gettime(clockid_t clock, struct timespec *now) {

@@ -88,6 +88,7 @@ DOCUMENTED: dict[str, dict[str, tuple[str, ...]]] = {
         "factorywager.testing": (),
     },
 }
+DOCUMENTED["3ef5fb5"] = DOCUMENTED["5e5f8d5"]  # its pages use the same modules
 
 _PLAIN = (type(None), bool, int, float, str)
 

@@ -23,6 +23,7 @@ GONE: dict[str, set[str]] = {
     },
     "a3c7766": set(),
     "5e5f8d5": set(),
+    "3ef5fb5": set(),
 }
 
 # What documented parts of a document can be besides, and when.
@@ -48,6 +49,7 @@ WIDER: dict[str, set[str]] = {
         'completion: json .shell may be "powershell"',  # only when asked for; it was rejected
         'status: json .found[].why may be "differs"',  # a finding that was missed: a copy has another value
     },
+    "3ef5fb5": set(),
 }
 
 

@@ -6,7 +6,9 @@ Each folder here that has an ``expected.json`` is a release, with a home that it
 from __future__ import annotations
 
 import json
+import os
 import re
+import sys
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -15,7 +17,7 @@ import pytest
 from harness.command_line import Done
 
 from .checks import Line, answers, differences, read_check
-from .place import Place, desktop
+from .place import MOUNT, Place, desktop
 
 pytestmark = pytest.mark.external
 
@@ -68,7 +70,8 @@ def test_answers_as_the_released_program_did(home: Place, release: str, name: st
 
 @pytest.mark.parametrize("release", _RELEASES)
 def test_doctor_finds_the_interrupted_migration_and_no_damage(home: Place) -> None:
-    done = home.run(Line(["doctor", "--json"]))
+    path = f"{MOUNT}/home/.local/bin:{Path(sys.executable).parent}:{os.environ['PATH']}"  # for the integrated tools
+    done = home.run(Line(["doctor", "--json"], env={"PATH": path}))
     assert done.status == 0, done.err
     sections = json.loads(done.out)["sections"]
     del sections["secret-service"]  # there is no bus

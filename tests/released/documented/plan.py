@@ -13,6 +13,7 @@ EXCLUDED_BLOCKS: Final = {
     r"docs/guides/(leases|offline)\.md": _SERVER,
     r"^\$ bao ": _SERVER,
     r"docs/performance\.md": "measures speed",
+    r"^jq -r '\.ways": "needs files that the user saves with the keyring's own tool",
 }
 
 # Command lines that do not run, and why.
@@ -20,16 +21,22 @@ EXCLUDED_COMMANDS: Final = {
     r"\b(pip|pipx|tool|bun|apt-get) (un)?install\b": _INSTALLS,
     r"--store (aws|azure|gcp|onepassword|openbao)|--driver (aws|openbao|postgresql|ssh)": _SERVER,
     r"\bcurl |(rotate|revoke) github-token|doctor --all": _SERVER,
+    r"^fw ssh .|\bgh secret ": _SERVER,
     r"\b(COMMAND|FILE|MEMBER|OTHER|DIRECTORY)\b|…|\[--": "a synopsis, not a command",
     r"^\w+ (get|set|add|team( init)?|sync( plan --save)?|rotate|run( --\w*)?|rule add|hook|completion|integrate"
-    r"|vault (backup|restore))$": "names a command without the arguments that it needs",
+    r"|vault (backup|restore)|ssh|forward)$": "names a command without the arguments that it needs",
     r"^\w+ bench\b": "measures speed",
     r"^\w+ (ui|sync watch|run --watch)\b": "runs until it is stopped",
+    r"^fw forward \S+$": "runs until it is stopped",
+    r"debugpy|--inspect-brk": "waits for a debugger",
+    r"yubikey\.txt": "needs a hardware key",
+    r"--install-timer$": "depends on the scheduler that the machine has",
     r"--copy": "needs a desktop's clipboard",
-    r"dbus-run-session": "does not call this program",
+    r"dbus-run-session|^docker run -it --init|^git -c credential": "does not call this program",
     r"hook (powershell|nushell)": "needs PowerShell or Nushell",
+    r"completion powershell": "needs PowerShell or Nushell",
     r"--mode sealed": "needs Windows or a TPM",
-    r"--contain": "starts a sandbox, which cannot be nested in that of the test",
+    r"--contain|--sandbox": "starts a sandbox, which cannot be nested in that of the test",
 }
 
 # Replacements in command lines: for placeholders, and for what is outside the sandbox.
@@ -56,6 +63,8 @@ REPLACED: Final = {
     r"^git clone \S+ && cd shop": (
         "export FACTORYWAGER_HOME=~/nina && cd $(mktemp -d) && git clone -q ~/remote shop && cd shop"
     ),
+    r"^git clone \S+$": "export FACTORYWAGER_HOME=~/nina && cd $(mktemp -d) && git clone -q ~/remote shop",
+    r"(?<=--host )HOST$": "api.example.com",
     r"^fw team key > nina": "FACTORYWAGER_HOME=~/nina fw team key > nina",
 }
 
@@ -80,7 +89,10 @@ COLOUR=blue  # not a secret
 """
 
 # Stands in for the user's own programs, which the examples start: prints its arguments and what it was given.
-PROGRAMS: Final = ("npm", "make", "docker", "claude", "psql", "pass")
+PROGRAMS: Final = (
+    *("npm", "npx", "pnpm", "yarn", "make", "docker", "psql", "pass", "op"),
+    *("claude", "codex", "code", "pycharm", "jupyter"),
+)
 PROGRAM: Final = """#!/bin/sh
 echo "${0##*/} $*"
 env | grep -E '^(API_TOKEN|DATABASE_PASSWORD|COLOUR|STRIPE_KEY|GITHUB_TOKEN)=' | sort
@@ -133,6 +145,21 @@ BEFORE_PAGE: Final = {
         "printf postgres://app:made-up@db.example.com:5432/shop | fw set DATABASE_URL",
         "printf made-up-mail | fw set password --service com.example.mail",
     ],
+    r"guides/editors\.md$": [_PROJECT, _DECLARE.format("API_KEY")],
+    r"guides/github-actions\.md$": ["fw team init alice"],
+    r"guides/monorepos\.md$": ['mkdir -p apps/web && echo \'{"name": "web"}\' > apps/web/package.json'],
+    r"guides/protect\.md": [
+        "fw import && printf example_0Tv3 | fw set STRIPE_KEY",
+        "echo made-up-words-of-a-phrase > ~/phrase && chmod 600 ~/phrase",
+        "fw protect API_TOKEN --passphrase-file ~/phrase",
+    ],
+    r"guides/protect\.md \(": ["fw protect STRIPE_KEY"],
+    r"guides/profiles\.md \(": [
+        _PROJECT,
+        """printf '[profiles]\\nstaging = { inherits = ["default"] }\\nproduction = {}\\n' >> factorywager.toml""",
+        _DECLARE.format("API_KEY"),
+    ],
+    r"guides/import\.md \(": ["echo API_KEY=example_1Uw4dY26 > .env.production"],
     r"guides/projects\.md$": ["echo 'import os; os.environ[\"STRIPE_KEY\"]' > app.py"],
     r"tutorials\.md": ["rm .env"],
     r"reference/cli\.md$": ["mkdir -p ~/.config/{direnv/lib,fish/completions}"],
@@ -149,6 +176,9 @@ FILES: Final = {
     r'^door = Path\("door"\)': "rotate-door",
     r'^account = Account\("com.example.shipit"': "shipit.py",
     r"^%load_ext": "~/lib/magic.ipy",
+    r'^\{ "name": "acme"': "package.json",
+    r'^\{ "name": "api"': "apps/api/package.json",
+    r'^profile\.staging = \{ default = "https': "factorywager.toml",
 }
 
 _INSTALL: Final = (
