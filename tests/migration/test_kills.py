@@ -192,6 +192,26 @@ def test_an_import_killed_at_many_lines(command: CommandLine) -> None:
             break
 
 
+@pytest.mark.long
+def test_an_import_that_only_changes_a_line_s_form_is_resumed(command: CommandLine) -> None:
+    """Its journal has a file without any entry."""
+    env, step = command.directory / ".env", stride(40)
+    (command.directory / "package.json").write_text('{"dependencies": {"next": "*"}}')
+    env.write_text(_PROJECT)
+    assert command("import").status == 0
+    (command.directory / ".env.test").write_text("API_TOKEN=test\n")
+    commented = env.read_text()
+    for number in count(random.randint(1, step), step):
+        status = status_of(fork(lambda: _import(command, number)))  # noqa: B023
+        assert command("migrate", "--resume").status in (0, 3)  # it may have no journal yet, or be done
+        assert command("import").status == 0
+        assert "API_TOKEN=${FW_" in env.read_text()
+        assert command("import", "--undo").status == 0
+        assert env.read_text() == commented
+        if status != KILLED:
+            break
+
+
 _MONOREPO = {
     "package.json": '{"name": "mono", "workspaces": ["apps/*"]}',
     **{f"apps/{app}/package.json": f'{{"name": "{app}", "dependencies": {{"next": "*"}}}}' for app in ("api", "web")},

@@ -91,7 +91,9 @@ def _undo(
     named = _read_files(checkout, options.files, prospect.files) if options.files else files
     if options.service is not None:
         named = [_limit_marks(file, options.service) for file in named]
-    before = {file.path: file for file in _read_files(checkout, (), {}, known) if file.path in prospect.files}
+    named = [_distrust_marks(file, chosen) for file in named]
+    present = (file for file in _read_files(checkout, (), {}, known) if file.path in prospect.files)
+    before = {file.path: _distrust_marks(file, chosen) for file in present}
     wanted = named if options.all else files
     session.run(values.resolve([*before.values(), *wanted]))
     session.run(values.follow(wanted))
@@ -229,6 +231,17 @@ def _plan_writes(
             outdated = mark_outdated(file, before[file.path], delivered, loaders) if file.path in before else []
             writes.append(plan_write_back(file._replace(marks=[*file.marks, *outdated]), delivered, referred, loaders))
     return writes
+
+
+def _distrust_marks(file: DotenvFile, journals: Sequence[Journal[FileNote]]) -> DotenvFile:
+    """The same file, but `run` is not asked for the entries of an interrupted import: they may be another line's."""
+    files = (each for journal in journals if journal.unfinished for each in journal.items)
+    refs = {Ref(each.service, note.name) for each in files for note in each.entries}
+    marks = [
+        mark._replace(is_declared=False) if any(place.ref in refs for place in mark.places) else mark
+        for mark in file.marks
+    ]
+    return file._replace(marks=marks)
 
 
 def _limit_marks(file: DotenvFile, service: str) -> DotenvFile:
