@@ -30,7 +30,7 @@ def test_only_secrets_move_and_each_gets_one_line(command: CommandLine) -> None:
     service = read_manifest(command)["project"]["service"]
     assert read(command, ".env") == f"{_SETTINGS}# AUTH_SECRET=fw://{service}/auth-secret\n"
     assert read(command, "factorywager.toml").endswith("[secrets]\nAUTH_SECRET = {}\n")
-    assert run_env(command) == {"AUTH_SECRET": SECRET}
+    assert run_env(command) == {"AUTH_SECRET": SECRET, "DATABASE_HOST": "localhost", "PORT": "3000"}
     assert "fw run -- npm run dev\n" in said
     assert len(said.splitlines()) <= 8
 
@@ -68,7 +68,7 @@ def test_a_file_saved_on_windows_keeps_its_bytes(start: str, newline: str, comma
     first, second, third = read(command, ".env").split(newline)
     assert (first.startswith(f"{start}# API_KEY=fw://"), third) == (True, "PORT=1")
     variable = second.removeprefix("export DB_PASSWORD=${").removesuffix("} # ours")
-    assert run_env(command) == {"API_KEY": SECRET, variable: OTHER}
+    assert run_env(command) == {"API_KEY": SECRET, variable: OTHER, "PORT": "1"}
     assert command("import", "--undo").status == 0
     assert read(command, ".env") == text
 
