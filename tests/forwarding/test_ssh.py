@@ -133,6 +133,13 @@ def test_a_refused_forwarding_is_an_error(box: Box) -> None:
     assert "forward" in done.err
 
 
+def test_a_port_forwarding_that_fails_is_only_a_warning(box: Box, server: Server) -> None:
+    box.configure(f"LocalForward 127.0.0.1:{server.port} 127.0.0.1:{server.port}")  # the port is in use
+    done = box("box", "fw get API_TOKEN")
+    assert (done.status, done.out.decode(), "Address already in use" in done.err) == (0, f"{TOKEN}\n", True), done.err
+    assert box("-o", "ExitOnForwardFailure=yes", "box", "true").status == 255
+
+
 @pytest.mark.parametrize("words", [["-N"], ["-vf"], ["-o", "SessionType=none"], ["-oClearAllForwardings=yes"]])
 def test_options_without_a_usable_session_are_rejected(words: list[str], box: Box) -> None:
     assert box(*words, "box").status == 2

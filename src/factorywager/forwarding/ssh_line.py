@@ -135,7 +135,7 @@ def build_argv(ssh: str, line: SshLine, config: SshConfig, local: str, variables
     wrapped = ["env", *assignments, "/bin/sh", "-c", _WRAPPER, "fw", *filter(None, [config.command])]
     return [
         ssh,
-        *("-o", "ExitOnForwardFailure=yes", "-o", "RemoteCommand=none"),  # the first -o wins
+        *("-o", "RemoteCommand=none"),  # the first -o wins
         *line.options,
         *("-S", "none"),  # the last -S wins. A shared connection would outlive the session, and so would its socket
         *(["-t"] if config.needs_tty else []),
