@@ -13,6 +13,7 @@ from typing import Any, Final, NoReturn, TypeVar
 from ...errors import AccessDeniedError, CorruptError, TooLongError, UnavailableError
 from ...flow import Deadline, Flow, Work
 from ...model import Info, Ref, Secret
+from ...model.ref import is_reserved
 from ...model.settings import FORWARDED, SOCKET
 from ...model.several import Several
 from ...transports.sockets import dial_unix
@@ -40,8 +41,10 @@ class ForwardedStore:
         return (yield from self.get_many(ref.service, [ref.name], terms)).get(ref.name)
 
     def get_many(self, service: str, names: Sequence[str] | None, terms: Terms) -> Flow[dict[str, Secret]]:
+        if is_reserved(service):  # never forwarded; see `own_store`
+            return {}
         request = {"op": "get", "service": service, "names": None if names is None else [*names]}
-        return self._ask(request, _parse_values, terms)
+        return (yield from self._ask(request, _parse_values, terms))
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
         reject_write()

@@ -18,11 +18,12 @@ from ...cli.session import Session
 from ...errors import ArgumentValueError, FactoryWagerError
 from ...model import Secret
 from ...model.ref import HELPERS
-from ...model.settings import knows_broker
+from ...model.settings import FORWARDED, knows_broker
 from .. import registry
 from ..helpers.question import Question, ToolReply, line
 
 if TYPE_CHECKING:
+    from ...operations import Operations
     from ..interfaces import Greets, Tool, Wary
 
 
@@ -91,9 +92,24 @@ def _reply(session: Session, options: Options, tool: Tool, data: bytes) -> ToolR
             question = question._replace(value=_typed(session, question))
         from ..helpers.lookup import respond  # git often has questions that need no store
 
-        return session.run(respond(session.operations, options.service or HELPERS, tool, question))
+        service = options.service or HELPERS
+        return session.run(respond(_choose_store(session, service, question), service, tool, question))
     except FactoryWagerError as error:
         return _failed(session, options, tool, error, *places[:1])
+
+
+def _choose_store(session: Session, service: str, question: Question) -> Operations:
+    """Under `fw ssh`, credentials that were not forwarded come from this machine's own store, if that has them."""
+    if session.settings.store == FORWARDED:
+        from ...stores.forwarded.own_store import find_own_store
+        from ..helpers.lookup import has_credentials
+
+        name = find_own_store(session.settings)
+        if name is not None and not session.run(has_credentials(session.operations, service, question)):
+            own = session.once(lambda _: session.another(name))
+            if session.run(has_credentials(own, service, question)):
+                return own
+    return session.operations
 
 
 def _asker(session: Session) -> str:

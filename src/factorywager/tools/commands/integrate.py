@@ -21,8 +21,10 @@ from ...cli.output import shown
 from ...cli.results import Result, Table
 from ...cli.session import Session
 from ...errors import ArgumentValueError, FactoryWagerError
+from ...model.settings import SOCKET
 from ...model.suggestions import suggest_name
 from ...project import current
+from ...stores.forwarded.own_store import find_own_store
 from ..registry import AGENTS, SET_UP
 
 if TYPE_CHECKING:
@@ -58,9 +60,11 @@ def run(session: Session, options: Options) -> Result[Integrated | list[Integrab
             hint="remove --service; to use another service, add --service to the helper command in the tool's "
             "configuration",
         )
+    own = find_own_store(session.settings, create=True)  # under `fw ssh`, the setup must outlast the connection
     integrations = Integrations(
-        session.operations,
+        session.operations if own is None else session.once(lambda _: session.another(own)),
         int(time.time()),
+        {name: value for name, value in os.environ.items() if name != SOCKET.variable} if own else os.environ,
         store=session.other_store,
         accept=accepting(session, tool),
         root=current.project(session).root if tool in AGENTS else None,

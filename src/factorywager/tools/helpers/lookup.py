@@ -100,6 +100,11 @@ def look_up(operations: Operations, service: str, question: Question) -> Flow[Fo
     return (yield from _erase(operations, service, question, entries))
 
 
+def has_credentials(operations: Operations, service: str, question: Question) -> Flow[bool]:
+    """Return whether a store lists an entry that may answer a question."""
+    return bool((yield from _matching(operations, service, question._replace(hidden=question.user is not None))))
+
+
 def _is_same(question: Question, entry: _Entry, stored: Secret) -> bool:
     """Whether the store has this already.  A credential for any user is valid for all."""
     try:

@@ -1,0 +1,27 @@
+"""The store that a machine uses when nothing is forwarded to it.
+
+The forwarded store stands in for the user's secrets only. FactoryWager's own keys and undo data, and the credentials
+that this machine already has, stay in this machine's store.
+"""
+
+from __future__ import annotations
+
+import os
+
+from ...model.settings import FORWARDED, STORE, Settings
+from ..default_store import list_used_stores
+from ..provider import AUTO
+
+
+def find_own_store(settings: Settings, *, create: bool = False) -> str | None:
+    """Return the value of ``--store`` for this machine's store, if the socket hides one. Opens no store.
+
+    Args:
+        create: whether a machine that has never used a store gets its default one.
+    """
+    if settings.find(STORE) != (FORWARDED, "environment"):
+        return None
+    named = os.environ.get(STORE.variable, AUTO)
+    if named not in ("", AUTO, FORWARDED):
+        return named
+    return AUTO if create or list_used_stores(settings) else None
