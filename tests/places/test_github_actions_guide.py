@@ -120,8 +120,8 @@ def test_the_job_passes_and_masks_the_secret(laptop: CommandLine, team: bool) ->
 
 @pytest.mark.parametrize(
     ("team", "leaked"),
-    [(False, "postgresql://app:q7Zr2LpX9vKd4TnB@db.shop.internal/shop"), (True, TOKEN)],
-    ids=["looks like a secret", "in the team file"],
+    [(False, "postgresql://app:q7Zr2LpX9vKd4TnB@db.shop.internal/shop"), (True, TOKEN), (False, TOKEN)],
+    ids=["looks like a secret", "in the team file", "a repository secret"],
 )
 def test_the_scan_finds_a_secret_in_the_history(laptop: CommandLine, team: bool, leaked: str) -> None:
     _share_with_ci(laptop, team=team)

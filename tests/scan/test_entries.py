@@ -5,11 +5,12 @@ from __future__ import annotations
 import json
 from collections.abc import Callable
 from pathlib import Path
-from types import SimpleNamespace
-from typing import Any, cast
+from typing import Any
 
 import pytest
 
+from factorywager.cli.options import CommonOptions
+from factorywager.cli.output import Output
 from factorywager.cli.session import Session
 from factorywager.cli.statuses import FOUND, UNSEARCHED
 from factorywager.detection.common_words import is_ordinary
@@ -242,9 +243,9 @@ def test_a_member_of_a_value_is_named_with_its_entry(tmp_path: Path) -> None:
         {"service": _SERVICE, "name": "database", "member": "password"},
         {"service": _SERVICE, "name": "database"},
     ]
-    outside_a_project = cast("Session", SimpleNamespace(service="com.example.other"))
-    assert f"{_SERVICE}/database · password, {_SERVICE}/database" in table_of(outside_a_project, [found]).rows[0]
     report = Report([], [], [short], 1, {"file": 1}, 1, 0.0, 0, True, None, [], [], [], [])
+    table = table_of(Session("scan", CommonOptions(), Output()), report._replace(findings=[found]))
+    assert f"{_SERVICE}/database · password, {_SERVICE}/database" in table.rows[0]
     assert not report.is_clean
     assert coverage(report)["left_out"] == [
         {"service": _SERVICE, "name": "database", "member": "pin", "why": "too short", "replaced": False}

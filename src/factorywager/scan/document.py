@@ -54,8 +54,8 @@ def finding_document(finding: Finding) -> dict[str, Any]:
         "commits": list(finding.commits),
         "kind": finding.kind,
         "entries": [
-            _entry(ref, member)
-            for ref, member in zip(finding.refs, finding.members or ("",) * len(finding.refs), strict=True)
+            _entry(ref, member) | ({"source": source} if source else {})
+            for ref, member, source in finding.list_entries()
         ],
         "fingerprint": finding.fingerprint,
         "more": finding.more,

@@ -81,7 +81,7 @@ class FileSearch:
         self._seen: set[tuple[int, int]] = set()
         self._named: dict[str, set[str]] = {}  # files that were paths themselves, without links, by their last names
         self._roots: frozenset[str] = frozenset()
-        self._virtual = _virtual_devices()
+        self._virtual = list_virtual_devices()
         self._linked: list[str] = []  # repositories that files named `.git` lead to
 
     def search(self, paths: Sequence[str], place: str = "file", *, asked: bool = True) -> Steps[None]:
@@ -320,7 +320,7 @@ def _why_absent(path: str, error: Exception) -> str:
     return reason(error)
 
 
-def _virtual_devices() -> frozenset[int]:
+def list_virtual_devices() -> frozenset[int]:
     """The devices of virtual file systems, wherever they are mounted (proc(5), mountinfo)."""
     found: set[int] = set()
     if sys.platform == "win32":  # it has none, and Wine shows those of the system below, with other numbers

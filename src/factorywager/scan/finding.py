@@ -11,6 +11,14 @@ from ..model import Ref
 # Places in which others may have seen a value, so that it has to be replaced.
 SEEN_BY_OTHERS: Final = frozenset({"git", "log", "process", "journal"})
 
+# Sources of a project's values that `--store` cannot select, with the place at which such a value is replaced.
+NOT_STORES: Final = {
+    "env": "where the environment variable is set",
+    "file": "in its source file",
+    "remote": "at its source",
+    "forwarded": "on the machine that forwards it",
+}
+
 MOST_LISTED: Final = 100  # occurrences of one value in one place that are listed one by one
 
 
@@ -70,7 +78,7 @@ class Finding(NamedTuple):
         more: occurrences in the same place that were not listed.
         revoke: one sentence on revoking a credential of this kind; ``None`` if the kind is not known.
         is_replaced: whether it is an earlier value, and the entries have a different one by now.
-        is_revoked, members: see `StoredValue`.
+        is_revoked, members, sources: see `StoredValue`.
         exposure: an `Exposure`; ``None`` if this machine does not show who can read the copy.
     """
 
@@ -88,6 +96,12 @@ class Finding(NamedTuple):
     is_revoked: bool = False
     members: tuple[str, ...] = ()
     exposure: str | None = None
+    sources: tuple[str, ...] = ()
+
+    def list_entries(self) -> list[tuple[Ref, str, str]]:
+        """Return each entry with its member and its source."""
+        blank = ("",) * len(self.refs)
+        return list(zip(self.refs, self.members or blank, self.sources or blank, strict=True))
 
 
 class Skipped(NamedTuple):
@@ -125,11 +139,6 @@ class Excluded(NamedTuple):
     by: str
     files: int
     directories: int
-
-
-def entry_of(ref: Ref, member: str = "") -> str:
-    """An entry, or a member of its value, as people read it."""
-    return f"{ref} · {member}" if member else str(ref)
 
 
 def words_of(service: str, name: str) -> str:
@@ -251,7 +260,7 @@ class Findings:
 
 
 def seen_by_others(findings: Iterable[Finding]) -> dict[Ref, str]:
-    """The entries whose value others may have seen, each with the place.
+    """The entries of the store in use whose value others may have seen, each with the place.
 
     The environment of a running program does not count: other users cannot read it (proc(5)).
     """
@@ -261,6 +270,6 @@ def seen_by_others(findings: Iterable[Finding]) -> dict[Ref, str]:
         if finding.is_replaced or place not in SEEN_BY_OTHERS:
             continue
         if not (place == "process" and path.endswith("/environ")):
-            for ref in finding.refs:
+            for ref in (ref for ref, _, source in finding.list_entries() if not source):
                 found.setdefault(ref, path if finding.line is None else f"{path}:{finding.line}")
     return found

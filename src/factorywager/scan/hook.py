@@ -17,6 +17,7 @@ from typing import Final, NamedTuple
 
 from ..errors import ArgumentValueError, ConflictError
 from ..flow import Deadline, Flow, Work
+from ..model.settings import Settings
 from ..transports.files.exchange import read_if_there
 from ..transports.files.private import make_public_directory
 from ..transports.files.reading import FileKind
@@ -35,6 +36,7 @@ _SCRIPT: Final = """\
 #!/bin/sh
 {mark}
 unset PYTHONPATH PYTHONHOME PYTHONUSERBASE PYTHONSTARTUP PYTHONEXECUTABLE PYTHONPLATLIBDIR PYTHONINSPECT
+{identity}\
 if [ -x {python} ] && [ -f {package}/__main__.py ]; then
     exec {python} -I -m factorywager {arguments} -- "$@"
 fi
@@ -52,6 +54,13 @@ for directory in $PATH; do
 done
 echo "factorywager not found: cannot scan for secrets (reinstall it, or skip this hook once with --no-verify)" >&2
 exit 1
+"""
+
+# Without the variable, as in an editor's git client, a member of a team would be taken for an outsider.
+_IDENTITY: Final = """\
+if [ -z "$FACTORYWAGER_TEAM_IDENTITY_FILE" ] && [ -f {path} ]; then
+    export FACTORYWAGER_TEAM_IDENTITY_FILE={path}
+fi
 """
 
 # Marks in the hooks of other programs, each with a hint for their users.  All but the last write them anew.
@@ -170,8 +179,10 @@ def _write(place: _Place, options: Sequence[str], dry_run: bool) -> tuple[list[s
 
 
 def _script(arguments: str) -> str:
+    identity = Settings.current().team_identity_file
     return _SCRIPT.format(
         mark=_MARK,
+        identity=_IDENTITY.format(path=_quoted(os.path.abspath(identity))) if identity else "",
         python=_quoted(sys.executable),
         package=_quoted(f"{IMPORT_PATH}{os.sep}factorywager"),
         arguments=arguments,

@@ -199,6 +199,8 @@ def _step(step: Mapping[str, Any]) -> Iterator[PageLine]:
     entry = _entry(step)
     if not step["name"]:
         yield _line("line", "Store each possible secret, rotate it if it may have leaked, and remove it from:")
+    elif step["rotate"] and not step["command"]:
+        yield _line("line", "Replace ", entry, ", which may have leaked, at its source, then remove it from:")
     elif step["rotate"]:
         command = ForeignText(step["command"])
         yield _line("line", "Rotate ", entry, ", which may have leaked: run `", command, "`,")

@@ -10,8 +10,9 @@ from ..flow import Flow
 from ..flow.progress import OnProgress, ignore
 from ..ledger import keys, leaks, signing
 from ..ledger.fingerprints import Fingerprints
+from ..model.shell import quote_argument
 from .document import document
-from .finding import SEEN_BY_OTHERS, words_of
+from .finding import NOT_STORES, SEEN_BY_OTHERS, words_of
 from .scan import Report, Scope, scan, scan_with
 from .sealing import FORMAT, seal
 from .stored_values import CONFIGURATION_ONLY
@@ -141,21 +142,22 @@ def _is_complete(report: Report) -> bool:
 
 def remains(found: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
     """The remaining steps for each entry: rotate what others may have seen, revoke old values, and remove the rest."""
-    steps: dict[tuple[str, str, bool, bool], dict[str, Any]] = {}
+    steps: dict[tuple[str, str, str, bool, bool], dict[str, Any]] = {}
     for finding in found:
         replaced, revoked = finding["replaced"], finding["revoked"]
         for entry in finding["entries"] or ({"service": "", "name": ""},):
             service, name = entry["service"], entry["name"]
             begun = {"rotate": False, "replaced": replaced, "command": None, "revoke": [], "places": []}
-            step = steps.setdefault((service, name, replaced, revoked), {"service": service, "name": name, **begun})
+            key = (service, name, entry.get("source", ""), replaced, revoked)
+            step = steps.setdefault(key, {"service": service, "name": name, **begun})
             step["rotate"] = step["rotate"] or (finding["place"] in SEEN_BY_OTHERS and not replaced)
             if finding["path"] not in step["places"]:
                 step["places"].append(finding["path"])
             if finding["revoke"] not in (None, *step["revoke"]) and not revoked:
                 step["revoke"].append(finding["revoke"])
-    for (service, name, replaced, revoked), step in steps.items():
-        if name and not revoked:
-            entry = words_of(service, name)
+    for (service, name, source, replaced, revoked), step in steps.items():
+        if name and not revoked and source not in NOT_STORES:
+            entry = words_of(service, name) + (source and f" --store {quote_argument(source)}")
             leaked = f"factorywager rotate {entry} --leaked" if step["rotate"] else f"factorywager set {entry}"
             step["command"] = f"factorywager revoke {entry}" if replaced else leaked
     return list(steps.values())

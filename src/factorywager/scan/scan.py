@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
+from collections.abc import Callable, Mapping, Sequence
+from fnmatch import fnmatchcase
 from functools import partial
 from pathlib import Path
 from time import perf_counter
@@ -26,12 +27,13 @@ from .finding import Excluded, Finding, Findings, Skipped, Unsearched
 from .git_changes import Stage, Staged, search_stage, staged_now
 from .live import exists_here, search_journal, search_processes
 from .names import mask_names
+from .other_values import OtherValues
 from .places import known_places
 from .program_output import output_of
 from .repository import Repository
 from .scanner import Scanner
 from .searcher import Searcher
-from .stored_values import UNREADABLE, Gathered, SkippedEntry, gather
+from .stored_values import FROM_COMMAND, PROTECTED, UNREADABLE, Gathered, SkippedEntry, gather
 from .unpacking import Bounds
 
 if TYPE_CHECKING:
@@ -62,6 +64,8 @@ class Scope(NamedTuple):
         bounds: for unpacking archives.
         baseline: findings that are accepted.
         earlier: whether to search for all earlier values; if not, for those that may still be valid and are at hand.
+        match_name: whether a pattern of ``only`` or ``excepted`` means an entry.
+        add_others: adds what to search for besides the store's values; called only if there is something to search.
     """
 
     paths: Sequence[str] = ()
@@ -80,6 +84,8 @@ class Scope(NamedTuple):
     bounds: Bounds = Bounds()
     baseline: Baseline | None = None
     earlier: bool = False
+    match_name: Callable[[str, Ref], bool] = lambda pattern, ref: fnmatchcase(ref.name, pattern)
+    add_others: Callable[[Scope, OtherValues], Flow[None]] | None = None
 
     @property
     def begins(self) -> list[str]:
@@ -102,6 +108,7 @@ class Report(NamedTuple):
         searched_for: the entries whose values were searched for.
         earlier: the number of entries that may have had values that were not.
         needs_values: whether nothing is known if no value was searched for.
+        variables: see `OtherValues`.
     """
 
     findings: list[Finding]
@@ -120,6 +127,7 @@ class Report(NamedTuple):
     searched_for: list[Ref]
     earlier: int = 0
     needs_values: bool = True
+    variables: Mapping[Ref, str] = {}
 
     @property
     def is_clean(self) -> bool:
@@ -134,6 +142,12 @@ class Report(NamedTuple):
         """
         gaps = any(each.is_gap for each in self.skipped) or any(left.is_secret for left in self.left_out)
         return gaps or bool(self.unsearched)
+
+    @property
+    def has_no_secrets(self) -> bool:
+        """Whether no value was searched for, and none is known to be locked or out of reach."""
+        hidden = (PROTECTED, UNREADABLE, FROM_COMMAND)
+        return not (self.values or self.unsearched or any(left.why.startswith(hidden) for left in self.left_out))
 
     @property
     def is_idle(self) -> bool:
@@ -197,10 +211,13 @@ def scan_with(
             scope = scope._replace(stage=(yield from in_pieces(staged_now(), lambda: None)))
         if scope.stage == Staged({}):
             return _nothing(key_id, perf_counter() - began)
-        gathered = yield from gather(
-            operations, scope.service, only=scope.only, excepted=scope.excepted, earlier=scope.earlier
-        )
+        others = OtherValues()
+        if scope.add_others is not None:
+            yield from scope.add_others(scope, others)
+        gathered = yield from gather(operations, scope, others)
         findings = Findings(frozenset() if scope.baseline is None else scope.baseline.identities)
+        for source in gathered.unsearched:
+            findings.fail(*source)
         locked = yield from in_pieces(
             _search(scope, gathered, fingerprints, findings, has_key=key_id is not None),
             lambda: on_progress(Progress(f"searching {findings.searching}", findings.searched.total())),
@@ -224,6 +241,7 @@ def scan_with(
         sorted({ref for stored in gathered.values for ref in stored.refs}),
         gathered.earlier,
         needs_values=not scope.unknown,
+        variables=others.variables,
     )
 
 

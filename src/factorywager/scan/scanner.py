@@ -151,12 +151,16 @@ class Scanner:
                 location = locator.locate(self.window, hit)
                 if location is None or (hit.is_unknown and self._installed.has(location.target)):
                     continue
+                if not hit.is_unknown and _is_original(self._values[hit.stored], location.target):
+                    continue
                 identity = unlisted.get((hit.stored, hit.kind, location.target))
                 if identity is None:
                     finding = self._finding(hit, location)
                     if not hit.is_unknown:
                         stored = self._values[hit.stored]
-                        finding = finding._replace(is_revoked=stored.is_revoked, members=stored.members)
+                        finding = finding._replace(
+                            is_revoked=stored.is_revoked, members=stored.members, sources=stored.sources
+                        )
                     if not self.findings.add(finding) and not hit.is_unknown:
                         unlisted[hit.stored, hit.kind, None if locator.is_one else location.target] = finding.id
                     more[finding.id] += hit.more
@@ -255,7 +259,7 @@ class Scanner:
 
     def _identity(self, fingerprint: str, kind: str, where: str, stored: int | None) -> str:
         if stored is not None and not self._has_key:
-            refs, _, modified, _, _, members = self._values[stored]
+            refs, _, modified, _, _, members, *_ = self._values[stored]
             if modified is not None:
                 return keyless(refs[0], members[0] if members else "", modified, kind, where)
         identity = self._remembered.get((fingerprint, kind, where))
@@ -280,6 +284,13 @@ class Scanner:
         """Zero the buffer."""
         self._view.release()
         self.window.wipe()
+
+
+def _is_original(stored: StoredValue, target: ScanTarget) -> bool:
+    """Whether this is where the project gets the value from: its source file, or a process's environment."""
+    if stored.file is not None:
+        return target.place == "file" and os.path.realpath(target.path) == os.path.realpath(stored.file)
+    return stored.sources == ("env",) and target.place == "process" and target.path.endswith("/environ")
 
 
 def _overlaps(spans: list[tuple[int, int]], begin: int, end: int) -> bool:

@@ -4,25 +4,33 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ..detection.common_words import LONGEST, is_ordinary
 from ..detection.names import named
 from ..detection.tokens import find_all
-from ..errors import BestPracticeWarning, NotFoundError, StoreError, warn
+from ..errors import BestPracticeWarning, CanceledError, FactoryWagerError, NotFoundError, StoreError, warn
 from ..flow import Flow
 from ..ledger import leaks
 from ..matching.parts import parts
-from ..model import Ref, Secret
+from ..model import Info, Ref, Secret
+from ..model.ref import describe_store
 from ..model.standard_names import DATABASE
 from ..model.suggestions import suggest_name
 from ..operations import earlier_values
 from ..operations.earlier_values import EarlierValue
+from ..operations.follow import follow
+from ..stores.provider import is_alone
+from .finding import NOT_STORES, Unsearched
+from .other_values import OtherStore, OtherValues, describe_failure
 
 if TYPE_CHECKING:
     from datetime import datetime
 
     from ..operations import Operations
+    from .scan import Scope
 
 TOO_SHORT: Final = "too short"
 ORDINARY: Final = "an ordinary word"
@@ -30,6 +38,7 @@ CONFIGURATION_ONLY: Final = "configuration"
 UNREADABLE: Final = "cannot be read"  # begins the reason
 TOO_LARGE: Final = "too large to search for what is within it"
 PROTECTED: Final = "protected"
+FROM_COMMAND: Final = "comes from a command"
 FORGOTTEN: Final = "has leaked, was replaced, and is not kept"
 
 SHORTEST: Final = 6  # characters; shorter values occur everywhere by chance
@@ -52,6 +61,9 @@ class StoredValue(NamedTuple):
         is_revoked: whether it is an earlier value that is not valid any more.
         members: the member of each entry's value that has this; an empty text for the whole value.  Empty if all are
             whole.
+        sources: where each entry is: an empty text for the store in use, the name of another store, or one of
+            `finding.NOT_STORES`.
+        file: the file source that it was read from, which is not a copy.
     """
 
     refs: tuple[Ref, ...]
@@ -60,6 +72,8 @@ class StoredValue(NamedTuple):
     is_replaced: bool = False
     is_revoked: bool = False
     members: tuple[str, ...] = ()
+    sources: tuple[str, ...] = ()
+    file: str | None = None
 
 
 class SkippedEntry(NamedTuple):
@@ -71,6 +85,7 @@ class SkippedEntry(NamedTuple):
         member: of the value; an empty text for the whole.
         is_replaced: whether this is about an earlier value only.
         is_secret: whether copies of a secret may remain unnoticed.
+        source: of an earlier value; see `StoredValue.sources`.
     """
 
     ref: Ref
@@ -78,6 +93,7 @@ class SkippedEntry(NamedTuple):
     member: str = ""
     is_replaced: bool = False
     is_secret: bool = False
+    source: str = ""
 
 
 class Gathered(NamedTuple):
@@ -85,11 +101,13 @@ class Gathered(NamedTuple):
 
     Attributes:
         earlier: the number of entries that may have had values that are not searched for.
+        unsearched: the stores and other sources that could not be read.
     """
 
     values: list[StoredValue]
     left_out: list[SkippedEntry]
     earlier: int = 0
+    unsearched: Sequence[Unsearched] = ()
 
     def wipe(self) -> None:
         """Zero every value."""
@@ -97,80 +115,143 @@ class Gathered(NamedTuple):
             stored.value.wipe()
 
 
-def gather(
-    operations: Operations,
-    service: str | None,
-    *,
-    only: Sequence[str] = (),
-    excepted: Sequence[str] = (),
-    earlier: bool = False,
-) -> Flow[Gathered]:
-    """Read every value of the store, or of one service, and the earlier values that may still be valid.
+def gather(operations: Operations, scope: Scope, others: OtherValues) -> Flow[Gathered]:
+    """Read every value in scope, and the earlier values that may still be valid.
 
-    An entry that cannot be read costs only itself.  The program's own services are not listed, and so not searched for,
-    unless one is named.
-
-    Args:
-        only, excepted: shell patterns of names; ``only`` includes entries that would be left out as configuration, or
-            as an ordinary word.
-        earlier: whether to read all earlier values: revoked ones, too, and those that a server returns one by one.
+    An entry that cannot be read costs only itself, and so does a store other than the one in use.  The program's own
+    services are not listed, and so not searched for, unless one is named.
 
     Raises:
         NotFoundError: a pattern of ``only`` matches no name, so that less would be searched for than was asked.
     """
-    infos = {Ref(info.service, info.name): info for info in (yield from operations.list(service))}
-    _check_patterns(operations, service, {ref.name for ref in infos}, only, excepted)
-    wanted: set[Ref] = set()
-    left_out: list[SkippedEntry] = []
-    for ref in sorted(infos):
-        why = _why_not(ref.name, only, excepted)
-        if why is None:
-            wanted.add(ref)
-        else:
-            left_out.append(SkippedEntry(ref, why))
-    values = _Values()
-    operations.unlocker.announce(lambda: sorted(wanted))
+    gathering = _Gathering(operations, scope, others)
     try:
-        for each in sorted({ref.service for ref in wanted}):
-            found = yield from operations.get_readable(each, sorted(ref.name for ref in wanted if ref.service == each))
-            for name, error in found.unreadable.items():
-                if error.is_protected and operations.unlocker.ask is not None:
-                    raise error  # the user asked for protected secrets
-                why = PROTECTED if error.is_protected else f"{UNREADABLE}: {error.message}"
-                left_out.append(SkippedEntry(Ref(each, name), why, is_secret=True))
+        return (yield from gathering.read_all())
+    except BaseException:
+        Gathered([*gathering.values, *others.values], []).wipe()
+        raise
+
+
+class _Gathering:
+    """The state of one `gather`."""
+
+    def __init__(self, operations: Operations, scope: Scope, others: OtherValues) -> None:
+        self.values = _Values()
+        self._operations, self._scope, self._others = operations, scope, others
+        self._left_out: list[SkippedEntry] = []
+        self._unsearched: list[Unsearched] = []
+
+    def read_all(self) -> Flow[Gathered]:
+        scope, others = self._scope, self._others
+        listed: list[tuple[OtherStore, dict[Ref, Info]]] = []
+        for store in (OtherStore("", self._operations), *others.stores.values()):
+            with self._note_failure(store):
+                infos = store.infos or {
+                    Ref(info.service, info.name): info for info in (yield from store.operations.list(scope.service))
+                }
+                listed.append((store, infos))
+        self._check_patterns({*others.variables, *(ref for _, infos in listed for ref in infos)})
+        self._operations.unlocker.announce(
+            lambda: sorted(ref for _, infos in listed for ref in infos if self._explain_exclusion(ref) is None)
+        )
+        for store, infos in listed:
+            with self._note_failure(store):
+                yield from self._read_present(store, infos)
+        for stored in others.values:
+            if self._select_entry(stored.refs[0]):
+                _add(stored, self.values, self._left_out)
+            else:
+                stored.value.wipe()
+        self._left_out += [each for each in others.left_out if self._select_entry(each.ref)]
+        self._unsearched += [failure for ref, failure in others.failures if ref is None or self._select_entry(ref)]
+        unasked: set[Ref] = set()
+        for store, infos in listed:  # last, because a value that is still in use anywhere is not an earlier one
+            with self._note_failure(store):
+                unasked |= yield from self._read_earlier(store, infos)
+        values = list(_identifiable(self.values, self._left_out, demanded=bool(scope.only)))
+        return Gathered(values, [*dict.fromkeys(self._left_out)], len(unasked), [*dict.fromkeys(self._unsearched)])
+
+    @contextmanager
+    def _note_failure(self, store: OtherStore) -> Iterator[None]:
+        try:
+            yield
+        except FactoryWagerError as error:
+            if not store.name or error.is_protected or isinstance(error, CanceledError):
+                raise
+            why = describe_failure(error)
+            if is_alone(store.name):
+                why += f"; to search without it, add `--store {self._operations.name}`"
+            self._unsearched.append(Unsearched(describe_store(store.operations.name), why))
+
+    def _read_present(self, store: OtherStore, infos: dict[Ref, Info]) -> Flow[None]:
+        operations, wanted = store.operations, [ref for ref in sorted(infos) if self._select_entry(ref)]
+        for service in dict.fromkeys(ref.service for ref in wanted):
+            found = yield from operations.get_readable(service, [ref.name for ref in wanted if ref.service == service])
+            errors: dict[str, FactoryWagerError] = {**found.unreadable}
             for name, value in found.items():
-                ref = Ref(each, name)
-                _add(StoredValue((ref,), value, infos[ref].modified), values, left_out)
+                ref = Ref(service, name)
+                try:
+                    meant = (yield from follow(self._operations, value)) if ref in self._others.variables else value
+                except FactoryWagerError as error:
+                    errors[name] = error
+                    continue
+                stored = StoredValue((ref,), meant, infos[ref].modified, sources=(store.name,))
+                _add(stored, self.values, self._left_out)
+            for name, problem in errors.items():
+                if problem.is_protected and operations.unlocker.ask is not None:
+                    raise problem  # the user asked for protected secrets
+                why = PROTECTED if problem.is_protected else f"{UNREADABLE}: {problem.message}"
+                self._left_out.append(SkippedEntry(Ref(service, name), why, is_secret=True))
+
+    def _read_earlier(self, store: OtherStore, infos: dict[Ref, Info]) -> Flow[set[Ref]]:
+        """Return the entries that may have had further values."""
+        operations, earlier = store.operations, self._scope.earlier
         known = yield from leaks.look(operations)
-        gone = {leak.ref for leak in known.leaks if leak.ref not in infos and service in (None, leak.ref.service)}
-        refs = wanted | {ref for ref in gone if _why_not(ref.name, only, excepted) is None}
+        refs = {ref for ref in (*infos, *(leak.ref for leak in known.leaks)) if self._explain_exclusion(ref) is None}
         kept = yield from earlier_values.earlier(operations, refs, known, asks=earlier, revoked=earlier)
         most, is_over = (None, None) if earlier else (_MOST_EARLIER, known.is_revoked)
-        readable = yield from _unlock_earlier(operations, kept.values, known, left_out, revoked=earlier)
-        unasked = kept.unasked | _add_earlier(readable, values, left_out, most, is_over)
-    except BaseException:
-        Gathered(list(values), []).wipe()
-        raise
-    once = {ref for ref, info in infos.items() if info.created and info.created == info.modified}
-    return Gathered(list(_identifiable(values, left_out, demanded=bool(only))), left_out, len(unasked - once))
+        readable = yield from _unlock_earlier(operations, kept.values, known, self._left_out, revoked=earlier)
+        unasked = kept.unasked | _add_earlier(readable, store.name, self.values, self._left_out, most, is_over)
+        return unasked - {ref for ref, info in infos.items() if info.created and info.created == info.modified}
 
+    def _select_entry(self, ref: Ref) -> bool:
+        """Return whether to search for an entry, and note why not."""
+        why = self._explain_exclusion(ref)
+        if why:
+            self._left_out.append(SkippedEntry(ref, why))
+        return why is None
 
-def _check_patterns(
-    operations: Operations, service: str | None, names: Collection[str], only: Sequence[str], excepted: Sequence[str]
-) -> None:
-    for pattern in (*only, *excepted):
-        if any(_any(name, [pattern]) for name in names):
-            continue
-        near = suggest_name(pattern, names)
-        if pattern in only:
-            raise operations.error(
-                NotFoundError,
-                f"no secret matches {pattern}, so nothing was searched",
-                service,
-                hint="run `fw list --all` to see the stored secrets" if near is None else f"did you mean {near}?",
-            )
-        guess = "" if near is None else f"; did you mean {near}?"
-        warn(f"cannot exclude {pattern}: it does not match any secret{guess}", BestPracticeWarning)
+    def _explain_exclusion(self, ref: Ref) -> str | None:
+        """Return why an entry is left out; an empty text if it is of another service, and so not in scope at all."""
+        scope = self._scope
+        if scope.service not in (None, ref.service):
+            return ""
+        if scope.only and not any(self._match_name(pattern, ref) for pattern in scope.only):
+            return "not asked for"
+        if any(self._match_name(pattern, ref) for pattern in scope.excepted):
+            return "excepted"
+        return CONFIGURATION_ONLY if not scope.only and ref.name in CONFIGURATION else None
+
+    def _match_name(self, pattern: str, ref: Ref) -> bool:
+        variable = self._others.variables.get(ref)
+        return self._scope.match_name(pattern, ref) or (variable is not None and fnmatchcase(variable, pattern))
+
+    def _check_patterns(self, refs: Collection[Ref]) -> None:
+        scope = self._scope
+        refs = [ref for ref in refs if scope.service in (None, ref.service)]
+        for pattern in (*scope.only, *scope.excepted):
+            if any(self._match_name(pattern, ref) for ref in refs):
+                continue
+            near = suggest_name(pattern, {self._others.variables.get(ref, ref.name) for ref in refs})
+            if pattern in scope.only:
+                raise self._operations.error(
+                    NotFoundError,
+                    f"no secret matches {pattern}, so nothing was searched",
+                    scope.service,
+                    hint="run `fw list --all` to see the stored secrets" if near is None else f"did you mean {near}?",
+                )
+            guess = "" if near is None else f"; did you mean {near}?"
+            warn(f"cannot exclude {pattern}: it does not match any secret{guess}", BestPracticeWarning)
 
 
 def _add(
@@ -230,6 +311,7 @@ def _unlock_earlier(
 
 def _add_earlier(
     kept: Iterable[EarlierValue],
+    source: str,
     values: _Values,
     left_out: list[SkippedEntry],
     most: int | None,
@@ -241,10 +323,10 @@ def _add_earlier(
         written = None if each.version is None else each.version.written
         if each.value is None:
             why = FORGOTTEN if each.version is None else f"{UNREADABLE}: a previous version is damaged"
-            left_out.append(SkippedEntry(each.ref, why, is_replaced=True, is_secret=True))
+            left_out.append(SkippedEntry(each.ref, why, is_replaced=True, is_secret=True, source=source))
         elif most is None or number < most or each.leak is not None:
             earlier = StoredValue((each.ref,), each.value, written, is_replaced=True, is_revoked=each.is_revoked)
-            _add(earlier, values, left_out, is_over)
+            _add(earlier._replace(sources=(source,)), values, left_out, is_over)
         else:
             each.value.wipe()
             left.add(each.ref)
@@ -288,20 +370,6 @@ def _text(value: Secret) -> str | None:
         return None if len(view) > LONGEST else view.tobytes().decode("utf-8", "replace")
 
 
-def _why_not(name: str, only: Sequence[str], excepted: Sequence[str]) -> str | None:
-    if only and not _any(name, only):
-        return "not asked for"
-    if _any(name, excepted):
-        return "excepted"
-    return CONFIGURATION_ONLY if not only and name in CONFIGURATION else None
-
-
-def _any(name: str, patterns: Iterable[str]) -> bool:
-    from fnmatch import fnmatchcase
-
-    return any(fnmatchcase(name, pattern) for pattern in patterns)
-
-
 class _Values:
     """Joins equal values, which it finds by a digest under a random key, instead of comparing each with each."""
 
@@ -319,10 +387,13 @@ class _Values:
         if there is stored:
             return
         stored.value.wipe()
-        if stored.is_replaced == there.is_replaced and stored.refs[0] not in there.refs:
+        is_entry = NOT_STORES.keys().isdisjoint(stored.sources)  # otherwise it only repeats what is known
+        if is_entry and stored.is_replaced == there.is_replaced and stored.refs[0] not in there.refs:
             members = (*(there.members or ("",) * len(there.refs)), *(stored.members or ("",)))
             self._found[digest] = there._replace(
-                refs=(*there.refs, *stored.refs), members=members if any(members) else ()
+                refs=(*there.refs, *stored.refs),
+                members=members if any(members) else (),
+                sources=(*there.sources, *stored.sources),
             )
 
     def __iter__(self) -> Iterator[StoredValue]:

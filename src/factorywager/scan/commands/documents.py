@@ -15,6 +15,12 @@ class Entry(TypedDict):
     member: NotRequired[
         Annotated[str, Schema(description="the field within the secret's value; absent if the whole value is meant")]
     ]
+    source: NotRequired[
+        Annotated[
+            str,
+            Schema(description="another store's name, or env, file, remote or forwarded; absent for the store in use"),
+        ]
+    ]
 
 
 class Found(TypedDict):

@@ -15,8 +15,7 @@ from ...transports.files.descriptor import Failures, read_into
 from ...transports.files.reading import FileKind, reading_named
 from .. import git_changes, hook
 from ..document import describe_places
-from ..stored_values import PROTECTED
-from .report import state_outcome
+from .report import state_outcome, warn_of_unsearched
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -114,7 +113,8 @@ def _push(paths: Sequence[str], deadline: Deadline) -> git_changes.Push:
 
 def summary(session: Session, report: Report) -> str | None:
     """One line, since it is printed before every commit."""
-    if report.searched and not report.values and all(left.why != PROTECTED for left in report.left_out):
+    warn_of_unsearched(session, report)
+    if report.searched and report.has_no_secrets:
         session.output.warning(
             "nothing was checked because there are no secrets to search for; run `fw list --all` to see what is stored"
         )
@@ -133,4 +133,6 @@ def summary(session: Session, report: Report) -> str | None:
         protected = len({left.ref for left in report.left_out if left.why == "protected"})
         why = f", {protected} of them protected" if protected else ""
         details.append(f"{format_count(unsearched, 'secret')} skipped{why}, see `fw scan --staged`")
+    if report.unsearched and not report.findings:
+        return "fw scan: Rejected, because the scan is incomplete. Fix the problem, or skip the hook with --no-verify."
     return f"fw scan: {state_outcome(report)} ({'; '.join(details)})."

@@ -27,6 +27,7 @@ from ...ledger import signing
 from .. import page, proof, sealing
 from ..page import PageLine
 from .scan import ScopeOptions, scope
+from .sources import open_main_store
 
 if TYPE_CHECKING:
     from .documents import Proof
@@ -75,10 +76,10 @@ def run(session: Session, options: Options) -> Result[Proof]:
     report = proof.prove if seals and not options.dry_run else proof.review
     with line.of_a_scan(session.output) as on_progress:
         wanted = scope(session, options)._replace(fwignore=options.fwignore)
-        made = session.run(report(session.operations, wanted, __version__, on_progress))
+        made = session.run(report(session.once(open_main_store), wanted, __version__, on_progress))
     text: str | None = None
     if options.html and not options.dry_run:
-        text = session.run(sealing.sealed_page(session.operations, made, shown))
+        text = session.run(sealing.sealed_page(session.once(open_main_store), made, shown))
     elif not options.json:
         text = _text(session, made)
     document = {**made, **{name: made.get(name) for name in ("signer", "seal", "signature")}}
@@ -89,7 +90,7 @@ def _rehearsed(session: Session, options: Options) -> list[str]:
     """The notes of a dry run, which prints text in place of a page, and no seal."""
     if not (options.html or options.json):
         return ["--dry-run has no effect: a text report changes nothing"]
-    there = session.run(proof.rehearse(session.operations))
+    there = session.run(proof.rehearse(session.once(open_main_store)))
     keys = "the store's keys" if there else "new keys that would be saved in the store"
     return [f"dry run: this would print {'an HTML' if options.html else 'a JSON'} report, sealed with {keys}"]
 
@@ -102,7 +103,7 @@ def _status(made: dict[str, Any]) -> int:
 
 def _public_key(session: Session, options: Options) -> Result[Proof]:
     options.alone("--public-key")
-    signer = session.run(signing.obtain(session.operations))
+    signer = session.run(signing.obtain(session.once(open_main_store)))
     try:
         key = signer.public
     finally:
@@ -116,7 +117,7 @@ def _verify(session: Session, options: Options, path: str) -> Result[Proof]:
     options.alone("--verify", besides=["key"])
     sealed = session.run(sealing.read(path))
     if options.key is None:
-        session.run(sealing.verify(session.operations, sealed))
+        session.run(sealing.verify(session.once(open_main_store), sealed))
         matches = "valid signature" if sealed.report is None else "valid seal"
     else:
         key = session.run(signing.read_public(options.key))
@@ -135,7 +136,7 @@ def _verify(session: Session, options: Options, path: str) -> Result[Proof]:
 def _text(session: Session, made: dict[str, Any]) -> str:
     """The page as text, signed if the store has a key for it."""
     lines = [PageLine(each.kind, (shown("".join(each.parts)),)) for each in page.lines(made)]
-    signed = session.run(sealing.signed_text(session.operations, "\n".join(map(_indented, lines))))
+    signed = session.run(sealing.signed_text(session.once(open_main_store), "\n".join(map(_indented, lines))))
     if signed is None:
         lines.append(
             PageLine(

@@ -6,16 +6,19 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
 from ...cli.results import Table
-from ...entries.labels import find_manifest
+from ...entries.labels import find_manifest, label_secret
 from ...model.plurals import format_count
-from ...project.naming import find_declared_variable, words
+from ...model.settings import FORWARDED
+from ...model.shell import quote_argument
+from ...project.naming import words
 from ...transports.files.descriptor import BLOCKED_BY_MACOS
 from ..document import coverage, describe_places, describe_reason, stated
 from ..exposure import Exposure
-from ..finding import SEEN_BY_OTHERS, Finding, Skipped, entry_of
+from ..finding import NOT_STORES, SEEN_BY_OTHERS, Finding, Skipped
 from ..stored_values import (
     CONFIGURATION_ONLY,
     FORGOTTEN,
+    FROM_COMMAND,
     ORDINARY,
     PROTECTED,
     SHORTEST,
@@ -23,6 +26,7 @@ from ..stored_values import (
     UNREADABLE,
     SkippedEntry,
 )
+from .sources import open_main_store
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -35,17 +39,17 @@ _MOST_GAPS: Final = 3  # skipped paths that are named without --verbose
 _READERS: Final = {Exposure.PUSHED: "pushed", Exposure.USERS: "all users"}
 
 
-def table_of(session: Session, findings: Sequence[Finding]) -> Table:
+def table_of(session: Session, report: Report) -> Table:
     """The copies, and who can read each."""
     heads = ["WHERE", "KIND", "EXPOSURE", "SECRET", "FINGERPRINT"]
-    return Table(heads, [_row(session, finding) for finding in findings], ("FINGERPRINT",))
+    return Table(heads, [_row(session, report, finding) for finding in report.findings], ("FINGERPRINT",))
 
 
-def _row(session: Session, finding: Finding) -> list[str]:
+def _row(session: Session, report: Report, finding: Finding) -> list[str]:
     where = finding.target.path if finding.line is None else f"{finding.target.path}:{finding.line}"
     commit = f" ({finding.commits[0][:12]})" if finding.commits else ""
     more = f" (and {finding.more} more)" if finding.more else ""
-    secrets = _entries(session, finding) or "-"
+    secrets = _entries(session, report, finding) or "-"
     return [where + commit + more, finding.kind, exposure_of(finding), secrets, finding.fingerprint]
 
 
@@ -56,14 +60,16 @@ def exposure_of(finding: Finding) -> str:
     return ", ".join(filter(None, (place, readers)))
 
 
-def _name_secret(session: Session, ref: Ref, member: str = "") -> str:
-    variable = find_declared_variable(session, ref)
-    return entry_of(ref, member) if variable is None else f"{variable} · {member}" if member else variable
+def _label_entry(session: Session, report: Report, ref: Ref, member: str = "") -> str:
+    """Like `label_secret`, but also for the other profiles and projects that were searched."""
+    label = label_secret(session, ref)
+    if label == str(ref) and ref in report.variables:
+        label = f"{report.variables[ref]} ({ref.service})"
+    return f"{label} · {member}" if member else label
 
 
-def _entries(session: Session, finding: Finding) -> str:
-    members = zip(finding.refs, finding.members or ("",) * len(finding.refs), strict=True)
-    named = ", ".join(_name_secret(session, ref, member) for ref, member in members)
+def _entries(session: Session, report: Report, finding: Finding) -> str:
+    named = ", ".join(_label_entry(session, report, ref, member) for ref, member, _ in finding.list_entries())
     old = "revoked value" if finding.is_revoked else "previous version"
     return named + f" ({old})" * finding.is_replaced
 
@@ -125,8 +131,7 @@ def notes_of(session: Session, report: Report, *, verbose: bool = False, is_acce
         advice = ["remove the values from these files; for a .env file, run `fw import`"]
     yield from advice
     _warn_of_secrets(session, report)
-    for each in report.unsearched:
-        session.output.warning(f"cannot search {each.path}: {describe_reason(each.why)}")
+    warn_of_unsearched(session, report)
     warned = {each.path for each in report.unsearched}
     skipped = [each for each in report.skipped if each.path not in warned]
     if verbose:
@@ -139,25 +144,41 @@ def notes_of(session: Session, report: Report, *, verbose: bool = False, is_acce
         yield f"not searched: {', '.join(blocked[:_MOST_NAMED])}{more} ({BLOCKED_BY_MACOS})"
 
 
+def warn_of_unsearched(session: Session, report: Report) -> None:
+    for each in report.unsearched:
+        session.output.warning(f"cannot search {each.path}: {describe_reason(each.why)}")
+
+
 def _advise(session: Session, report: Report) -> Iterator[str]:
-    seen: set[Ref] = set()
-    replaced: set[Ref] = set()
+    seen: set[tuple[Ref, str]] = set()
+    replaced: set[tuple[Ref, str]] = set()
     ends: set[tuple[str, str]] = set()
+    main = session.once(open_main_store).name if report.findings and session.store == FORWARDED else ""
     for finding in report.findings:
+        entries = [(ref, source or main) for ref, _, source in finding.list_entries()]
         if finding.is_replaced:
-            replaced.update(() if finding.is_revoked else finding.refs)
+            replaced.update(() if finding.is_revoked else entries)
             continue
-        seen.update(finding.refs if finding.target.place in SEEN_BY_OTHERS else ())
+        seen.update(entries if finding.target.place in SEEN_BY_OTHERS else ())
         if finding.revoke is not None:
-            ends.add((_entries(session, finding) or f"the {finding.kind}", finding.revoke))
-    for ref in sorted(seen)[:_MOST_NAMED]:
-        name = _name_secret(session, ref)
-        yield f"{name} may have leaked; run `fw rotate {words(session, ref)} --leaked` to replace it"
+            ends.add((_entries(session, report, finding) or f"the {finding.kind}", finding.revoke))
+    for ref, source in sorted(seen)[:_MOST_NAMED]:
+        step = f"replace it {NOT_STORES[source]}" if source in NOT_STORES else None
+        step = step or f"run `fw rotate {_format_entry(session, ref, source)} --leaked` to replace it"
+        yield f"{_label_entry(session, report, ref)} may have leaked; {step}"
     for subject, sentence in sorted(ends):
         yield f"to revoke {subject}: {sentence}"
-    for ref in sorted(replaced)[:_MOST_NAMED]:
-        name = _name_secret(session, ref)
-        yield f"a previous version of {name} may still be valid; run `fw revoke {words(session, ref)}`"
+    for ref, source in sorted(replaced)[:_MOST_NAMED]:
+        step = f"revoke it {NOT_STORES[source]}" if source in NOT_STORES else None
+        step = step or f"run `fw revoke {_format_entry(session, ref, source)}`"
+        yield f"a previous version of {_label_entry(session, report, ref)} may still be valid; {step}"
+
+
+def _format_entry(session: Session, ref: Ref, source: str) -> str:
+    """Return the arguments that select an entry from the current directory."""
+    if not source:
+        return words(session, ref)
+    return f"{words(session, ref).removesuffix(session.store_option)} --store {quote_argument(source)}"
 
 
 def _describe_skipped(skipped: Skipped) -> str:
@@ -171,7 +192,7 @@ def _list_details(session: Session, report: Report, skipped: Sequence[Skipped]) 
         ending = "y" if directories == 1 else "ies"
         yield f"excluded by {by}: {format_count(files, 'file')}, {directories:,} director{ending}"
     for left in report.left_out:
-        what = "a previous version of " * left.is_replaced + _name_secret(session, left.ref, left.member)
+        what = "a previous version of " * left.is_replaced + _label_entry(session, report, left.ref, left.member)
         advice = f"; use --only {left.ref.name} to include it" * (left.why == CONFIGURATION_ONLY)
         yield f"did not search for {what}: {describe_reason(left.why)}{advice}"
     if report.earlier:
@@ -195,7 +216,7 @@ def _warn_of_secrets(session: Session, report: Report) -> None:
         if left.is_secret or not left.is_replaced:
             by_reason.setdefault(left.why, []).append(left)
     for why, entries in by_reason.items():
-        names = list(dict.fromkeys(_name_secret(session, left.ref, left.member) for left in entries))
+        names = list(dict.fromkeys(_label_entry(session, report, left.ref, left.member) for left in entries))
         named = ", ".join(names[:_MOST_NAMED]) + f" and {len(names) - _MOST_NAMED:,} more" * (len(names) > _MOST_NAMED)
         if why == TOO_SHORT:
             session.output.warning(
@@ -211,10 +232,12 @@ def _warn_of_secrets(session: Session, report: Report) -> None:
             )
         elif why.startswith(UNREADABLE):
             session.output.warning(f"did not search for {named}: the value {why}")
+        elif why == FROM_COMMAND:
+            session.output.warning(f"did not search for {named}: a scan does not run the command that prints the value")
         elif why == FORGOTTEN:
             session.output.warning(
                 f"did not search for the leaked value of {named} because it is no longer stored; once it is revoked, "
-                f"run `fw revoke {words(session, entries[0].ref)}` to record that"
+                f"run `fw revoke {_format_entry(session, entries[0].ref, entries[0].source)}` to record that"
             )
-    if not report.values and report.needs_values and PROTECTED not in by_reason:
+    if report.needs_values and report.has_no_secrets:
         session.output.warning("there are no secrets to search for; run `fw list --all` to see what is stored")

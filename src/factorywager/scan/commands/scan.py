@@ -1,9 +1,9 @@
 """Find plaintext copies of your secrets in files, git history and logs.
 
-Searches for the actual values in your store, including encoded forms such as base64, and never prints them. Previous
-versions are included until they are revoked. Without PATHS, it searches the current directory, shell histories, logs,
-editor backups, the trash and, on Linux, running processes and the systemd journal. Only `--write-baseline` writes to
-the store.
+Searches for the actual values in your store and in the sources of the scanned projects, such as a team file. It finds
+encoded forms such as base64, and never prints a value. Previous versions are included until they are revoked. Without
+PATHS, it searches the current directory, shell histories, logs, editor backups, the trash and, on Linux, running
+processes and the systemd journal. Only `--write-baseline` writes to the store.
 
 In the results, KIND is the encoding of the copy (`plain` if it has none). EXPOSURE is the type of place, followed by
 `all users` if every user of this machine can read it, or `pushed` if it is on a git remote.
@@ -16,6 +16,7 @@ or too short to search for. Your own exclusions (`--exclude`, `--except`) do not
 from __future__ import annotations
 
 import time
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final, cast
 
 from ...cli.options import RehearsedOptions, file_to_write, flag, option, remaining, repeated
@@ -24,11 +25,11 @@ from ...cli.session import Session
 from ...cli.spans import before_now
 from ...cli.statuses import FOUND, UNSEARCHED
 from ...cli.terminal import progress as line
-from ...errors import ArgumentValueError, NotFoundError
+from ...errors import ArgumentValueError, FactoryWagerError, NotFoundError
 from ...ledger import leaks
 from ...model.plurals import format_count
+from ...model.settings import FORWARDED
 from ...project import current
-from ...project.naming import entry_of
 from .. import baseline, document
 from ..files import Limits
 from ..finding import seen_by_others
@@ -36,6 +37,7 @@ from ..hook import STAGES
 from ..scan import PLACES, Report, Scope, scan, scan_to_accept
 from . import hooks as scan_hooks
 from .report import notes_of, result_of, summarize_scan, table_of
+from .sources import add_sources, open_main_store
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -145,7 +147,7 @@ def run(session: Session, options: Options) -> Result[Scanned]:
         wanted = wanted._replace(paths=(), stage=stage, staged=stage is None)
     search = scan if options.write_baseline is None else scan_to_accept
     with line.of_a_scan(session.output) as on_progress:
-        report = session.run(search(session.operations, wanted, on_progress))
+        report = session.run(search(session.once(open_main_store), wanted, on_progress))
     is_partial = _is_partial(report, options)
     status = FOUND if report.findings else UNSEARCHED if is_partial else 0
     answer: str | None = None
@@ -179,7 +181,7 @@ def run(session: Session, options: Options) -> Result[Scanned]:
         return Result(lambda: _sarif(report, status), json=True, note=notes, status=status)
     return Result(
         lambda: cast("Scanned", document.document(report)),
-        table=table_of(session, report.findings) if report.findings else None,
+        table=table_of(session, report) if report.findings else None,
         answer=answer,
         note=notes,
         status=status,
@@ -208,13 +210,13 @@ def _is_partial(report: Report, options: Options) -> bool:
 def _due_at_once(session: Session, report: Report) -> list[str]:
     """Write down what a project's file wants replaced as soon as others may have seen it."""
     found = seen_by_others(report.findings)
-    if not found:
+    if not found or session.store == FORWARDED:
         return []
     from ...rotation.planned import due_then
 
     try:
         wanted = due_then(current.resolver(session))
-    except NotFoundError:  # outside of a project
+    except FactoryWagerError:  # outside of a project, or in one that the report lists as not searched
         return []
     if not wanted.isdisjoint(found):
         noted = {ref: where for ref, where in found.items() if ref in wanted}
@@ -235,8 +237,9 @@ def scope(session: Session, options: ScopeOptions) -> Scope:
         demanded=frozenset() if is_all else options.places or frozenset(),
         unknown=options.unknown,
         service=options.service,
-        only=[entry_of(session, name) for name in options.only],
-        excepted=[entry_of(session, name) for name in options.excepted],
+        only=options.only,
+        excepted=options.excepted,
+        add_others=partial(add_sources, session),
         earlier=options.earlier,
         exclude=options.exclude,
         gitignore=options.gitignore,

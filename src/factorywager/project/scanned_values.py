@@ -1,0 +1,174 @@
+"""What a scan searches for in projects: the values of their inventories that are not in the store in use."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import ExitStack, closing
+from typing import Final
+
+from .. import __version__
+from ..errors import AccessDeniedError, ArgumentValueError, CanceledError, FactoryWagerError, NotFoundError
+from ..flow import Flow
+from ..model import Ref, Secret
+from ..model.reference import SCHEME
+from ..model.settings import FORWARDED, Settings
+from ..operations import Operations
+from ..scan.exclusions import ScanRules
+from ..scan.files import list_virtual_devices
+from ..scan.finding import Findings, Unsearched
+from ..scan.other_values import OtherStore, OtherValues, describe_failure
+from ..scan.stored_values import FROM_COMMAND, PROTECTED, UNREADABLE, SkippedEntry, StoredValue
+from ..stores.team import place as team_place
+from ..stores.team.file import FILE, STORE
+from ..transports.repositories import list_search_path
+from .inventory import Inventory, Place, take_inventory
+from .location import LOCAL, NAME, PYPROJECT, may_have_project
+from .needs.usage import has_manifest
+from .project import Project, load
+from .resolver import Resolver
+from .trust import Trust
+
+_NO_PROJECTS: Final = frozenset({".git", "node_modules", "site-packages"})
+_NOT_KEPT: Final = {"command": FROM_COMMAND, "prompt": "is typed at each run", "lease": "is a lease"}
+
+
+def find_projects(paths: Iterable[str], exclude: Sequence[str], rule_files: Sequence[str]) -> Iterator[str]:
+    """Yield the directories that may have a project: the nearest above each path, and all below it, unless excluded."""
+    rules, virtual = ScanRules(exclude, rule_files, Findings()), list_virtual_devices()
+    for path in filter(os.path.exists, paths):
+        if (nearest := _find_above(os.path.realpath(path), NAME, LOCAL, PYPROJECT)) is not None:
+            yield os.path.dirname(nearest)  # many paths share it, and each directory's manifest is compiled anew
+        rules.starts(path)
+        for directory, below, files in os.walk(path):
+            rules.enters(directory, set(files))
+            if has_manifest(directory, set(files)):
+                yield os.path.realpath(directory)
+            is_virtual = os.path.ismount(directory) and os.stat(directory).st_dev in virtual
+            below[:] = [
+                name
+                for name in sorted(below)
+                if not (is_virtual or name in _NO_PROJECTS or rules.leave_out(os.path.join(directory, name), True))
+            ]
+
+
+def _find_above(path: str, *names: str) -> str | None:
+    """Return the nearest file with one of these names, up to the repository's root."""
+    start = path if os.path.isdir(path) else os.path.dirname(path)
+    files = (os.path.join(directory, name) for directory in list_search_path(start) for name in names)
+    return next(filter(os.path.lexists, files), None)
+
+
+def add_projects(
+    found: OtherValues, directories: Iterable[str], operations: Operations, settings: Settings, opened: ExitStack
+) -> Flow[None]:
+    """Add the values of these directories' projects, and of the monorepos that they belong to.
+
+    Args:
+        opened: closes the projects' stores, which ``found`` refers to.
+    """
+    waiting = list(dict.fromkeys(filter(may_have_project, directories)))
+    seen: set[tuple[str, str]] = set()
+    for directory in waiting:
+        try:
+            project = _load_project(directory, settings.profiles)
+        except NotFoundError:
+            continue
+        except FactoryWagerError as error:
+            found.failures.append((None, Unsearched(f"the project in {directory}", describe_failure(error))))
+            continue
+        team = _name_team_store(project.directory)
+        if (project.directory, team) in seen:
+            continue
+        resolver = Resolver(
+            project,
+            operations,
+            environment=os.environ,
+            timeout=operations.timeout,
+            allowed=lambda project=project: Trust().is_allowed(project),  # type: ignore[misc]
+            settings=settings if team == STORE else settings.under(store=team),
+        )
+        opened.callback(resolver.close)
+        inventory = opened.enter_context(closing((yield from take_inventory(resolver))))
+        seen.update((each.project.directory, team) for each in inventory.resolvers)
+        waiting.append(project.root)
+        for place in inventory.places:
+            yield from _add_place(found, inventory, place, team)
+
+
+def _load_project(directory: str, profiles: Sequence[str]) -> Project:
+    try:
+        return load(directory, profiles, os.environ, __version__)
+    except ArgumentValueError:  # the selected profile may be another project's
+        return load(directory, (), os.environ, __version__)
+
+
+def _name_team_store(directory: str) -> str:
+    """Return the value of ``--store`` that opens a project's team file from the current directory."""
+    file = _find_above(directory, FILE)
+    return STORE if file in (None, team_place.find("")) else f"{STORE}://{file}"
+
+
+def _add_place(found: OtherValues, inventory: Inventory, place: Place, team: str) -> Flow[None]:
+    if place.kind == "manifest" and place.error is not None:
+        found.failures.append((None, Unsearched(place.description, describe_failure(place.error))))
+        return
+    manifest, operations = place.resolver.manifest, place.operations
+    ref = place.ref or Ref(manifest.home_of(place.variable), place.declaration.entry)
+    found.variables.setdefault(ref, place.variable)
+    if not place.declaration.secret or place.kind == "dotenv":
+        return
+    if operations is not None and place.info is not None and place.source is not None:
+        if operations.store is not place.resolver.operations.store:  # all of which is searched anyway
+            has_address = not manifest.sources[place.source.name].keys().isdisjoint(("address", "path", "auth"))
+            name = team if operations.name == STORE else "remote" if has_address else operations.name
+            key = operations.store if has_address else name
+            found.stores.setdefault(key, OtherStore(name, operations, {})).add_entry(ref, place.info)
+    elif place.kind in _NOT_KEPT:
+        if place.is_used:
+            found.left_out.append(SkippedEntry(ref, _NOT_KEPT[place.kind], is_secret=place.kind == "command"))
+    else:
+        yield from _add_value(found, inventory, place, ref)
+
+
+def _add_value(found: OtherValues, inventory: Inventory, place: Place, ref: Ref) -> Flow[None]:
+    """Add a value that is not an entry of a store, or the reason why it cannot be read."""
+    try:
+        value = yield from _read_secret(inventory, place)
+    except CanceledError:
+        raise
+    except FactoryWagerError as error:
+        why = describe_failure(error)
+        if error.is_protected or _is_out_of_reach(inventory, place, error):
+            why = PROTECTED if error.is_protected else f"{UNREADABLE}: {why}"
+            found.left_out.append(SkippedEntry(ref, why, is_secret=True))
+        else:
+            name = place.description if place.source is None else f"the source {place.source.name}"
+            found.failures.append((ref, Unsearched(name, why)))
+        return
+    if value is not None:
+        file = None if place.source is None else place.resolver.project.file_of(place.source.name)
+        source = "remote" if place.kind == "store" else place.kind
+        found.values.append(StoredValue((ref,), value, sources=(source,), file=file))
+
+
+def _read_secret(inventory: Inventory, place: Place) -> Flow[Secret | None]:
+    """Read a value, unless it only repeats what the project's own files say, as `run` delivers it to a shell."""
+    value = yield from inventory.read_value(place)
+    if value is not None and SCHEME in value.reveal():
+        outcomes = (yield from place.resolver.resolve_all([place.variable])) if place.is_used else {}
+        value = outcomes[place.variable].value if outcomes else None
+    public = [Secret(""), Secret(place.declaration.default or "")]
+    for line in inventory.list_places(place.variable):
+        if line.kind == "dotenv" and (text := (yield from inventory.read_value(line))) is not None:
+            public.append(text)
+    return None if value in public else value
+
+
+def _is_out_of_reach(inventory: Inventory, place: Place, error: FactoryWagerError) -> bool:
+    """Return whether a user can work without this place, so that its failure must not stop their commits."""
+    first = inventory.resolvers[0]
+    is_outsider = isinstance(error, AccessDeniedError | NotFoundError) and "`fw team add`" in (error.hint or "")
+    is_other_profile = not set(place.resolver.manifest.profiles) <= set(first.manifest.profiles)
+    is_single = place.declaration.kept_as is not None
+    return is_outsider or is_other_profile or is_single or first.operations.name == FORWARDED

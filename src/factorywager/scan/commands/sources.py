@@ -1,0 +1,44 @@
+"""Choose the stores and the projects whose values `scan` and `prove` search for."""
+
+from __future__ import annotations
+
+from contextlib import ExitStack, closing
+from typing import TYPE_CHECKING
+
+from ...model.settings import FORWARDED
+from ...project.location import here
+from ...project.scanned_values import add_projects, find_projects
+from ...stores.forwarded.own_store import find_own_store
+from ...stores.registry import list_other_local_stores
+from ...transports.repositories import top_of
+from ..exclusions import GITS, OURS
+from ..other_values import OtherStore
+
+if TYPE_CHECKING:
+    from ...cli.session import Session
+    from ...flow import Flow
+    from ...operations import Operations
+    from ..other_values import OtherValues
+    from ..scan import Scope
+
+
+def open_main_store(session: Session) -> Operations:
+    """Open the store that has the keys of baselines and reports: under `fw ssh`, this machine's own if it has one."""
+    own = find_own_store(session.settings)
+    return session.operations if own is None else session.another(own)
+
+
+def add_sources(session: Session, scope: Scope, found: OtherValues) -> Flow[None]:
+    """Add this user's other stores, and the projects of the current directory and of what is scanned."""
+    opened, main = session.once(lambda _: ExitStack()), session.once(open_main_store)
+    if main is not session.operations:
+        found.stores[FORWARDED] = OtherStore(FORWARDED, session.operations)
+    if session.options.store is None:
+        for name in list_other_local_stores((yield from main.serving(main.terms())).name):
+            found.stores[name] = OtherStore(name, opened.enter_context(closing(session.another(name))))
+    is_git = scope.stage is not None
+    current = [here()] if here() else []
+    paths = [top for each in current if (top := top_of(each))] if is_git else scope.paths
+    rule_files = [name for name, applies in ((OURS, scope.fwignore), (GITS, scope.gitignore or is_git)) if applies]
+    directories = [*current, *find_projects(paths, scope.exclude, rule_files)]
+    yield from add_projects(found, directories, session.operations, session.settings, opened)
