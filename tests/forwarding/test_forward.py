@@ -20,6 +20,7 @@ from factorywager.blocking import Secrets
 from factorywager.cli.main import run_line
 from factorywager.cli.output import Output
 from factorywager.errors import AccessDeniedError, CorruptError, DeadlineError, UnavailableError
+from factorywager.model.ref import HELPERS
 from factorywager.stores.forwarded.protocol import MAX_REQUEST
 from factorywager.transports.sockets import dial_unix
 from forwarding.conftest import LOGIN, MANIFEST, PASSWORD, TOKEN, Machines
@@ -164,6 +165,100 @@ def test_a_team_secret_needs_no_key_on_the_other_side(machines: Machines, serve:
     there = serve()
     assert [there(*words, "OURS").out.decode() for words in (("get",), ("run", "printenv"))] == [f"{LOGIN}\n"] * 2
     assert machines.list_leaks() == []
+
+
+def import_mode_files(machines: Machines) -> None:
+    here = machines.here.directory
+    (here / "factorywager.toml").unlink()
+    (here / "package.json").write_text('{"dependencies": {"next": "15"}}')
+    (here / ".env.local").write_text(f"STRIPE_KEY={TOKEN}\n")
+    (here / ".env.production").write_text(f"STRIPE_KEY={LOGIN}\n")
+    assert machines.here("import", "--no-input", ".env.local", ".env.production").status == 0
+    shutil.copy(here / "factorywager.toml", machines.checkout)
+
+
+def test_only_the_selected_profile_is_forwarded(machines: Machines, serve: Serve, path: Path) -> None:
+    import_mode_files(machines)
+    said = machines.here("forward", str(path.parent), "true").err
+    assert said.splitlines() == ["Forwarding STRIPE_KEY.", "Not forwarded: STRIPE_KEY (profile production)."]
+    there = serve()
+    done = there("get", "STRIPE_KEY", env={"FACTORYWAGER_PROFILE": "production"})
+    assert (done.status != 0, done.out) == (True, b""), done.err
+    assert LOGIN not in there("list", "--all", "--show").out.decode()
+    assert there("run", "printenv", "STRIPE_KEY").out.decode() == f"{TOKEN}\n"
+    shutil.copytree(machines.here.directory, machines.checkout, dirs_exist_ok=True)  # as in a bind mount
+    done = there("run", "env")
+    assert (done.status, TOKEN.encode() in done.out, LOGIN.encode() in done.out) == (0, True, False), done.err
+
+
+def test_a_profile_of_a_mode_file_is_forwarded_on_request(machines: Machines, serve: Serve) -> None:
+    import_mode_files(machines)
+    there = serve("--profile", "production")
+    assert there("run", "--profile", "production", "printenv", "STRIPE_KEY").out.decode() == f"{LOGIN}\n"
+
+
+def test_the_members_of_a_monorepo_are_forwarded(machines: Machines, serve: Serve) -> None:
+    here = machines.here.directory
+    (here / "factorywager.toml").unlink()
+    (here / "package.json").write_text('{"workspaces": ["apps/*"]}')
+    for app, value in (("web", TOKEN), ("api", LOGIN)):
+        (here / "apps" / app).mkdir(parents=True)
+        (here / "apps" / app / "package.json").write_text('{"dependencies": {"next": "15"}}')
+        (here / "apps" / app / ".env").write_text(f"API_TOKEN={value}\n")
+    assert machines.here.shell("git init -q && fw import --no-input apps/*/.env").status == 0
+    shutil.copytree(here, machines.checkout, dirs_exist_ok=True)
+    there = serve()
+    done = there("run", "env")
+    assert (TOKEN.encode() in done.out, LOGIN.encode() in done.out) == (True, True), done.err
+    there.directory /= "apps/api"
+    assert there("get", "API_TOKEN").out.decode() == f"{LOGIN}\n"
+
+
+def test_get_works_through_two_hops(serve: Serve, path: Path) -> None:
+    second = path.parent.with_name("second")
+    inner = f"FACTORYWAGER_SOCKET={second}/socket; fw get API_TOKEN; fw get fw://com.example.shop/db-password"
+    done = serve()("forward", str(second), "sh", "-c", inner)
+    assert done.out.decode().split() == [TOKEN, PASSWORD], done.err
+
+
+def test_commands_that_store_nothing_work_and_the_hooks_block_a_secret(machines: Machines, serve: Serve) -> None:
+    machines.write_manifest(MANIFEST + 'OURS = { chain = ["team"] }\n[sources.team]\nkind = "team"\n')
+    team.begin(machines.here)
+    assert machines.here("set", "--store", "team", "OURS", stdin=LOGIN.encode()).status == 0
+    shutil.copy(machines.here.directory / "factorywager.team", machines.checkout)
+    there = serve()
+    commit = "git add -A && git -c user.name=n -c user.email=e commit -qm message"
+    done = there.shell(f"git init -q && fw scan --install-hook && {commit}")
+    assert done.status == 0, done.err
+    for words in (("scan", "."), ("prove", "."), ("list",), ("status",)):
+        done = there(*words)
+        assert done.status == 0, (words, done.err)
+    assert machines.list_leaks() == []
+    for name in ("API_TOKEN", "OURS"):
+        done = there.shell(f"fw get {name} > leak.txt; {commit}")
+        assert (done.status, name in done.err) == (1, True), done.err
+    done = there.shell(f"fw get API_TOKEN >> leak.txt; {commit} --no-verify; fw scan .")
+    assert done.err.count("replace it on the machine that forwards it") == 2, done.err
+
+
+def test_the_other_machine_keeps_its_own_keys_and_credentials(machines: Machines, serve: Serve) -> None:
+    machines.store(HELPERS, {"git:https://u@laptop.example": LOGIN})
+    there = serve("--secret", "git:https://laptop.example")
+    (machines.home / ".git-credentials").write_text("https://u:madeUpServerLogin7@server.example\n")
+    script = """
+        set -e; git config --global credential.helper store; fw integrate git >&2
+        for host in server laptop; do
+            login=$(printf 'protocol=https\\nhost=%s.example\\n' $host | git credential fill)
+            echo "$login" | grep password; echo "$login" | git credential approve
+        done
+        fw get API_TOKEN > leak.txt; echo madeUpServerLogin7 > own.txt
+        fw scan . --write-baseline ../baseline.json >&2; fw prove . --json > ../report.json || true
+        fw prove --verify ../report.json; fw integrate git --undo >&2
+    """
+    done = there.shell(script)
+    assert (done.status, done.out.decode().split()) == (0, ["password=madeUpServerLogin7", f"password={LOGIN}"]), done
+    assert "read-only" not in done.err
+    assert len(json.loads((machines.home / "baseline.json").read_text())["found"]) == 2
 
 
 def test_a_project_takes_one_request(

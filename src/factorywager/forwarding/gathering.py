@@ -3,80 +3,27 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 
-from ..errors import AccessDeniedError, AmbiguousError, ArgumentValueError
+from ..errors import AccessDeniedError, AmbiguousError, ArgumentValueError, NotFoundError
 from ..flow import Flow
 from ..model import Ref, Secret
 from ..model.ref import HELPERS
+from ..model.settings import FORWARDED
 from ..operations import Operations
 from ..operations.follow import check_reachable, follow
-from ..project.dotenv.delivery import Request, limit_names
+from ..project.dotenv.delivery import Delivery, Request
 from ..project.dotenv.lines import name_shadowed_entry
+from ..project.inventory import Inventory
 from ..project.manifest.delivered import is_whole
-from ..project.outcome import ValueOutcome, ValueStatus
+from ..project.outcome import ValueOutcome, ValueStatus, wipe
 from ..project.resolver import Resolver
-from ..running.declared import chosen, declared
+from ..running.declared import chosen
 from ..stores.forwarded.protocol import name_variables_service
 from ..tools.helpers.question import place_and_user
 from ..tools.registry import ANSWERED
 from .snapshot import Snapshot
-
-
-class _RecordingResolver(Resolver):
-    """Adds what it resolves to a snapshot, including the values of a monorepo's apps and of files like `.env.test`."""
-
-    def __init__(self, plain: Resolver, snapshot: Snapshot) -> None:
-        super().__init__(
-            plain.project,
-            plain.operations,
-            environment=os.environ,
-            timeout=plain.operations.timeout,
-            allowed=plain.is_allowed,
-            settings=plain._settings,
-        )
-        self._snapshot = snapshot
-
-    def open_other(self, directory: str, profile: str | None) -> Resolver:
-        return _RecordingResolver(super().open_other(directory, profile), self._snapshot)
-
-    def resolve_all(self, names: Sequence[str] | None = None, **options: bool) -> Flow[dict[str, ValueOutcome]]:
-        outcomes = yield from super().resolve_all(names, **options)
-        for service in self.manifest.services:
-            yield from list_stored(self._snapshot, self.operations, service)
-        for name, outcome in outcomes.items():
-            variable = Ref(name_variables_service(self.manifest.services), name)
-            entry = self._find_entry(outcome)
-            self._snapshot.origins[variable] = entry or Ref(self.manifest.home_of(name), outcome.declaration.entry)
-            if outcome.status is ValueStatus.RESOLVED and outcome.value is not None:
-                self._snapshot.add_value(variable, outcome.value)
-                if entry is not None:
-                    self._snapshot.add_value(entry, outcome.value)
-            if self.manifest.dotenvs:
-                yield from self._add_shadowed(name, outcome.declaration.entry)
-        return outcomes
-
-    def _find_entry(self, outcome: ValueOutcome) -> Ref | None:
-        """Return the entry that holds exactly this value, so that the library and references can read it by name."""
-        declaration = outcome.declaration
-        if not is_whole(declaration) or declaration.kept_as is not None:
-            return None
-        stored = self._snapshot.stored
-        for source in self.list_stores(declaration):
-            if source.operations.store is self.operations.store and (outcome.source or "").startswith(
-                source.place(declaration)
-            ):
-                refs = source.refs(declaration)
-                return next((ref for ref in refs if ref.service not in stored or ref.name in stored[ref.service]), None)
-        return None
-
-    def _add_shadowed(self, variable: str, entry: str) -> Flow[None]:
-        """Add the value of a dotenv file that another one overrides, which `run` also reads."""
-        for service in self.manifest.services_of(variable):
-            ref = Ref(service, name_shadowed_entry(entry))
-            if ref.name in self._snapshot.stored.get(service, ()):
-                yield from add_entry(self._snapshot, self.operations, ref)
 
 
 def choose_variables(
@@ -84,9 +31,6 @@ def choose_variables(
 ) -> list[str]:
     """Return the variables to forward: those that `run` or `get` would deliver, except leases."""
     manifest = resolver.manifest
-    if not manifest.members:  # otherwise a name may belong to an app
-        paths = {each.file.variable for each in manifest.declarations.values() if each.file is not None}
-        resolver.check_names([name for name in (*only, *besides) if name not in paths])
     for name in only:
         if name in manifest.declarations and not manifest.declarations[name].reaches("get"):
             raise ArgumentValueError(f"{name} cannot be forwarded, because the manifest does not let programs read it")
@@ -99,27 +43,83 @@ def choose_variables(
     return names
 
 
+def select_folders(
+    inventory: Inventory, names: Sequence[str], admits: Callable[[str], bool], warn: Callable[[str], None]
+) -> dict[Resolver, Sequence[str]]:
+    """Return the variables to forward for this folder and each member of a monorepo, in the selected profile only."""
+    first, *others = inventory.resolvers
+    selected = {first: names}
+    for resolver in others:  # a folder's other profiles come after the selected one
+        if all(resolver.project.directory != each.project.directory for each in selected):
+            selected[resolver] = list(filter(admits, choose_variables(resolver, None, (), (), warn)))
+    return selected
+
+
 def add_variables(
-    snapshot: Snapshot,
-    plain: Resolver,
-    names: Sequence[str],
-    only: Sequence[str],
-    besides: Sequence[str],
-    *,
-    is_scoped: bool,
-) -> Flow[None]:
-    """Add the values that `run` would read for these variables. Raises what `run` raises if one is missing."""
-    resolver, imported = _RecordingResolver(plain, snapshot), None
-    manifest = resolver.manifest
-    if manifest.dotenvs or manifest.members:
-        admits = limit_names(manifest, names, only, besides, is_scoped=is_scoped)
-        # Warnings about the dotenv files are left to `run` on the other side, which has its own files.
-        imported = Request(os.environ, lambda _: None, named=only, admits=admits, callers_first=False)
+    snapshot: Snapshot, resolver: Resolver, names: Sequence[str], warn: Callable[[str], None] | None = None
+) -> Flow[list[str]]:
+    """Add the values that `run` would read for these variables, and return the variables that have one.
+
+    Args:
+        warn: if given, a missing value is only a warning, as it is for a member of a monorepo.
+
+    Raises:
+        FactoryWagerError: what `run` raises if a value is missing or cannot be read.
+    """
+    manifest, operations = resolver.manifest, resolver.operations
+    outcomes = yield from resolver.resolve_all(names, mint=warn is None)
     try:
-        found = yield from declared(resolver, names, ask=False, imported=imported)
-        resolver.check_names([name for name in only if os.fsencode(name) not in found.known])
+        try:
+            # Warnings about the dotenv files are left to `run` on the other side, which has its own files.
+            resolver.require(Delivery(resolver, Request(os.environ, lambda _: None)).excuse(outcomes))
+        except NotFoundError as error:
+            if warn is None:
+                raise
+            warn(f"{os.path.relpath(resolver.project.directory)}: {error.message}")
+        for service in manifest.services:
+            yield from list_stored(snapshot, operations, service)
+        for name, outcome in outcomes.items():
+            variable = Ref(name_variables_service(manifest.services), name)
+            entry = _find_entry(snapshot, resolver, outcome)
+            snapshot.origins[variable] = entry or Ref(manifest.home_of(name), outcome.declaration.entry)
+            if outcome.status is ValueStatus.RESOLVED and outcome.value is not None:
+                for ref in filter(None, (variable, entry)):
+                    snapshot.add_value(ref, outcome.value)
+            shadowed = name_shadowed_entry(outcome.declaration.entry)  # a dotenv file's value that another overrides
+            for service in manifest.services_of(name) if manifest.dotenvs else ():
+                if shadowed in snapshot.stored.get(service, ()):
+                    yield from add_entry(snapshot, operations, Ref(service, shadowed))
     finally:
-        resolver.close()
+        wipe(outcomes)
+    return [name for name, each in outcomes.items() if each.status is ValueStatus.RESOLVED]
+
+
+def _find_entry(snapshot: Snapshot, resolver: Resolver, outcome: ValueOutcome) -> Ref | None:
+    """Return the entry that holds exactly this value, so that the library and references can read it by name."""
+    declaration, stored = outcome.declaration, snapshot.stored
+    for source in resolver.list_stores(declaration) if is_whole(declaration) else ():
+        is_origin = source.operations.name == FORWARDED or (outcome.source or "").startswith(source.place(declaration))
+        if is_origin and source.operations.store is resolver.operations.store:
+            refs = source.refs(declaration)
+            return next((ref for ref in refs if ref.service not in stored or ref.name in stored[ref.service]), None)
+    return None
+
+
+def hold_back(snapshot: Snapshot, inventory: Inventory, selected: Mapping[Resolver, Sequence[str]]) -> list[str]:
+    """Note the variables of the other mode files, and return a label for each value that stays on this machine."""
+    for resolver in inventory.resolvers:
+        if resolver not in selected and resolver.manifest.dotenvs:
+            service = name_variables_service(resolver.manifest.services)
+            snapshot.held_back.update(Ref(service, name) for name in resolver.manifest.declarations)
+    labels = []
+    for place in inventory.places:
+        if place.kind in ("env", "dotenv", "prompt", "manifest") or place.error is not None:
+            continue
+        if place.resolver not in selected:
+            labels.append(f"{place.variable} (profile {place.resolver.manifest.profiles[-1]})")
+        elif place.variable not in selected[place.resolver]:
+            labels.append(place.variable)
+    return labels
 
 
 def find_login(operations: Operations, name: str) -> Flow[Ref | None]:

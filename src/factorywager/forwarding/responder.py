@@ -73,7 +73,8 @@ class Responder:
         for ref, value in found.items():
             with value.bytes as view:
                 encoded[ref.name] = {"value": b64encode(view).decode(), "expires": _format_expiry(value)}
-        return {"values": encoded, "refused": [ref.name for ref in refused]}
+        held_back = [ref.name for ref in refs if ref in snapshot.held_back]
+        return {"values": encoded, "refused": [ref.name for ref in refused], "held_back": held_back}
 
     def _record_read(self, service: str, values: Mapping[str, Secret]) -> None:
         def copy_values(store: Store, terms: Terms) -> Flow[Several[Secret]]:

@@ -7,13 +7,16 @@ from collections.abc import Callable, Sequence
 from contextlib import closing
 
 from ...cli.options import ScopedOptions, repeated
+from ...cli.output import shown
 from ...cli.session import Session
 from ...errors import ArgumentValueError, NotFoundError, PlatformError
 from ...model import Ref
 from ...model.ref import HELPERS
 from ...project import current, naming
+from ...project.dotenv.delivery import limit_names
+from ...project.inventory import Inventory
 from ...transports.launch import NotStartedError
-from ..gathering import add_entry, add_variables, choose_variables, find_login, list_stored
+from ..gathering import add_entry, add_variables, choose_variables, find_login, hold_back, list_stored, select_folders
 from ..responder import Responder
 from ..snapshot import Snapshot
 
@@ -75,12 +78,10 @@ def _read_secrets(session: Session, options: ForwardingOptions, program: Sequenc
     operations = session.operations
     entries = [_find_entry(session, name) for name in options.secret]
     session.allow_protected(entries, program=program)
-    if current.manifest(session) is not None:
-        resolver = current.resolver(session)
-        only, besides = options.only, options.besides
-        names = choose_variables(resolver, options.scope, only, besides, session.output.warning)
-        session.allow_protected(resolver.list_entries(names))
-        session.run(add_variables(snapshot, resolver, names, only, besides, is_scoped=options.scope is not None))
+    forwarded: list[str] = []
+    held_back: list[str] = []
+    if (inventory := current.find_inventory(session)) is not None:
+        forwarded, held_back = _read_project(session, options, inventory, snapshot)
     elif not entries or options.only or options.besides or options.scope or options.profile:
         raise NotFoundError(
             "there is no factorywager.toml here, so there is no project to forward",
@@ -89,6 +90,34 @@ def _read_secrets(session: Session, options: ForwardingOptions, program: Sequenc
     for ref in entries:
         session.run(add_entry(snapshot, operations, ref))
     session.run(list_stored(snapshot, operations, HELPERS))  # git must be able to go on to other helpers
+    session.output.note(f"Forwarding {_join_names([*forwarded, *options.secret]) or 'no secrets'}.")
+    if held_back:
+        session.output.note(f"Not forwarded: {_join_names(held_back)}.")
+
+
+def _read_project(
+    session: Session, options: ForwardingOptions, inventory: Inventory, snapshot: Snapshot
+) -> tuple[list[str], list[str]]:
+    """Add the selected profile's values. Returns the variables that are forwarded, and those that are held back."""
+    first, only, besides, warn = inventory.resolvers[0], options.only, options.besides, session.output.warning
+    declared = [each for resolver in inventory.resolvers for each in resolver.manifest.declarations.values()]
+    known = {*(each.variable for each in declared), *(each.file.variable for each in declared if each.file)}
+    first.check_names([name for name in (*only, *besides) if name not in known])
+    for place in inventory.failures:
+        if place.kind == "manifest":
+            warn(f"cannot forward the secrets of {place.description}: {place.error}")
+    names = choose_variables(first, options.scope, only, besides, warn)
+    admits = limit_names(first.manifest, names, only, besides, is_scoped=options.scope is not None)
+    selected = select_folders(inventory, names, admits, warn)
+    session.allow_protected(ref for resolver, own in selected.items() for ref in resolver.list_entries(own))
+    forwarded = []
+    for resolver, own in selected.items():
+        forwarded += session.run(add_variables(snapshot, resolver, own, None if resolver is first else warn))
+    return forwarded, hold_back(snapshot, inventory, selected)
+
+
+def _join_names(names: Sequence[str]) -> str:
+    return shown(", ".join(dict.fromkeys(names)))
 
 
 def _find_entry(session: Session, name: str) -> Ref:

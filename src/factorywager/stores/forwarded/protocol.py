@@ -3,11 +3,12 @@
 Every message has ``version``. The requests and their responses are::
 
     {"op": "get", "service": S, "names": [N, …] or null}
-        {"values": {N: {"value": BASE64, "expires": ISO or null}, …}, "refused": [N, …]}
+        {"values": {N: {"value": BASE64, "expires": ISO or null}, …}, "refused": [N, …], "held_back": [N, …]}
     {"op": "list", "service": S or null}
         {"entries": [{"service": S, "name": N, "expires": ISO or null}, …]}
 
-A name that is in neither ``values`` nor ``refused`` does not exist. Any request may get ``{"error": TEXT}`` instead.
+``held_back`` has the variables of another mode file; version 1.4 neither sends nor reads it. A name that is in none of
+the three does not exist. Any request may get ``{"error": TEXT}`` instead.
 """
 
 from __future__ import annotations
