@@ -37,16 +37,17 @@ def test_setup_does_not_deny_that_it_changed_a_file(imported: CommandLine) -> No
     assert imported("setup").err.startswith("Nothing to set up")
 
 
-@pytest.mark.parametrize("name", ["explain", "setup"])
-def test_a_setting_in_a_dotenv_file_is_recognized(imported: CommandLine, name: str) -> None:
-    done = imported(name, "PORT")
+def test_a_setting_in_a_dotenv_file_is_recognized(imported: CommandLine) -> None:
+    done = imported("setup", "PORT")
     assert (done.status, "PORT is a setting in .env" in done.err) == (2, True)
-    assert "NOPE is not declared in the manifest" in imported(name, "NOPE").err
+    assert imported("explain", "PORT").out.startswith(b"PORT comes from .env.")
+    for name in ("explain", "setup"):
+        assert "NOPE is not declared in the manifest" in imported(name, "NOPE").err
 
 
 def test_export_prints_settings_as_its_help_says(imported: CommandLine) -> None:
-    assert imported("export").out == b""
-    assert b"PORT" not in imported("export", "--secrets").out
+    assert imported("export").out == b"export PORT='3000'\n"
+    assert b"PORT" in imported("export", "--secrets").out
     for form in ("json", "dotenv"):
         assert b"PORT" in imported("export", "--secrets", "--format", form).out
 

@@ -161,7 +161,7 @@ COMMANDS: dict[str, tuple[list[str], Callable[[Heard], bool]]] = {
     "add": (["NEW"], _exactly()),
     "check": ([], _exactly(("get_many", "p", ("token",)), ("get_many", "p", ("TOKEN",)))),
     "setup": (["TOKEN"], _set_up),
-    "explain": (["TOKEN"], _exactly(("get_many", "p", ("token",)), ("get_many", "p", ("TOKEN",)))),
+    "explain": (["TOKEN"], _exactly(("get_many", "p", ("token",)), ("get_many", "p", ("TOKEN",)), ("list", "p", ()))),
     "export": (["--unset"], _exactly()),
     "env-file": (["factorywager.toml"], _exactly()),  # which is there, so that it ends
     "inject": (["factorywager.toml"], _exactly()),

@@ -148,7 +148,7 @@ def declared(
         return DeclaredValues(
             values, files, secret, hidden, known, values, spellings=spellings, choice=choice, replaced=replaced
         )
-    texts = {name: os.fsdecode(text) for name in outcomes if (text := values.get(spelled(name))) is not None}
+    texts = {name: os.fsdecode(raw) for name in outcomes if (raw := values.get(spelled(name))) is not None}
     yield from delivery.arrange(texts)
     settings = delivery.read_settings(texts)
     return DeclaredValues(

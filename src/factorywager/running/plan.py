@@ -87,7 +87,8 @@ def build_plan(resources: RunResources) -> RunPlan:
 
         reject_server_commands(command.argv)
     is_inner = BROKER.encode() in parent  # the placeholders are there already
-    resources.session.unlocker.announce(lambda: _list_referred(resources, command, parent))
+    unlocker = resources.session.unlocker
+    unlocker.announce(lambda: _list_referred(resources, command, parent))
     declared = None if is_inner else _find_declared(resources, command, warnings, advice)
     recording = Recording(command.project, resources.session.settings, declared)
     kept = [*request.besides, *(() if broker is None else broker.given)]
@@ -110,7 +111,7 @@ def build_plan(resources: RunResources) -> RunPlan:
     is_chosen = request.env_file or request.only or request.besides or command.scope
     is_given = prepared.secret or (declared is not None and (declared.values or declared.files or declared.is_imported))
     overriding = {} if declared is None or broker is not None else declared.overriding
-    origins = recording.find_origins(prepared) if broker is None else {}
+    origins = recording.find_origins(prepared, has_unlocked=bool(unlocker.keys)) if broker is None else {}
     return RunPlan(
         CommandInput(command.argv, prepared, () if declared is None else declared.files, of_npm, origins),
         request.masks or command.masks,

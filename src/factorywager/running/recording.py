@@ -50,19 +50,22 @@ class Recording:
                     made[spelled(name)] = os.fsencode(before.own[name])
         return made
 
-    def find_origins(self, prepared: Prepared) -> dict[bytes, Origin]:
+    def find_origins(self, prepared: Prepared, *, has_unlocked: bool = False) -> dict[bytes, Origin]:
         """Return the origins of the command's variables that are not the caller's own, and of those that name files."""
         variables, declared, before, service = prepared.environment, self._declared, self._before, self._service
+        when = 0 if has_unlocked or before is not None else 1  # only protected values need the time, which varies
         fresh: dict[bytes, Origin] = {}
         if declared is not None:
-            fresh = dict.fromkeys(declared.values, (DECLARED, service, declared.choice, 0))
-            fresh |= {spelled(name): (DECLARED, each, declared.choice, 0) for name, each in declared.services.items()}
+            fresh = dict.fromkeys(declared.values, (DECLARED, service, declared.choice, when))
             fresh |= {
-                name: (SETTING, service, declared.choice, 0)
+                spelled(name): (DECLARED, each, declared.choice, when) for name, each in declared.services.items()
+            }
+            fresh |= {
+                name: (SETTING, service, declared.choice, when)
                 for name, value in declared.settings.items()
                 if variables.get(name) == value
             }
-        given: Origin = (GIVEN, service, "", 0)
+        given: Origin = (GIVEN, service, "", 1)
         origins = dict.fromkeys((*prepared.written, *prepared.secret), given) | fresh
         parent = inherited()
         own = parent if before is None else {spelled(name): os.fsencode(text) for name, text in before.own.items()}
@@ -79,5 +82,7 @@ class Recording:
         for name in (origins.keys() - variables.keys()) | {*map(spelled, EXTENDED)}:
             origins.pop(name, None)
         if declared is not None:
-            origins |= {spelled(file.variable): (DECLARED, service, declared.choice, 0) for file, _ in declared.files}
+            origins |= {
+                spelled(file.variable): (DECLARED, service, declared.choice, when) for file, _ in declared.files
+            }
         return origins
