@@ -97,7 +97,7 @@ def test_fixed_names_are_kept_where_they_are(blog: CommandLine) -> None:
 
 def test_a_named_service_counts_alone(blog: CommandLine) -> None:
     assert blog("get", "database-url", env={"FACTORYWAGER_SERVICE": "com.example.none"}).status == 3
-    assert blog("get", "DATABASE_URL", "--service", "local.blog").status == 3
+    assert blog("get", "DATABASE_URL", *SHARED).status == 3
 
 
 def test_a_project_file_that_is_not_valid_hides_no_mistake(blog: CommandLine) -> None:

@@ -131,7 +131,8 @@ def test_both_spellings_keep_their_values(
 ) -> None:
     fw = VariableProject(command, "live", _SYNC)
     _sync_by_stored_names(command, monkeypatch)
-    fw("set", "--service", "live", "db-password", value="new")
+    with Secrets("vault", service="live") as secrets:  # no command creates a second spelling
+        secrets.set("db-password", "new")
     fw("sync", "apply", status=PERSON)
     assert live.read() == {"DB_PASSWORD": "old"}
 

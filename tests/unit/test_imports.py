@@ -183,7 +183,11 @@ WRITING = (
 )
 # Besides, an OS store may have a history.  Opening it takes as long as opening the vault: only replacing does.
 HISTORY = {"history.archived"}
-LABELS = {"entries.labels"}  # shows a secret under its variable name
+# Whether the service is that of a project at hand, in which a secret has its variable's name too.
+LABELS = {
+    "entries.labels", "model.stored_format", "stores.spelling",
+    "project", "project.current", "project.folders", "project.location", "project.naming",
+}  # fmt: skip
 STORES = (
     "stores.secret_service",
     "flow.wakeup",
@@ -197,12 +201,12 @@ KINDS = {
     "get": (["get", "--service", SERVICE, "token"], FOLLOWING),
     "get-token": (
         ["get-token", "--service", SERVICE],
-        FOLLOWING | {"entries.commands.get", "entries.commands.shortcuts", "model.standard_names"},
+        FOLLOWING | {"entries.commands.get", "model.standard_names"},
     ),
     "set": (["set", "--service", SERVICE, "new"], WRITING | HISTORY | LABELS),
     "store-token": (
         ["store-token", "--service", SERVICE],
-        WRITING | HISTORY | LABELS | {"entries.commands.set", "entries.commands.shortcuts", "model.standard_names"},
+        WRITING | HISTORY | LABELS | {"entries.commands.set", "model.standard_names", "project.other_names"},
     ),
     "delete": (
         ["delete", "--service", SERVICE, "token"],
@@ -210,7 +214,7 @@ KINDS = {
     ),
     "list": (
         ["list", "--service", SERVICE],
-        ENTRIES | SPANS | LABELS | {"cli.terminal", "cli.terminal.width", "project", "project.location"},
+        ENTRIES | SPANS | LABELS | {"cli.terminal", "cli.terminal.width"},
     ),
 }
 

@@ -10,13 +10,14 @@ from ..chain import NOT_FOUND
 from ..detection.tokens import known
 from ..errors import FactoryWagerError, NotFoundError
 from ..model import Ref
-from ..model.ref import entry_name, listing
+from ..model.ref import entry_name, listing, typed
 from ..model.reference import written
 from ..model.shell import quote_argument
 from ..model.suggestions import suggest_name
-from ..project.naming import QUICK, select_service, words
-from .labels import find_manifest, find_variable, label_secret
-from .whereabouts import advise
+from ..project.leftovers import find_used_place
+from ..project.naming import find_declared_variable, find_manifest, find_variable, format_command, select_service, words
+from .labels import label_secret
+from .whereabouts import advise, list_quietly
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -42,9 +43,6 @@ def reword_error(session: Session, error: FactoryWagerError, ref: Ref) -> None:
 
 def _shorten_hint(session: Session, error: FactoryWagerError, ref: Ref) -> None:
     """Name the secret by its variable in the command that the hint suggests."""
-    from ..model.ref import typed
-    from ..project.naming import find_declared_variable
-
     if error.hint is not None and (variable := find_declared_variable(session, ref)) is not None:
         for end in "` ":
             error.hint = error.hint.replace(typed(ref) + end, variable + end)
@@ -52,12 +50,9 @@ def _shorten_hint(session: Session, error: FactoryWagerError, ref: Ref) -> None:
 
 def _reword_not_found(session: Session, error: NotFoundError, ref: Ref) -> None:
     rest = error.message.removeprefix(NOT_FOUND)
-    stored = _list_quietly(session) if error.store == session.store else None
+    stored = list_quietly(session) if error.store == session.store else None
     if stored is not None and ref in stored and rest.startswith(_OR_IT):
-        typed = find_variable(session, ref) if ref.service == session.service else None
-        error.hint = (
-            f"run `fw history {typed + session.store_option if typed else words(session, ref)}` to see its versions"
-        )
+        error.hint = f"run `fw history {words(session, ref)}` to see its versions"
         _replace_message(error, f"{label_secret(session, ref)} {rest.removeprefix(_OR_IT)}")
         return
     if stored is not None and rest.startswith(_OR_IT):
@@ -86,10 +81,25 @@ def _improve_hint(session: Session, error: NotFoundError, ref: Ref, stored: Sequ
     is_elsewhere = any(each.name in (ref.name, entry_name(ref.name)) for each in stored or ())
     if (inherited := _find_inherited(session, ref, own or ())) is not None:
         error.hint = f"its value is inherited from another profile; to use that one, specify {written(inherited, None)}"
+    elif (advice := _advise_source(session, ref)) is not None:
+        error.hint = advice
     elif not is_elsewhere and (variable := _suggest_variable(session, ref, own or ())) is not None:
         error.hint = f"did you mean {variable}?"
     else:
         advise(session, error)
+
+
+def _advise_source(session: Session, ref: Ref) -> str | None:
+    """The hint for a variable that `run` takes from another source."""
+    place = find_used_place(session, ref.name)
+    if place is None or place.kind == "env" or (place.operations and place.operations.name == session.store):
+        return None
+    if place.operations is None or place.ref is None:
+        return f"`fw run` takes its value from {place.description}"
+    if place.operations.name == "team" and session.command in ("history", "diff", "restore"):
+        return "its value is in the team file, whose versions are in git; run `git log -- factorywager.team`"
+    command = format_command(session, session.command, place.operations.name, place.ref)
+    return f"its value is in the {place.operations.name} store; use `{command}`"
 
 
 def _find_inherited(session: Session, ref: Ref, own: Sequence[Ref]) -> Ref | None:
@@ -124,17 +134,6 @@ def _suggest_variable(session: Session, ref: Ref, own: Sequence[Ref]) -> str | N
     by_entry_name = {entry_name(name): name for name in reversed(names)}
     near = suggest_name(entry_name(ref.name), by_entry_name, cutoff=_CLOSE)
     return None if near is None else by_entry_name[near]
-
-
-def _list_quietly(session: Session) -> Sequence[Ref] | None:
-    """All secrets of a local store; None if listing them would be slow, need a prompt, or fail."""
-    if session.store not in QUICK:
-        return None
-    operations = session.operations.internally("hint")
-    operations.interactive = False
-    with suppress(FactoryWagerError):
-        return [Ref(info.service, info.name) for info in session.run(operations.list())]
-    return None
 
 
 def _replace_message(error: FactoryWagerError, message: str) -> None:

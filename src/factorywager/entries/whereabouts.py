@@ -12,7 +12,7 @@ from ..model.home import records_home
 from ..model.ref import entry_name, typed
 from ..model.settings import DEFAULT_SERVICE
 from ..project.location import here
-from ..project.naming import QUICK
+from ..project.naming import QUICK, open_for_hints
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -54,22 +54,21 @@ def own_service(session: Session) -> str | None:
 
 def others(session: Session) -> Sequence[Foreign]:
     """The entries of other programs in this run's service, as far as they are known without a prompt."""
-    operations = session.operations.internally("hint")
-    operations.interactive = False
     with suppress(FactoryWagerError):
-        return session.run(operations.list_foreign(session.service))
+        return session.run(open_for_hints(session).list_foreign(session.service))
     return ()
 
 
-def elsewhere(session: Session) -> bool:
-    """Whether any service has entries, as far as that is known without a prompt."""
-    if session.store not in QUICK:
-        return False
-    operations = session.operations.internally("hint")
-    operations.interactive = False
+def list_quietly(session: Session) -> Sequence[Ref] | None:
+    """All secrets of a local store; None if listing them would be slow, need a prompt, or fail."""
+    return session.once(_list_all)
+
+
+def _list_all(session: Session) -> Sequence[Ref] | None:
     with suppress(FactoryWagerError):
-        return bool(session.run(operations.list()))
-    return False
+        if session.store in QUICK:
+            return [Ref(info.service, info.name) for info in session.run(open_for_hints(session).list())]
+    return None
 
 
 def said_of(own: str) -> str:
@@ -96,14 +95,9 @@ def _migrated(session: Session) -> str | None:
 
 def _elsewhere(session: Session, name: str) -> Ref | None:
     """The shared entry of this name, else the only one there is; it may be ``SERVICE/NAME``, as messages have it."""
-    operations = session.operations.internally("hint")
-    operations.interactive = False
-    with suppress(FactoryWagerError):
-        refs = [Ref(info.service, info.name) for info in session.run(operations.list())]
-        found = [ref for ref in refs if name in (str(ref), ref.name) or entry_name(name) == ref.name]
-        common = [ref for ref in found if ref.service == session.shared]
-        return next(iter(common), found[0] if len(found) == 1 else None)
-    return None
+    found = [ref for ref in list_quietly(session) or () if name in (str(ref), ref.name) or entry_name(name) == ref.name]
+    common = [ref for ref in found if ref.service == session.shared]
+    return next(iter(common), found[0] if len(found) == 1 else None)
 
 
 def _similar(session: Session, service: str, name: str) -> str | None:
@@ -111,11 +105,7 @@ def _similar(session: Session, service: str, name: str) -> str | None:
     from ..model.standard_names import name_of
     from ..model.suggestions import suggest_name
 
-    operations = session.operations.internally("hint")
-    operations.interactive = False
-    names: list[str] = []
-    with suppress(FactoryWagerError):
-        names = [info.name for info in session.run(operations.list(service))]
+    names = [ref.name for ref in list_quietly(session) or () if ref.service == service]
     wanted = name_of(service, name)
     same = [each for each in (name, wanted) if each in names]
     return same[0] if same else suggest_name(wanted, names, cutoff=0.75)

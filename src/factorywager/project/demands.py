@@ -6,25 +6,13 @@ from typing import TYPE_CHECKING
 
 from ..model.fields import InvalidError
 from ..model.storable import require_storable
-from . import current
 from .manifest import delivered
+from .naming import find_project, list_declarations
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from ..cli.session import Session
     from ..model import Ref, Secret
-    from .manifest.compiled import Declaration, Manifest
-
-
-def declarations_of(session: Session, ref: Ref) -> Iterator[tuple[Manifest, Declaration]]:
-    """The declarations whose values are looked for in this entry, with their manifest."""
-    if (manifest := current.manifest(session)) is None:
-        return
-    for variable, declaration in manifest.declarations.items():
-        is_own = declaration.kept_as is None and manifest.is_entry_of(declaration, ref.name)
-        if is_own and ref.service in manifest.services_of(variable):
-            yield manifest, declaration
+    from .manifest.compiled import Declaration
 
 
 def problem_of(declaration: Declaration, value: Secret) -> str | None:
@@ -41,7 +29,7 @@ def problem_of(declaration: Declaration, value: Secret) -> str | None:
 
 def warn_of_rules(session: Session, ref: Ref, value: Secret) -> None:
     """Warn of each variable for which `run` will refuse this value."""
-    for _, declaration in declarations_of(session, ref):
+    for declaration in list_declarations(session, ref):
         if (problem := problem_of(declaration, value)) is not None:
             session.output.warning(
                 f"{declaration.variable} {problem}; `fw run` will fail until you fix the value or its rule in the "
@@ -51,8 +39,9 @@ def warn_of_rules(session: Session, ref: Ref, value: Secret) -> None:
 
 def warn_of_need(session: Session, ref: Ref) -> None:
     """Warn of each variable without which programs will not start once this entry is deleted."""
-    for manifest, declaration in declarations_of(session, ref):
-        if manifest.requires(declaration):
+    project = find_project(session, ref.service)
+    for declaration in list_declarations(session, ref):
+        if project is not None and project.manifest.requires(declaration):
             session.output.warning(
                 f"the manifest still requires {declaration.variable}; remove its declaration if you no longer need it"
             )

@@ -1,26 +1,24 @@
-"""Tell the user when `fw get NAME` still finds a value after `delete` or `purge`.
+"""Tell the user when a change does not reach `fw run` or `fw get`, because another place has a value too.
 
-These commands only change the project's own entry, while reading also looks in other profiles, in the shared service
-and under the name that `migrate` gives a variable.  A script that removes a leaked value must not miss those.
+A command changes one entry. A variable may also be in another profile, source, dotenv file or app, and a name also in
+the shared service or under another spelling. A script that removes a leaked value must not miss those.
 """
 
 from __future__ import annotations
 
-from contextlib import suppress
+import os
+from contextlib import closing, suppress
 from typing import TYPE_CHECKING
 
 from ..errors import ConflictError, FactoryWagerError
-from ..model import Ref
-from ..model.ref import typed
-from . import current
-from .naming import declared, list_own_entries
-from .other_names import standing
+from . import current, naming
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from ..cli.session import Session
-    from ..operations import Operations
+    from ..model import Ref
+    from .inventory import Place
+    from .manifest.compiled import Declaration
+    from .project import Project
 
 
 def require_absent(session: Session, name: str, missing: Ref) -> None:
@@ -38,10 +36,36 @@ def require_absent(session: Session, name: str, missing: Ref) -> None:
 
 def warn_of_leftover(session: Session, name: str, removed: Ref) -> None:
     """Warn if a name has another value now that its entry is removed."""
-    with suppress(FactoryWagerError):  # the removal itself has succeeded
+    try:
         if (found := _find_leftover(session, name, removed)) is not None:
-            where, command = found
-            session.output.warning(f"{name} still has a value at {where}; {command}")
+            session.output.warning(f"{name} still has a value at {found[0]}; {found[1]}")
+    except FactoryWagerError as error:  # the removal itself has succeeded
+        session.output.warning(f"could not check whether {name} has a value elsewhere: {error.message}")
+
+
+def warn_if_unused(session: Session, ref: Ref) -> None:
+    """Warn of each variable for which `run` does not take the value that was just written to an entry."""
+    project = naming.find_project(session, ref.service)
+    if project is None or session.dry_run:
+        return
+    with suppress(FactoryWagerError):  # the change itself has succeeded
+        for declaration in naming.list_declarations(session, ref):
+            places = _list_places(session, project, declaration, until_store=True)
+            used = next((place for place in places if place.is_used), None)
+            if used is not None and used.error is None and not _is_entry(session, used, ref):
+                where, advice = _advise_removal(session, used)
+                session.output.warning(f"`fw run` still takes {used.variable} from {where}; {advice}")
+        if (variable := naming.find_variable(session, ref)) is not None and (
+            apps := [os.path.relpath(each.directory) for each in naming.list_members(session, variable)]
+        ):
+            session.output.warning(f"{variable} keeps its own value in {', '.join(apps)}; to change it, run this there")
+
+
+def find_used_place(session: Session, name: str) -> Place | None:
+    """The place from which `run` takes the variable that a name means."""
+    declaration = naming.declared(session, name)
+    places = [] if declaration is None else _list_places(session, current.project(session), declaration)
+    return next((place for place in places if place.is_used and place.error is None), None)
 
 
 def create_named_set(_: Session) -> set[tuple[str, Ref]]:
@@ -51,27 +75,47 @@ def create_named_set(_: Session) -> set[tuple[str, Ref]]:
 
 def _find_leftover(session: Session, name: str, removed: Ref) -> tuple[str, str] | None:
     """The place of the name's next value, and advice on removing it."""
-    for operations, candidate in _list_candidates(session, name):
-        is_here = operations.name == session.store
-        ref = session.run(standing(operations, candidate))
-        if not (is_here and ref == removed) and session.run(operations.exists(ref)):
-            from ..model.shell import quote_argument
+    if (declaration := naming.declared(session, name)) is not None:
+        for place in _list_places(session, current.project(session), declaration):
+            if place.error is not None and place.is_used:
+                raise place.error
+            if place.kind in ("store", "dotenv", "file") and not (place.error or _is_entry(session, place, removed)):
+                return _advise_removal(session, place)
+    others = [*naming.list_candidates(session, name), *naming.list_shared_candidates(session, name)]
+    if (ref := naming.find_first(session, (each for each in others if each != removed))) is None:
+        return None
+    shared = ", which all projects share" if ref in naming.list_shared_candidates(session, name) else ""
+    return f"{ref} (store: {session.store}){shared}", _advise_deleting(session, session.store, ref)
 
-            store = session.store_option if is_here else f" --store {quote_argument(operations.name)}"
-            shared = ", which all projects share" if ref.service == session.shared else ""
-            command = f"fw {session.command}{store} {typed(ref)}"
-            session.once(create_named_set).add((operations.name, ref))
-            return f"{ref} (store: {operations.name}){shared}", f"run `{command}` to delete it"
-    return None
+
+def _list_places(
+    session: Session, project: Project, declaration: Declaration, *, until_store: bool = False
+) -> list[Place]:
+    """A variable's places in one project, strongest first.
+
+    Args:
+        until_store: whether to skip the sources after the store in use, which cannot win and may be slow to answer.
+    """
+    from .inventory import take_inventory
+
+    if until_store:
+        project = project._replace(manifest=project.manifest.end_chain(declaration, ("store", session.store)))
+    with closing(current.resolver_of(session, project)) as resolver:
+        return session.run(take_inventory(resolver, [declaration.variable], everywhere=False)).places
 
 
-def _list_candidates(session: Session, name: str) -> Iterator[tuple[Operations, Ref]]:
-    """The entries that `get` reads for a name, in its order."""
-    if name.startswith("fw://"):
-        return
-    yield from ((session.operations, ref) for ref in list_own_entries(session, name))
-    if (declaration := declared(session, name)) is not None:
-        for source in current.resolver(session).list_stores(declaration):
-            yield from ((source.operations, ref) for ref in source.refs(declaration))
-    if session.shared is not None:
-        yield session.operations, Ref.of(session.shared, name)
+def _is_entry(session: Session, place: Place, ref: Ref) -> bool:
+    return place.ref == ref and place.operations is not None and place.operations.name == session.store
+
+
+def _advise_removal(session: Session, place: Place) -> tuple[str, str]:
+    if place.operations is None or place.ref is None:
+        where = os.path.relpath(place.description) if place.kind == "dotenv" else place.description
+        return where, "change or remove it there"
+    return f"{place.ref} (store: {place.operations.name})", _advise_deleting(session, place.operations.name, place.ref)
+
+
+def _advise_deleting(session: Session, store: str, ref: Ref) -> str:
+    session.once(create_named_set).add((store, ref))
+    command = "purge" if session.command == "purge" else "delete"
+    return f"run `{naming.format_command(session, command, store, ref)}` to delete it"

@@ -8,7 +8,6 @@ these entries, and programs know them by either name.  So a search that finds no
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
-from datetime import UTC, datetime
 from typing import Final
 
 from ..errors import AccessDeniedError, ArgumentValueError, ConflictError
@@ -24,7 +23,6 @@ _OTHER: Final = {
     for one, other in ((then, entry_name(variable)), (entry_name(variable), then))
 }
 _LEADS: Final = str.maketrans("-_", "_-")
-_NEVER: Final = datetime.min.replace(tzinfo=UTC)
 
 
 def name_then(variable: str) -> str:
@@ -100,8 +98,7 @@ def in_force(operations: Operations, service: str, names: Mapping[str, str]) -> 
         infos = yield from operations.list(service)
     except (ArgumentValueError, AccessDeniedError):
         return {}
-    written = {info.name: info.modified or _NEVER for info in infos}
+    written = {info.name: info.modified.timestamp() if info.modified else 0 for info in infos}
     return {
-        now: then if then in written and written[then] >= written.get(now, _NEVER) else now
-        for now, then in names.items()
+        now: then if then in written and written[then] >= written.get(now, 0) else now for now, then in names.items()
     }

@@ -117,16 +117,6 @@ def plan(
     return found
 
 
-def declared(resolver: Resolver, allowed: Callable[[], bool], name: str) -> Flow[Planned | None]:
-    """The plan for one value, by its variable or the name of its entry; ``None`` if the project does not declare it."""
-    for variable, declaration in resolver.manifest.declarations.items():
-        if name in (variable, declaration.entry):
-            for each in (yield from plan(resolver, allowed, [variable])):
-                return each
-            raise NotFoundError(f"{variable} has no value in the current store")
-    return None
-
-
 def _entry(resolver: Resolver, declaration: Declaration) -> Flow[Ref | None]:
     keeper = resolver.destination(declaration)
     if keeper is None or keeper.operations.store is not resolver.operations.store:

@@ -11,7 +11,6 @@ suggest a name or give a warning.
 from __future__ import annotations
 
 from datetime import UTC, datetime
-from fnmatch import fnmatchcase
 from functools import partial
 from itertools import islice
 from time import sleep
@@ -24,6 +23,7 @@ from ...cli.session import Session
 from ...cli.spans import before_now, iso, local
 from ...errors import ArgumentValueError
 from ...model.operation import Verb
+from ...project.naming import match_name
 from .parts import follow, latest
 
 if TYPE_CHECKING:
@@ -46,7 +46,7 @@ def _number(text: str) -> int:
 class Options(CommonOptions):
     EXCLUSIVE = (("follow", "since"), ("follow", "until"), ("follow", "limit"))
 
-    pattern: str | None = optional("PATTERN", "show only secrets with this name; * and ? are wildcards")
+    pattern: str | None = optional("PATTERN", "show only secrets with this name or variable; * and ? are wildcards")
     since: float | None = option(
         "--since", "WHEN", "show only records newer than this date or duration: 2h, 90d or 2027-01-31", read=before_now
     )
@@ -77,7 +77,7 @@ def _follow(session: Session, options: Options) -> NoReturn:
     from json import dumps
 
     for event, trusted in follow(session, partial(sleep, _PAUSE)):
-        if _matches(event, options):
+        if _matches(session, event, options):
             row = dumps(_document(event, trusted)) if options.json else "  ".join(filter(None, _row(event, trusted)))
             session.output.line(shown(row))
     raise AssertionError("a log has no end")
@@ -98,15 +98,15 @@ def _row(event: AuditEvent, trusted: bool) -> tuple[str, ...]:
 def _wanted(session: Session, options: Options) -> Iterator[tuple[AuditEvent, bool]]:
     """The records that the options ask for, the last one first."""
     for event, trusted in latest(session, options.since):
-        if (options.until is None or event.record.time < options.until * 1e6) and _matches(event, options):
+        if (options.until is None or event.record.time < options.until * 1e6) and _matches(session, event, options):
             yield event, trusted
 
 
-def _matches(event: AuditEvent, options: Options) -> bool:
+def _matches(session: Session, event: AuditEvent, options: Options) -> bool:
     refs = [ref for ref in event.refs if options.service in (None, ref.service)]
     if options.service is not None and event.service != options.service and not refs:
         return False
-    if options.pattern is not None and not any(fnmatchcase(ref.name, options.pattern) for ref in refs):
+    if options.pattern is not None and not any(match_name(session, options.pattern, ref) for ref in refs):
         return False
     if options.program is not None and options.program not in _programs(event):
         return False

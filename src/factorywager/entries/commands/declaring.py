@@ -7,11 +7,11 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from ...errors import FactoryWagerError
-from ...model.ref import entry_name
+from ...model.ref import entry_name, is_variable
 from ...model.standard_names import variable_of
 from ...project import current
 from ...project.manifest_file import nearest
-from ...project.naming import declared, is_variable
+from ...project.naming import declared, is_typed_as_variable
 from ...project.permission_keeping import keep_permission
 
 if TYPE_CHECKING:
@@ -43,10 +43,10 @@ class Declaring(NamedTuple):
         manifest = current.manifest(session)
         if name.startswith("fw://") or manifest is None or declared(session, name) is not None:
             return None
-        variable = name if is_variable(name) else variable_of(ref.service, ref.name)
-        if not is_variable(variable) or ref.service not in manifest.services:
+        variable = name if is_typed_as_variable(name) else variable_of(ref.service, ref.name)
+        wanted = is_typed_as_variable(name)
+        if not (wanted or is_variable(variable)) or ref.service not in manifest.services:
             return None
-        wanted = is_variable(name)
         if session.at_terminal and not session.dry_run:
             question = f"Add {variable} to the manifest for `fw run`? [Y/n]"
             wanted = session.prompts.line(question, "").strip().lower() in ("", "y", "yes")
@@ -73,3 +73,13 @@ class Declaring(NamedTuple):
         except FactoryWagerError as error:
             return f"could not add {self.variable} to the manifest: {error}; {error.hint or by_hand}"
         return f"{'would declare' if dry_run else 'declared'} {self.variable} in {file.shown}"
+
+
+def advise_sharing(session: Session, declaring: Declaring) -> list[str]:
+    """In a team project, the note that a new variable has a value only on this machine."""
+    if declaring.root is None or session.dry_run or session.store == "team" or current.team_manifest(session) is None:
+        return []
+    return [
+        f"Only you have this value, so `fw run` will fail for your teammates. To share it, run `fw copy "
+        f"{declaring.variable}{session.store_option} --to-store team` and commit both files."
+    ]

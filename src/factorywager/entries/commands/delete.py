@@ -26,6 +26,7 @@ from ...errors import ArgumentValueError, FactoryWagerError, NotFoundError
 from ...migration.reference_warnings import warn_of_files
 from ...model import Ref
 from ...model.ref import describe_store
+from ...project.naming import is_project_service, to_change
 from ..labels import label_secret
 
 if TYPE_CHECKING:
@@ -45,14 +46,12 @@ def run(session: Session, options: Options) -> Result[Deleted | DeletedService]:
         return _delete_service(session, options)
     if options.name is None:
         raise ArgumentValueError("missing argument: NAME", hint="run `fw delete --help` for usage")
-    if session.in_project:
+    ref = to_change(session, options.name)
+    is_project = is_project_service(session, ref.service)
+    if is_project:
         from ...project.demands import warn_of_need
-        from ...project.naming import to_change
 
-        ref = to_change(session, options.name)
         warn_of_need(session, ref)
-    else:
-        ref = session.ref_to_write(options.name)
     warn_of_files(session, ref)
     label = label_secret(session, ref)
     if session.may_confirm(ref) and session.run(session.operations.exists(ref)):
@@ -60,7 +59,7 @@ def run(session: Session, options: Options) -> Result[Deleted | DeletedService]:
     deleted = session.run(session.operations.delete(ref))
     if not deleted and not options.missing_ok:
         raise session.operations.missing(ref, "; nothing was deleted")
-    if not (deleted and session.has_named_service):
+    if is_project or not (deleted and session.has_named_service):
         from ...project.leftovers import require_absent, warn_of_leftover
 
         (warn_of_leftover if deleted else require_absent)(session, options.name, ref)

@@ -161,7 +161,10 @@ class Listed(TypedDict):
     value: NotRequired[
         Annotated[str | None, Schema(description="the value, with --show; null if it is protected or not text")]
     ]
-    protected: NotRequired[Annotated[bool, Schema(description="with --show, true for a protected secret")]]
+    protected: NotRequired[
+        Annotated[bool, Schema(description="in a project or with --show, true for a protected secret")]
+    ]
+    source: NotRequired[Annotated[str, Schema(description="for a project's variable in another source, its place")]]
 
 
 class Adopted(TypedDict):

@@ -25,7 +25,8 @@ from ...model.ref import describe_store
 from ...model.storable import require_storable
 from ...project.current import team_manifest
 from ...project.demands import warn_of_rules
-from ...project.naming import to_store
+from ...project.leftovers import warn_if_unused, warn_of_leftover
+from ...project.naming import is_fixed_name, to_change, to_store
 from ...stores.store import Options as StoreOptions
 from ..editor import Editor
 from ..labels import label_secret
@@ -50,7 +51,7 @@ def run(session: Session, options: Options) -> Result[Edited]:
         from ...project.team_changes import choose_session
 
         session = choose_session(session, options.name)
-    ref = to_store(session, options.name)
+    ref = (to_change if is_fixed_name(session, options.name) else to_store)(session, options.name)
     session.allow_protected([ref])
 
     def confirm(reason: PlatformError) -> None:
@@ -75,7 +76,11 @@ def run(session: Session, options: Options) -> Result[Edited]:
                 session.output.error(error)
                 if not session.prompts.confirm("Edit again?"):
                     raise CanceledError("nothing was changed") from None
-    if outcome == "unchanged" and editor.was_quick:
+    if outcome == "stored":
+        warn_if_unused(session, ref)
+    elif outcome == "deleted":
+        warn_of_leftover(session, options.name, ref)
+    elif editor.was_quick:
         session.output.warning(
             f"{os.path.basename(editor.program)} exited immediately, so anything that you type in it now is not saved; "
             f"add its option for waiting, such as --wait, to VISUAL or EDITOR"

@@ -17,10 +17,9 @@ from ...model import Ref
 from ...model.reference import written
 from ...model.suggestions import fold_text
 from ...project import current
+from ...project.naming import list_declarations
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
     from ...model import Info
     from .documents import FoundEntry
 
@@ -30,11 +29,15 @@ class Options(InternalOptions):
 
 
 def run(session: Session, options: Options) -> Result[list[FoundEntry]]:
-    text, described = _folded(options.text), _described(session)
+    try:
+        current.manifest(session)
+    except FactoryWagerError as error:
+        session.output.warning(f"cannot search the project's variable descriptions: {error}")
+    text = _folded(options.text)
     found = [
         info
         for info in session.run(session.operations.list())
-        if text in _folded(f"{info.service}/{info.name} {described.get(Ref(info.service, info.name), '')}")
+        if text in _folded(_describe(session, Ref(info.service, info.name)))
     ]
     if not found:
         raise NotFoundError(
@@ -52,20 +55,9 @@ def _folded(text: str) -> str:
     return fold_text(text).replace("_", "-")
 
 
-def _described(session: Session) -> Mapping[Ref, str]:
-    """The names and descriptions that this directory's project has for its entries."""
-    try:
-        manifest = current.manifest(session)
-    except FactoryWagerError as error:
-        session.output.warning(f"cannot search the project's variable descriptions: {error}")
-        return {}
-    if manifest is None:
-        return {}
-    return {
-        Ref(service, each.entry): f"{each.variable} {each.about or ''}"
-        for each in manifest.declarations.values()
-        for service in manifest.services_of(each.variable)
-    }
+def _describe(session: Session, ref: Ref) -> str:
+    """The text to search for an entry: its name, and the variables and descriptions that the project has for it."""
+    return " ".join([str(ref), *(f"{each.variable} {each.about or ''}" for each in list_declarations(session, ref))])
 
 
 def _reference(session: Session, info: Info) -> str:

@@ -16,8 +16,7 @@ from ...flow import Flow
 from ...model import Ref, Secret, standard_names
 from ...model.locked import LockedBuffer
 from ...model.ref import describe_store
-from ...project.other_names import standing
-from .shortcuts import choose_service_to_write
+from ...project.naming import to_store_fixed
 
 if TYPE_CHECKING:
     from ...operations import Operations
@@ -35,8 +34,7 @@ class Options(RehearsedOptions):
 
 
 def run(session: Session, options: Options) -> Result[SigningKey]:
-    name = standard_names.JWT_KEY
-    ref = session.run(standing(session.operations, Ref(choose_service_to_write(session, (name,)), name)))
+    ref = to_store_fixed(session, standard_names.JWT_KEY)
     made = _new_key()
     key = Secret(made.bytes) if options.show else None
     replaced = session.run(_generate(session.operations, ref, made, force=options.force))

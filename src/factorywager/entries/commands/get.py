@@ -16,6 +16,8 @@ note tells you so.
 
 from __future__ import annotations
 
+import os
+from contextlib import closing
 from typing import TYPE_CHECKING
 
 from ...cli.options import CopyingOptions, argument, flag, option, version_number
@@ -24,11 +26,14 @@ from ...cli.session import Session
 from ...errors import NotFoundError
 from ...model import Ref, Secret
 from ...model.named_tuple import NamedTuple
+from ...model.ref import entry_name
 from ...model.reference import Reference, is_reference, parse
+from ...model.settings import FORWARDED
 from ...operations.follow import follow, read
 
 if TYPE_CHECKING:
     from ...project.manifest.compiled import Declaration
+    from ...project.resolver import Resolver
     from .documents import Copied, Value
 
 
@@ -90,68 +95,105 @@ def find(session: Session, name: str, version: int | None = None) -> ReadValue:
         CorruptError: it is a malformed reference.
     """
     session.allow_protected()
-    if is_reference(name):
-        return entry(session, parse(name), version)
-    session.tolerate_broken_manifest((name,))
-    if not session.in_project:
-        ref = session.ref(name)
-        try:
-            return entry(session, Reference(ref), version)
-        except NotFoundError as error:
-            if (error.service, error.name) != ref or version is not None:
-                raise
-    from ...project.naming import declared, existing, shared
+    reference = parse(name) if is_reference(name) else None
+    if reference is None:
+        session.tolerate_broken_manifest((name,))
+    if reference is None and session.in_project:
+        return _find_in_project(session, name, version)
+    reference = reference or Reference(session.ref(name))
+    try:
+        return entry(session, reference, version)
+    except NotFoundError as error:
+        if (error.service, error.name) != reference.ref or reference.provider is not None:
+            raise
+        from ...project.naming import find_entry
 
-    if (own := existing(session, name)) is not None:
-        return read_own(session, name, own) if version is None else entry(session, Reference(own), version)
-    declaration = declared(session, name)
-    missing: NotFoundError | None = None
-    if declaration is not None and declaration.delivery != "never" and version is None:
+        other = find_entry(session, name.partition("?")[0] if is_reference(name) else name)
+        if other is None or other == reference.ref:
+            raise
+    return entry(session, reference._replace(ref=other), version)
+
+
+def _find_in_project(session: Session, name: str, version: int | None) -> ReadValue:
+    from ...project import current, naming
+
+    own, declaration = naming.find_entry(session, name), naming.declared(session, name)
+    missing = None
+    if version is None and declaration is not None and declaration.delivery != "never":
         try:
-            return _delivered(session, declaration)
+            if own is None or not _is_delivered_as_stored(session, name, declaration, own):
+                return _deliver(session, current.resolver(session), declaration, own)
         except NotFoundError as error:
             missing = error
-    if declaration is None and version is None and (setting := _find_setting(session, name)) is not None:
-        return setting
-    if (other := shared(session, name)) is not None:
-        return entry(session, Reference(other), version)
+    if own is not None:
+        return entry(session, Reference(own), version)
+    if version is None and declaration is None and (found := _find_undeclared(session, name)) is not None:
+        return found
+    if (shared := naming.find_shared(session, name)) is not None:
+        return entry(session, Reference(shared), version)
     raise missing or session.operations.missing(session.ref(name))
 
 
-def _find_setting(session: Session, name: str) -> ReadValue | None:
-    """A setting that `import` left in the project's dotenv file, if every loader reads the same value."""
-    from ...project import current
+def _is_delivered_as_stored(session: Session, name: str, declaration: Declaration, own: Ref) -> bool:
+    """Whether to print a variable's entry without asking the resolver, which takes a tenth of the command's time."""
+    from ...project.current import project
 
-    manifest = current.manifest(session) if session.in_project else None
-    if manifest is None or not manifest.dotenvs:
-        return None
+    manifest = project(session).manifest
+    if not declaration.said.keys().isdisjoint(("line", "field", "encoding", "expand")):
+        return name == declaration.said.get("name") != entry_name(declaration.variable)  # the whole entry is meant
+    if session.options.store is not None and session.store != FORWARDED:
+        return True
+    kinds = [kind for link in declaration.chain if (kind := manifest.sources[link.source]["kind"]) != "env"]
+    is_first = kinds[:1] == ["store"] and "team" not in kinds and manifest.is_entry_of(declaration, own.name)
+    return is_first and session.store != FORWARDED
+
+
+def _deliver(session: Session, resolver: Resolver, declaration: Declaration, own: Ref | None = None) -> ReadValue:
+    """A variable's value, from wherever `run` would take it.
+
+    Args:
+        own: its entry, which is printed in place of the caller's variable, and if `run` would reject its value.
+
+    Raises:
+        NotFoundError: it has no value.
+    """
+    outcomes = session.run(resolver.resolve_all([declaration.variable]))
+    outcome = outcomes[declaration.variable]
+    is_callers = outcome.source is None or outcome.source.endswith(f"(${declaration.variable})")
+    if own is not None and (is_callers or outcome.status == "invalid"):
+        return entry(session, Reference(own))
+    resolver.require(outcomes)
+    if outcome.value is None:
+        raise NotFoundError(
+            f"the optional variable {declaration.variable} is not set",
+            hint=f"run `fw set {declaration.variable}` to store a value",
+        )
+    return ReadValue(own or Ref(resolver.manifest.service, declaration.entry), outcome.value, outcome.source or "")
+
+
+def _find_undeclared(session: Session, name: str) -> ReadValue | None:
+    """A variable of a monorepo's app, or a setting that `import` left in the project's dotenv file."""
     from ...model.standard_names import variable_of
-    from ...project.dotenv.values import Expander
+    from ...project import current, naming
 
-    layout = current.resolver(session).dotenv.layouts[-1]
-    variable = name if layout.find_home(name) else variable_of(manifest.service, name)
-    home = layout.find_home(variable)
-    if home is None or "$" in home.lines[variable].text or layout.find_rivals(variable, home):
+    if (manifest := naming.find_manifest(session)) is None:
         return None
-    value = Expander(layout, {}, lambda _: None).read(variable)
-    if not value or is_reference(value):
-        return None
-    return ReadValue(Ref(manifest.service, name), Secret(value), home.path)
-
-
-def read_own(session: Session, name: str, own: Ref) -> ReadValue:
-    """The value of a project's entry; the team's if the entry is an outdated copy, and the user has named no store."""
-    if session.in_project and session.options.store != "team":
-        from ...project.current import team_manifest
-
-        if team_manifest(session) is not None:
-            from ...project.team_changes import find_other_copies
-
-            other = find_other_copies(session)
-            ref = None if other is None or other.in_team else other.find_replacement(name)
-            if ref is not None and session.options.store is None:
-                return entry(session, Reference(ref, "team"))
-    return entry(session, Reference(own))
+    variables = list(dict.fromkeys((name, variable_of(manifest.service, name))))
+    for variable in variables:
+        members = naming.list_members(session, variable)
+        if len(members) > 1:
+            folders = ", ".join(os.path.relpath(each.directory) for each in members)
+            raise NotFoundError(f"{variable} has its own value in each of {folders}", hint="run this in one of them")
+        for member in members:
+            with closing(current.resolver_of(session, member)) as resolver:
+                if (declaration := member.manifest.declarations[variable]).delivery != "never":
+                    return _deliver(session, resolver, declaration)
+    resolver = current.resolver(session)
+    for outcome in session.run(resolver.read_settings(variables)).values():
+        resolver.require({outcome.name: outcome})
+        if outcome.value is not None:
+            return ReadValue(Ref(manifest.service, name), outcome.value, outcome.source)
+    return None
 
 
 def entry(session: Session, reference: Reference, version: int | None = None) -> ReadValue:
@@ -160,26 +202,6 @@ def entry(session: Session, reference: Reference, version: int | None = None) ->
         reference = reference._replace(version=version)
     operations = session.operations
     return ReadValue(reference.ref, session.run(follow(operations, session.run(read(operations, reference)))))
-
-
-def _delivered(session: Session, declaration: Declaration) -> ReadValue:
-    """The value of a project's variable that has no entry here, from wherever `run` would take it.
-
-    Raises:
-        NotFoundError: it has no value.
-    """
-    from ...project import current
-
-    outcomes = session.run(current.resolver(session).resolve_all([declaration.variable]))
-    current.resolver(session).require(outcomes)
-    outcome = outcomes[declaration.variable]
-    if outcome.value is None:
-        raise NotFoundError(
-            f"the optional variable {declaration.variable} is not set",
-            hint=f"run `fw set {declaration.variable}` to store a value",
-        )
-    ref = Ref(current.project(session).manifest.service, declaration.entry)
-    return ReadValue(ref, outcome.value, outcome.source or "")
 
 
 def printed(session: Session, found: ReadValue, options: ValueOptions) -> Result[Value | Copied]:

@@ -7,9 +7,8 @@ from typing import TYPE_CHECKING
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import NotFoundError
-from ...model import Ref, standard_names
-from .get import ValueOptions, printed, read_own
-from .shortcuts import service_of
+from ...model import standard_names
+from .get import ValueOptions, find, printed
 
 if TYPE_CHECKING:
     from .documents import Copied, Value
@@ -21,12 +20,10 @@ class Options(ValueOptions):
 
 def run(session: Session, options: Options) -> Result[Value | Copied]:
     name = standard_names.API_TOKEN
-    session.tolerate_broken_manifest((name,))
-    session.allow_protected()
     try:
-        found = read_own(session, name, Ref(service_of(session, (name,)), name))
+        found = find(session, name)
     except NotFoundError as error:
-        if error.name == name:
+        if error.name in (name, None):
             error.hint = "run `fw store-token` to store a token"
         raise
     return printed(session, found, options)

@@ -1,7 +1,11 @@
 """List secrets with their dates. Values are only shown with `--show`, and protected values never.
 
-In a project, the project's secrets are listed first, followed by those shared by all projects. At a terminal, they
-appear under their variable names; piped output, `--names` and `--json` use the stored names.
+In a project, the project's secrets are listed first, followed by those shared by all projects. That includes the
+variables that `fw run` takes from the team file or another source, unless you pass `--store`. A note names the other
+profiles and apps that have values, and the command fails if it cannot read a source.
+
+At a terminal, a project's secrets appear under their variable names; piped output, `--names` and `--json` use the
+stored names. PATTERN matches either.
 
 The table also shows rotations in progress and the date when each secret is due for rotation.
 """
@@ -10,6 +14,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ...cli.options import InternalOptions, flag, optional
@@ -22,11 +27,12 @@ from ...model import Foreign, Info, Ref, Secret
 from ...model.home import records_home
 from ...model.named_tuple import NamedTuple
 from ...project.location import here, may_have_project
-from ..labels import find_variable
+from ...project.naming import find_manifest, find_variable, match_name, open_for_hints
 
 if TYPE_CHECKING:
     from datetime import datetime
 
+    from ...project.inventory import Inventory, Place
     from ...rotation.status import RotationStatus
     from .documents import Listed
 
@@ -58,14 +64,16 @@ class _Row(NamedTuple):
 
     Attributes:
         value: its text; ``None`` if it is not text, or is gone by now.
-        is_protected: whether ``--show`` found it protected.
+        is_protected: whether it is known to be protected.
         status: of its rotation; ``None`` if there is none.
+        place: for a project's variable that is not in the store in use.
     """
 
     entry: Info | Foreign
     value: str | None
     is_protected: bool = False
     status: RotationStatus | None = None
+    place: Place | None = None
 
     @property
     def writer(self) -> str:
@@ -80,17 +88,23 @@ def run(session: Session, options: Options) -> Result[list[Listed]]:
     session.tolerate_broken_manifest()
     services = (None,) if options.all else session.own if session.shared is None else (*session.own, session.shared)
     rows = _rows(session, options, services)
+    inventory = None if options.all or options.store else _take_inventory(session, options)
+    failure = None if inventory is None else _report_failures(session, inventory)
+    if inventory is not None:
+        rows = _add_places(session, options, rows, inventory)
     if options.count:
-        return Result(text=str(len(rows)))
+        return Result(text=str(len(rows)), failure=failure)
     if options.names:
-        return Result(text="\n".join(_name(row, options) for row in rows) if rows else None)
-    statuses = _statuses(session, [row.entry for row in rows if isinstance(row.entry, Info)])
+        return Result(text="\n".join(_name(row, options) for row in rows) if rows else None, failure=failure)
+    statuses = _statuses(session, [row.entry for row in rows if isinstance(row.entry, Info) and row.place is None])
     rows = [row._replace(status=statuses.get(Ref(row.entry.service, row.entry.name))) for row in rows]
     like = f" matching {options.pattern}" if options.pattern else ""
     whose = "any service" if options.all else f"service {' or '.join(filter(None, services))}"
     notes = [] if rows else [f"no secrets{like} in {whose} (store: {session.store})"]
-    if not (rows or options.all):
-        from ..whereabouts import elsewhere, others, own_service, said_of
+    if inventory is not None and (unlisted := _name_others(inventory)):
+        notes.append(f"Not listed: the secrets of {', '.join(unlisted)}.")
+    elif not (rows or options.all):
+        from ..whereabouts import list_quietly, others, own_service, said_of
 
         if (own := own_service(session)) is not None:
             notes.append(said_of(own))
@@ -99,12 +113,83 @@ def run(session: Session, options: Options) -> Result[list[Listed]]:
                 "other applications have entries in this service; list them with --all-writers, or copy them with `fw "
                 "adopt`"
             )
-        elif elsewhere(session):
+        elif list_quietly(session):
             notes.append("run `fw list --all` to see the secrets in other services")
     return Result(
         lambda: [_document(options, row) for row in rows],
         table=_table(session, options, rows) if rows else None,
         note=notes,
+        failure=failure,
+    )
+
+
+def _take_inventory(session: Session, options: Options) -> Inventory | None:
+    if find_manifest(session) is None:
+        return None
+    from ...project import current
+    from ...project.inventory import take_inventory
+
+    if options.count or options.names:
+        return session.run(take_inventory(current.resolver(session), everywhere=False))
+    return current.find_inventory(session)
+
+
+def _report_failures(session: Session, inventory: Inventory) -> FactoryWagerError | None:
+    """Warn of each source that could not be read. Returns an error if the list lacks what one of them has."""
+    failures = {(place.source.name if place.source else place.description): place for place in inventory.failures[::-1]}
+    for name, place in failures.items():
+        session.output.warning(f"could not read {name}: {place.error}")
+    error = next((place.error for place in inventory.failures if place.is_selected), None)
+    return error and type(error)("the list may be incomplete", hint=error.hint or "run `fw check` for details")
+
+
+def _add_places(session: Session, options: Options, rows: list[_Row], inventory: Inventory) -> list[_Row]:
+    """Mark the protected secrets, and list each variable from its strongest store, or else from its source."""
+    chosen: dict[str, Place] = {}
+    for place in sorted(inventory.places, key=lambda place: (place.ref is None, not place.is_used)):
+        if place.is_selected and place.error is None:
+            chosen.setdefault(place.variable, place)
+    added: dict[str, _Row] = {}
+    for place in chosen.values():
+        info = place.info or Info(session.service, place.declaration.entry, place.kind)
+        is_listed = place.operations is not None and place.operations.name == session.store
+        if not (is_listed and info.service in session.own) and _wanted(session, info, options):
+            value = _read_place(session, inventory, place) if options.show and not place.is_protected else None
+            added.setdefault(info.name, _Row(info, value, place.is_protected, place=place))
+    protected: set[Ref] = set()
+    for service in {row.entry.service for row in rows}:
+        with suppress(FactoryWagerError):  # the Keychain may list an item that it only reads after a dialog
+            protected.update(
+                Ref(service, name) for name in session.run(open_for_hints(session).find_protected(service))
+            )
+    kept = [
+        row._replace(is_protected=row.is_protected or (row.entry.service, row.entry.name) in protected)
+        for row in rows
+        if row.entry.name not in added or isinstance(row.entry, Foreign)
+    ]
+    return sorted([*kept, *added.values()], key=lambda row: row.entry.service == session.shared)
+
+
+def _read_place(session: Session, inventory: Inventory, place: Place) -> str | None:
+    try:
+        secret = session.run(inventory.read_value(place))
+    except FactoryWagerError as error:
+        session.output.warning(f"{place.variable}: {error}")
+        return None
+    return None if secret is None else _text(session, session.service, place.declaration.entry, secret)
+
+
+def _name_others(inventory: Inventory) -> list[str]:
+    """The other profiles and apps that have values of their own."""
+    here = inventory.resolvers[0].project.directory
+    others = (place.resolver for place in inventory.places if not place.is_selected and place.ref is not None)
+    return list(
+        dict.fromkeys(
+            f"the profile {each.manifest.profiles[-1]}"
+            if each.project.directory == here
+            else os.path.relpath(each.project.directory)
+            for each in others
+        )
     )
 
 
@@ -152,11 +237,7 @@ def _statuses(session: Session, infos: list[Info]) -> Mapping[Ref, RotationStatu
 
 
 def _wanted(session: Session, entry: Info | Foreign, options: Options) -> bool:
-    if options.pattern is None:
-        return True
-    from fnmatch import fnmatchcase
-
-    return any(fnmatchcase(name, options.pattern) for name in (entry.name, _label_entry(session, options, entry)))
+    return options.pattern is None or match_name(session, options.pattern, Ref(entry.service, entry.name))
 
 
 def _name(row: _Row, options: Options) -> str:
@@ -215,18 +296,21 @@ def _document(options: Options, row: _Row) -> Listed:
         document["value"] = row.value
     if row.is_protected:
         document["protected"] = True
+    if row.place is not None:
+        document["source"] = row.place.description
     return document
 
 
-def _label_entry(session: Session, options: Options, entry: Info | Foreign) -> str:
+def _label_entry(session: Session, options: Options, row: _Row) -> str:
     """The variable's name in a table at a terminal; scripts get the stored name."""
+    entry = row.entry
     if options.json or isinstance(entry, Foreign) or not os.isatty(STDOUT):
         return entry.name
-    return find_variable(session, Ref(entry.service, entry.name)) or entry.name
+    return (row.place.variable if row.place else find_variable(session, Ref(entry.service, entry.name))) or entry.name
 
 
 def _table(session: Session, options: Options, rows: list[_Row]) -> Table:
-    columns = {"NAME": [_label_entry(session, options, row.entry) for row in rows]}
+    columns = {"NAME": [_label_entry(session, options, row) for row in rows]}
     if options.all or {row.entry.service for row in rows} != {session.service}:
         columns = {"SERVICE": [row.entry.service for row in rows]} | columns
     if options.all_writers:
@@ -234,6 +318,10 @@ def _table(session: Session, options: Options, rows: list[_Row]) -> Table:
     columns["MODIFIED"] = [local(row.entry.modified) for row in rows]
     columns["AGE"] = [age(row.entry.modified or row.entry.created) for row in rows]
     columns["EXPIRES"] = [local(row.expires) for row in rows]
+    if any(row.place for row in rows):
+        columns["SOURCE"] = [row.entry.store for row in rows]
+    if any(row.is_protected for row in rows) and not options.show:
+        columns["PROTECTED"] = ["yes" if row.is_protected else "-" for row in rows]
     if any(row.status for row in rows):
         columns["ROTATION"] = [_said(row.status) for row in rows]
     if options.show:

@@ -11,12 +11,11 @@ from ...cli.results import Result
 from ...errors import ArgumentValueError, CanceledError, ConflictError
 from ...migration.reference_warnings import warn_of_files
 from ...model import Ref
-from ...model.ref import describe_store, entry_name, is_reserved
+from ...model.ref import describe_store, entry_name, is_reserved, is_variable
 from ...model.reference import Reference, is_reference, parse, written
 from ...operations.limits import PlannedEntry, require_fit
-from ...project.demands import declarations_of
 from ...project.leftovers import create_named_set
-from ...project.naming import is_variable, words
+from ...project.naming import find_project, is_project_service, list_declarations, to_store, words
 from ..labels import label_secret
 from ..moving import EntryLocation, Original, bring, bring_key, bring_leak, fitted, original, remove
 
@@ -118,9 +117,12 @@ def _target(session: Session, options: RelocationOptions, old: EntryLocation, *,
             )
     else:
         service = old.ref.service if removes or text is None else session.service
-        is_usual = text is not None and session.in_project and options.to_service is None and is_variable(text)
-        ref = Ref.of(options.to_service or service, entry_name(text or "") if is_usual else text or old.ref.name)
+        ref = Ref.of(options.to_service or service, text or old.ref.name)
     store = options.to_store or provider
+    if is_project_service(session, ref.service):
+        spelled = to_store(session if store is None else session.open_store(store), written(ref))
+        if not (removes and store is None and spelled == old.ref and not session.in_project):  # it leaves no twin
+            ref = spelled
     return EntryLocation(old.operations if store is None else session.another(store), ref)
 
 
@@ -221,11 +223,17 @@ def _rehearse(session: Session, old: EntryLocation, new: EntryLocation, there: O
 
 def _warn_of_references(session: Session, old: EntryLocation, new: EntryLocation) -> None:
     """Name the places that the user has to change."""
-    reference = written(new.ref, None if new.operations.name == old.operations.name else new.operations.name)
+    is_same_store = new.operations.name == old.operations.name
+    reference = written(new.ref, None if is_same_store else new.operations.name)
     warn_of_files(session, old.ref, instead=reference)
-    for manifest, declaration in declarations_of(session, old.ref):
+    if (project := find_project(session, old.ref.service)) is None:
+        return
+    manifest = project.manifest
+    for declaration in list_declarations(session, old.ref):
+        if manifest.is_entry_of(declaration, new.ref.name) and new.ref.service == old.ref.service and is_same_store:
+            continue
         places = manifest.services_of(declaration.variable)
-        near = new.ref.service in places and new.operations.name == old.operations.name
+        near = new.ref.service in places and is_same_store
         key = f'name = "{new.ref.name}"' if near else f'from = "{reference}"'
         variable = declaration.variable
         advice = f"add {key} to its declaration"

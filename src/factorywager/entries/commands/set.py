@@ -33,8 +33,9 @@ from ...cli.spans import after_now
 from ...cli.terminal.secret_input import read_secret
 from ...model import Secret
 from ...model.ref import describe_store
+from ...project.naming import find_project, find_variable, to_store
 from ...stores.store import Options as StoreOptions
-from ..labels import find_variable, label_secret
+from ..labels import label_secret
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -71,18 +72,17 @@ class Options(ConfirmedOptions, InternalOptions, CopyingOptions):
 
 
 def run(session: Session, options: Options) -> Result[Stored]:
-    if not session.in_project:
-        return _stored(session, options, session.ref_to_write(options.name), options.value)
-    from ...project.naming import to_store
-    from .declaring import Declaring
-
     ref = to_store(session, options.name)
+    if not session.in_project:
+        return _stored(session, options, ref, options.value)
+    from .declaring import Declaring, advise_sharing
+
     # the hidden prompt comes first, so that no secret is pasted where it is visible
     value = options.value if _may_generate(options) else _read(session, options.value, ref)
     declaring = Declaring.of(session, options.name, ref)
     result = _stored(session, options, ref, value)
     if declaring is not None:
-        result.notes = (*result.notes, declaring.done(dry_run=options.dry_run))
+        result.notes = (*result.notes, declaring.done(dry_run=options.dry_run), *advise_sharing(session, declaring))
     return result
 
 
@@ -107,13 +107,18 @@ def store(
 ) -> Result[Stored]:
     """Store one value, wherever it comes from."""
     value = given if isinstance(given, Secret) else _read(session, given, ref)
-    if session.in_project:
+    has_manifest = find_project(session, ref.service) is not None
+    if has_manifest:
         from ...project.demands import warn_of_rules
 
         warn_of_rules(session, ref, value)
     session.confirm_replacing({ref: value})
-    operations = session.operations.declared() if session.in_project else session.operations
+    operations = session.operations.declared() if session.in_project or has_manifest else session.operations
     session.run(operations.set(ref, value, StoreOptions(expires=expires)))
+    if has_manifest:
+        from ...project.leftovers import warn_if_unused
+
+        warn_if_unused(session, ref)
     return Result(
         lambda: {
             "service": ref.service,

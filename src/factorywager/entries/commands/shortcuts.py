@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
 from ...model import standard_names
+from ...project.naming import select_service
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -32,9 +33,4 @@ def service_of(session: Session, names: Sequence[str]) -> str:
 
 def choose_service_to_write(session: Session, names: Sequence[str]) -> str:
     """`service_of`, but never that of an inherited profile."""
-    service = service_of(session, names)
-    if not session.in_project:
-        return service
-    from ...project.naming import select_service
-
-    return select_service(session, service)
+    return select_service(session, service_of(session, names))

@@ -12,8 +12,8 @@ from ...cli.options import ConfirmedOptions, optional
 from ...cli.results import Result
 from ...cli.session import Session
 from ...model import standard_names
+from ...project.naming import to_store_fixed
 from .set import store
-from .shortcuts import choose_service_to_write
 
 if TYPE_CHECKING:
     from .documents import Stored
@@ -24,6 +24,5 @@ class Options(ConfirmedOptions):
 
 
 def run(session: Session, options: Options) -> Result[Stored]:
-    service = choose_service_to_write(session, (standard_names.API_TOKEN,))
-    ref = session.ref_to_write(standard_names.API_TOKEN)._replace(service=service)
+    ref = to_store_fixed(session, standard_names.API_TOKEN)
     return store(session, options, ref, options.token)

@@ -12,6 +12,7 @@ from ...cli.options import RehearsedOptions, argument, optional, version_number
 from ...cli.results import Result
 from ...cli.session import Session
 from ...entries.labels import label_secret
+from ...project.leftovers import warn_if_unused
 from ...project.naming import to_change
 from .diff import latest_two
 
@@ -30,6 +31,7 @@ def run(session: Session, options: Options) -> Result[Restored]:
     ref = to_change(session, options.name)
     number = latest_two(session, ref)[0] if options.version is None else options.version
     session.run(session.operations.restore(ref, number))
+    warn_if_unused(session, ref)
     return Result(
         lambda: {
             "service": ref.service,

@@ -10,7 +10,7 @@ from functools import cached_property, lru_cache
 from typing import TYPE_CHECKING, Any, Final
 
 from ...model.named_tuple import NamedTuple
-from ...model.ref import entry_name
+from ...model.ref import Ref, entry_name
 
 if TYPE_CHECKING:
     from .requests import AllowedRequest
@@ -269,6 +269,17 @@ class Manifest:
                 found.setdefault(each.entry, []).append(variable)
         return {entry: variables[0] for entry, variables in found.items() if len(variables) == 1}
 
+    def list_refs(self, declaration: Declaration, source: str, service: str | None = None) -> list[Ref]:
+        """The entries of a source that may hold a variable, strongest first; in a service, its own name comes last.
+
+        Args:
+            service: the only one, if the source names one.
+        """
+        named = declaration.named_in(source)
+        names = [named] if named else [declaration.entry, self.variable_names.get(declaration.entry)]
+        services = [service] if service else self.services_of(declaration.variable)
+        return [Ref(each, name) for each in services for name in names if name]
+
     def is_entry_of(self, declaration: Declaration, name: str) -> bool:
         """Whether a stored name is that of a declaration's entry, in either spelling."""
         return name in (declaration.entry, self.variable_names.get(declaration.entry))
@@ -355,6 +366,12 @@ class Manifest:
             return []
         sources = {link.source: self.sources[link.source] for link in declaration.chain}
         return [name for name, said in sources.items() if said["kind"] not in KEEP_NOTHING and not said.get("readonly")]
+
+    def end_chain(self, declaration: Declaration, kinds: Sequence[str]) -> Manifest:
+        """A copy in which a declaration's chain ends with its first source of one of these kinds."""
+        ends = (at + 1 for at, link in enumerate(declaration.chain) if self.sources[link.source]["kind"] in kinds)
+        said = {**declaration.said, "chain": declaration.said["chain"][: next(ends, None)]}
+        return Manifest({**self.document, "secrets": {**self.document["secrets"], declaration.variable: said}})
 
     def broken_groups(self, present: Iterable[str], visible: Sequence[str] | None = None) -> list[BrokenGroup]:
         """The groups whose rule does not hold.

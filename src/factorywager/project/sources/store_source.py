@@ -63,9 +63,8 @@ class StoreSource:
         return f"{self.name} ({store}: {', '.join(entries)})"
 
     def refs(self, declaration: Declaration) -> list[Ref]:
-        """The entries that may hold its value, strongest first; in a service, the variable's name comes last."""
-        names = (self._entry(declaration), self._find_variable(declaration))
-        return [Ref(service, name) for service in self._services(declaration) for name in names if name]
+        """See `Manifest.list_refs`."""
+        return self._manifest.list_refs(declaration, self.name, self._service)
 
     def list_usual_refs(self, declaration: Declaration) -> list[Ref]:
         """The same, without the entries that are named after the variable."""

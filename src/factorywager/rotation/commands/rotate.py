@@ -20,7 +20,7 @@ from __future__ import annotations
 import os
 import time
 from collections.abc import Sequence
-from contextlib import AbstractContextManager, nullcontext, suppress
+from contextlib import AbstractContextManager, closing, nullcontext, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
@@ -35,12 +35,13 @@ from ...errors import ArgumentValueError, NotFoundError
 from ...model import Ref, standard_names
 from ...project import current
 from ...project.demands import warn_of_rules
-from ...project.naming import select_service, to_change, words
+from ...project.leftovers import warn_if_unused
+from ...project.naming import declared, find_project, list_declarations, select_service, to_change, words
 from ...project.team_changes import choose_session, find_other_copies
 from ...project.trust import Trust
 from ...transports.timers import AUTO, KINDS
 from ..drivers import DRIVERS, fitting, make
-from ..planned import declared
+from ..planned import plan as plan_rotations
 from ..rotations import Rotations, Task
 from .report import name_copies, name_kept_secrets, note_of, shown
 from .revoking import after_leak, issuer_address
@@ -186,7 +187,7 @@ def _update_copies(session: Session) -> AbstractContextManager[None]:
 def _rotate(session: Session, options: Options, rotations: Rotations) -> Result[RotationsShown]:
     assert options.name is not None  # see `check`
     if options.also:  # so that the prompt names them too
-        session.allow_protected(Ref(service, name) for service in session.own for name in options.also)
+        session.allow_protected(to_change(session, name) for name in options.also)
     task = _task(session, options, options.name, options.driver)
     name_copies(session, rotations, task)
     if options.dry_run:
@@ -195,10 +196,11 @@ def _rotate(session: Session, options: Options, rotations: Rotations) -> Result[
         return shown(session, [], note if accepted else f"{note}; the target already rejects its current value")
     with _update_copies(session), name_kept_secrets(session, task):
         journal = session.run(rotations.rotate(task))
-    if task.driver in _UNCHECKED and session.in_project:
+    if task.driver in _UNCHECKED and list_declarations(session, task.ref):
         new = session.run(session.operations.require(task.ref))
         warn_of_rules(session, task.ref, new)
         new.wipe()
+    warn_if_unused(session, task.ref)
     if not task.leaked:
         return shown(session, [journal], note_of(session, journal))
     session.output.note(note_of(session, journal, remind=False))  # before a question
@@ -219,14 +221,15 @@ def _task(session: Session, options: Options, name: str, driver: str | None) -> 
     Raises:
         ArgumentValueError: neither names a driver, and none fits the value.
     """
-    if driver is None and (said := _declared(session, name)) is not None:
+    ref, given = to_change(session, name), _gathered(options.given)
+    also = tuple(to_change(session, each).name for each in options.also)
+    if driver is None and (said := _declared(session, name, ref)) is not None:
         return said._replace(
-            options={**said.options, **_gathered(options.given)},
-            also=(*said.also, *options.also),
+            options={**said.options, **given},
+            also=(*said.also, *also),
             overlap=said.overlap if options.overlap is None else options.overlap,
             leaked=options.leaked,
         )
-    ref, given = to_change(session, name), _gathered(options.given)
     if driver is None:
         driver, usual = _standard(session, ref)
         given = {**usual, **given}
@@ -235,7 +238,7 @@ def _task(session: Session, options: Options, name: str, driver: str | None) -> 
     if driver is None:
         raise _explain_missing_driver(session, ref)
     here = os.getcwd()
-    return Task(ref, driver, given, here, options.also, options.overlap, options.leaked)
+    return Task(ref, driver, given, here, also, options.overlap, options.leaked)
 
 
 def _explain_missing_driver(session: Session, ref: Ref) -> ArgumentValueError:
@@ -261,13 +264,19 @@ def _standard(session: Session, ref: Ref) -> tuple[str | None, dict[str, str]]:
     return driver, {}
 
 
-def _declared(session: Session, name: str) -> Task | None:
-    try:
-        project = current.project(session)
-    except NotFoundError:
+def _declared(session: Session, name: str, ref: Ref) -> Task | None:
+    """The task that the manifest has for an entry."""
+    declaration = declared(session, name)
+    project = find_project(session, session.service if declaration else ref.service)
+    declaration = declaration or next(iter(list_declarations(session, ref)), None)
+    if project is None or declaration is None:
         return None
-    planned = session.run(declared(current.resolver(session), lambda: Trust().is_allowed(project), name))
-    return None if planned is None else planned.demanded()
+    with closing(current.resolver_of(session, project)) as resolver:
+        planned = session.run(plan_rotations(resolver, lambda: Trust().is_allowed(project), [declaration.variable]))
+    if not planned:
+        raise session.operations.missing(ref)
+    task = planned[0].demanded()
+    return task and task._replace(ref=ref)
 
 
 def _gathered(given: Sequence[tuple[str, str]]) -> dict[str, Any]:

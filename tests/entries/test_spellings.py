@@ -1,0 +1,226 @@
+"""In a project's services, `STRIPE_KEY` and `stripe-key` are one secret for every command, and `run` follows it."""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+
+import pytest
+
+from harness.command_line import CommandLine, Done
+
+SHOP = ("--service", "local.shop")
+MANIFEST = """\
+[project]
+name = "shop"
+service = "local.shop"
+
+[profiles]
+live = { inherits = ["default"] }
+
+[secrets.STRIPE_KEY]
+"""
+
+
+@pytest.fixture
+def shop(command: CommandLine) -> CommandLine:
+    (command.directory / "factorywager.toml").write_text(MANIFEST)
+    assert command("set", "STRIPE_KEY", stdin=b"example-old").status == 0
+    return command
+
+
+def _extend(shop: CommandLine, text: str) -> None:
+    (shop.directory / "factorywager.toml").write_text(MANIFEST + text)
+
+
+def _run(shop: CommandLine, variable: str = "STRIPE_KEY", *options: str) -> str:
+    return shop("run", *options, "--", "printenv", variable).out.decode().strip()
+
+
+def _list_all(shop: CommandLine) -> list[str]:
+    return shop("list", "--all", "--names").out.decode().split()
+
+
+def _set_outside(shop: CommandLine, name: str, value: bytes) -> Done:
+    """Write an exact name, as the library or an earlier version does."""
+    inside, shop.directory = shop.directory, shop.directory.parent
+    try:
+        return shop("set", name, *SHOP, stdin=value)
+    finally:
+        shop.directory = inside
+
+
+def _follow(shop: CommandLine, message: str) -> Done:
+    done = shop(*shlex.split(re.findall(r"(?:run|use) `fw (.*?)`", message)[-1]))
+    assert done.status == 0, done.err
+    return done
+
+
+@pytest.mark.parametrize(
+    ("words", "env"),
+    [
+        (("STRIPE_KEY", *SHOP), {}),
+        (("stripe_key",), {}),
+        (("fw://local.shop/STRIPE_KEY",), {}),
+        (("STRIPE_KEY",), {"FACTORYWAGER_SERVICE": "local.shop"}),
+    ],
+)
+def test_every_way_to_name_it_finds_one_entry(shop: CommandLine, words: tuple[str, ...], env: dict[str, str]) -> None:
+    assert shop("set", *words, stdin=b"example-new", env=env).status == 0
+    assert (_run(shop), _list_all(shop)) == ("example-new", ["local.shop/stripe-key"])
+    assert shop("get", *words, env=env).out == b"example-new\n"
+    assert shop("get", *words, "--version", "1", env=env).out == b"example-old\n"
+    for line in ("history", "diff", "restore", "rotate --driver generated", "delete"):
+        done = shop(*line.split(), *words, env=env)
+        assert done.status == 0, (line, done.err)
+    assert _list_all(shop) == []
+
+
+def test_another_profile_s_service_is_the_project_s(shop: CommandLine) -> None:
+    assert shop("set", "STRIPE_KEY", "--service", "local.shop/live", stdin=b"example-live").status == 0
+    assert _list_all(shop) == ["local.shop/stripe-key", "local.shop/live/stripe-key"]
+    assert _run(shop, "STRIPE_KEY", "--profile", "live") == "example-live"
+    assert "the profile live" in shop("list").err
+
+
+@pytest.mark.parametrize("target", [("STRIPE_KEY", *SHOP), ("fw://local.shop/STRIPE_KEY",)])
+def test_copy_creates_no_twin(shop: CommandLine, target: tuple[str, ...]) -> None:
+    shop("set", "other", stdin=b"example-new")
+    assert shop("copy", "other", *target, "--yes").status == 0
+    assert (_run(shop), _list_all(shop)) == ("example-new", ["local.shop/other", "local.shop/stripe-key"])
+
+
+def test_an_undeclared_name_has_one_entry_too(shop: CommandLine) -> None:
+    _set_outside(shop, "HF_TOKEN", b"example-old")
+    assert shop("set", "hf-token", stdin=b"example-new").status == 0
+    assert shop("get", "HF_TOKEN").out == shop("get", "hf-token").out == b"example-new\n"
+    assert len(_list_all(shop)) == 2
+
+
+def test_set_declares_a_variable_as_it_was_typed(shop: CommandLine) -> None:
+    assert "declared openai_api_key" in shop("set", "openai_api_key", stdin=b"example-key").err
+    assert _run(shop, "openai_api_key") == "example-key"
+    assert shop("set", "OPENAI_API_KEY", stdin=b"example-new").status == 0
+    assert (_run(shop, "openai_api_key"), len(_list_all(shop))) == ("example-new", 2)
+
+
+def test_two_declared_variables_may_differ_only_in_case(shop: CommandLine) -> None:
+    _extend(shop, "[secrets.stripe_key]\n")
+    assert shop("delete", "stripe_key", *SHOP).status == 3
+    assert "also has" not in shop("set", "stripe_key", stdin=b"example-own").err
+    assert (_run(shop), _run(shop, "stripe_key")) == ("example-old", "example-own")
+
+
+def test_two_variables_with_one_former_name_stay_apart(shop: CommandLine) -> None:
+    for name in ("DATABASE_PASSWORD", "DB_PASSWORD"):
+        shop("set", name, stdin=name.encode())
+    assert [_run(shop, name) for name in ("DATABASE_PASSWORD", "DB_PASSWORD")] == ["DATABASE_PASSWORD", "DB_PASSWORD"]
+    assert [shop("delete", "DB_PASSWORD").status for _ in range(2)] == [0, 3]
+
+
+def test_existing_twins_stay_readable_and_are_named(shop: CommandLine) -> None:
+    assert "also has stripe-key" in _set_outside(shop, "STRIPE_KEY", b"example-twin").err
+    assert shop("get", "STRIPE_KEY").out == shop("get", "stripe-key", *SHOP).out == b"example-old\n"
+    assert shop("get", "STRIPE_KEY", *SHOP).out == b"example-twin\n"
+    done = shop("set", "STRIPE_KEY", *SHOP, stdin=b"example-new")
+    assert "`fw run` still takes STRIPE_KEY from local.shop/stripe-key" in done.err
+    _follow(shop, done.err)
+    assert (_run(shop), len(_list_all(shop))) == ("example-new", 1)
+
+
+def test_a_service_of_no_project_takes_exact_names(shop: CommandLine) -> None:
+    tool = ("--service", "com.example.tool")
+    shop("set", "HF_TOKEN", *tool, stdin=b"example-one")
+    assert shop("get", "hf-token", *tool).status == 3
+    assert "also has HF_TOKEN" in shop("set", "hf-token", *tool, stdin=b"example-two").err
+    assert shop("get", "HF_TOKEN", *tool).out == b"example-one\n"
+
+
+def test_patterns_match_either_spelling(shop: CommandLine) -> None:
+    assert shop("audit", "on").status == 0
+    shop("get", "STRIPE_KEY")
+    for pattern in ("STRIPE_KEY", "STRIPE_*", "stripe-key", "stripe_key"):
+        assert shop("list", pattern, "--names").out == shop("list", pattern, "--names", *SHOP).out == b"stripe-key\n"
+        assert b"local.shop/stripe-key" in shop("audit", "show", pattern).out
+
+
+def test_purge_finds_a_deleted_variable(shop: CommandLine) -> None:
+    shop("delete", "STRIPE_KEY")
+    assert json.loads(shop("delete", "STRIPE_KEY", "--missing-ok", "--json").out)["name"] == "stripe-key"
+
+
+def test_a_fixed_name_is_one_entry_for_every_command(shop: CommandLine) -> None:
+    assert shop("generate-jwt").status == 0
+    first = shop("get", "jwt-signing-key").out
+    assert shop("rotate", "jwt-signing-key").status == 0
+    assert shop("get", "jwt-signing-key").out not in (first, b"")
+    assert shop("restore", "jwt-signing-key").status == 0
+    assert shop("get", "jwt-signing-key").out == first
+    assert shop("delete", "jwt-signing-key").status == 0
+    assert _list_all(shop) == ["local.shop/stripe-key"]
+
+
+def test_get_prints_what_run_delivers(shop: CommandLine) -> None:
+    _extend(
+        shop,
+        '[sources.local]\nkind = "file"\npath = "local.env"\n[secrets.FIRST]\nchain = ["local", "store"]\n'
+        '[secrets.PART]\nname = "login"\nfield = "/password"\n',
+    )
+    (shop.directory / "local.env").write_text("FIRST=example-file\n")
+    assert "`fw run` still takes FIRST from local" in shop("set", "FIRST", stdin=b"example-stored").err
+    shop("set", "login", stdin=b'{"password": "example-part"}')
+    for variable, value in (("FIRST", "example-file"), ("PART", "example-part")):
+        assert shop("get", variable).out.decode().strip() == _run(shop, variable) == value
+    assert shop("get", "login").out == b'{"password": "example-part"}\n'
+    assert shop("get", "STRIPE_KEY", env={"STRIPE_KEY": "example-exported"}).out == b"example-old\n"
+
+
+def test_a_change_names_the_dotenv_line_that_wins(command: CommandLine) -> None:
+    (command.directory / "package.json").write_text('{"dependencies": {"dotenv": "16.4.5"}}')
+    (command.directory / "app.js").write_text('require("dotenv").config()\n')
+    (command.directory / ".env").write_text("API_TOKEN=Vx8Rm2Kq9TzLw4aa\n")
+    assert command("import").status == 0
+    assert "still" not in command("set", "API_TOKEN", stdin=b"example-new").err
+    (command.directory / ".env").write_text("API_TOKEN=Zq81mmTTa0291xx\n")
+    assert "still takes API_TOKEN from .env" in command("set", "API_TOKEN", stdin=b"example-newer").err
+    assert "API_TOKEN still has a value at .env" in command("delete", "API_TOKEN").err
+
+
+def test_list_fails_if_a_source_cannot_be_read(shop: CommandLine) -> None:
+    _extend(shop, '[sources.far]\nkind = "no-such-kind"\n[secrets.FAR]\nchain = ["far"]\n')
+    for options in ((), ("--names",)):
+        done = shop("list", *options)
+        assert (done.status != 0, b"stripe-key" in done.out, "could not read far" in done.err) == (True, True, True)
+
+
+@pytest.mark.long
+def test_a_variable_that_only_the_team_file_has(command: CommandLine) -> None:
+    (command.directory / ".git").mkdir()
+    (command.directory / ".env").write_text("API_TOKEN=Vx8Rm2Kq9TzLw4aa\n")
+    assert command("team", "init", "alice").status == command("import", "--store", "team").status == 0
+    (listed,) = json.loads(command("list", "--json", "--show").out)
+    assert (listed["name"], listed["store"], listed["value"]) == ("api-token", "team", "Vx8Rm2Kq9TzLw4aa")
+    assert command("rotate", "API_TOKEN", "--driver", "generated").status == 0
+    assert command("get", "API_TOKEN").out.decode().strip() == _run(command, "API_TOKEN") != "Vx8Rm2Kq9TzLw4aa"
+    assert "`git log -- factorywager.team`" in command("history", "API_TOKEN").err
+    _follow(command, command("set", "NEW_TOKEN", stdin=b"example-new").err)
+    assert command("get", "NEW_TOKEN", "--store", "team").out == b"example-new\n"
+    _follow(command, command("delete", "API_TOKEN").err)
+    assert command("get", "API_TOKEN").status == 3
+
+
+@pytest.mark.long
+def test_a_monorepo_s_root_knows_the_variables_of_its_apps(command: CommandLine) -> None:
+    (command.directory / ".git").mkdir()
+    (command.directory / "package.json").write_text('{"workspaces": ["apps/*"]}')
+    (app := command.directory / "apps/web").mkdir(parents=True)
+    (app / "package.json").write_text("{}")
+    (app / ".env").write_text("WEB_TOKEN=Vx8Rm2Kq9TzLw4aa\n")
+    assert command("import").status == 0
+    assert command("get", "WEB_TOKEN").out == b"Vx8Rm2Kq9TzLw4aa\n"
+    assert "apps/web" in command("list").err
+    (entry,) = _list_all(command)
+    assert command("set", "WEB_TOKEN", "--service", entry.rpartition("/")[0], stdin=b"example-new").status == 0
+    assert (_list_all(command), command("get", "WEB_TOKEN").out) == ([entry], b"example-new\n")
+    assert "keeps its own value in apps/web" in command("set", "WEB_TOKEN", stdin=b"example-root").err
