@@ -67,7 +67,9 @@ def test_a_team_secret_is_found_and_blocked_from_any_directory(shop: Shop, folde
     for words, cwd in ((["."], "."), (["shop"], ".."), ([".."], "docs"), (["--only", "API_*", "shop"], "..")):
         assert shop.find(*words, folder=cwd) == {("leak.txt", "api-token")}, words
     assert shop.find("--except", "API_TOKEN", ".") == set()
-    assert shop.fw("prove", ".").status == 20
+    for words in (("prove", "."), ("scan", "--sarif", ".")):
+        done = shop.fw(*words)
+        assert (done.status, b"API_TOKEN" in done.out) == (20, True), done
     assert shop.install().status == 0
     done = shop.commit()
     assert (done.status, "API_TOKEN" in done.err, TOKEN in done.err) == (1, True, False), done.err

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, suppress
 from typing import Final
 
 from .. import __version__
@@ -44,12 +44,11 @@ def find_projects(paths: Iterable[str], exclude: Sequence[str], rule_files: Sequ
             rules.enters(directory, set(files))
             if has_manifest(directory, set(files)):
                 yield os.path.realpath(directory)
-            is_virtual = os.path.ismount(directory) and os.stat(directory).st_dev in virtual
-            below[:] = [
-                name
-                for name in sorted(below)
-                if not (is_virtual or name in _NO_PROJECTS or rules.leave_out(os.path.join(directory, name), True))
-            ]
+            kept = (name for name in sorted(below) if name not in _NO_PROJECTS)
+            below[:] = [name for name in kept if not rules.leave_out(os.path.join(directory, name), True)]
+            with suppress(OSError):
+                if below and os.stat(directory).st_dev in virtual:
+                    below.clear()
 
 
 def _find_above(path: str, *names: str) -> str | None:

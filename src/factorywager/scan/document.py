@@ -11,15 +11,20 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
+from ..model import Ref
+
 if TYPE_CHECKING:
-    from ..model import Ref
     from .finding import Finding
     from .scan import Report
 
 
 def document(report: Report) -> dict[str, Any]:
     """Everything in a report, which holds no value."""
-    return {"found": [finding_document(finding) for finding in report.findings], **coverage(report)}
+    found = [finding_document(finding) for finding in report.findings]
+    for entry in (entry for finding in found for entry in finding["entries"]):
+        if (variable := report.variables.get(Ref(entry["service"], entry["name"]))) is not None:
+            entry["variable"] = variable
+    return {"found": found, **coverage(report)}
 
 
 def coverage(report: Report) -> dict[str, Any]:
@@ -68,6 +73,12 @@ def finding_document(finding: Finding) -> dict[str, Any]:
 
 def _entry(ref: Ref, member: str) -> dict[str, Any]:
     return {**ref._asdict(), **({"member": member} if member else {})}
+
+
+def describe_entry(entry: Mapping[str, Any]) -> str:
+    """An entry of a document, as a report shows it: ``API_TOKEN (local.shop/api-token)``."""
+    name = f"{entry['service']}/{entry['name']}" + (f" · {entry['member']}" if entry.get("member") else "")
+    return f"{entry['variable']} ({name})" if "variable" in entry else name
 
 
 _MOST_REASONS: Final = 4  # of one kind that are named

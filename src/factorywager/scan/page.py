@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import groupby
 from typing import Any, Final, NamedTuple
 
-from .document import describe_places, describe_reason, stated
+from .document import describe_entry, describe_places, describe_reason, stated
 
 _MOST_PLACES: Final = 8  # of one entry that are listed; the JSON has all
 _MOST_NAMED: Final = 3  # paths in the title
@@ -173,8 +173,7 @@ def _listed(found: Sequence[Mapping[str, Any]]) -> Iterator[Mapping[str, Any] | 
 
 
 def _entry(entry: Mapping[str, Any]) -> ForeignText:
-    member = f" · {entry['member']}" if entry.get("member") else ""
-    return ForeignText(f"{entry['service']}/{entry['name']}{member}")
+    return ForeignText(describe_entry(entry))
 
 
 def _options(plan: Mapping[str, Any]) -> Iterator[PageLine]:

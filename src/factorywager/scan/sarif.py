@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 from urllib.parse import quote
 
-from .document import describe_reason
+from .document import describe_entry, describe_reason
 
 _SCHEMA: Final = "https://json.schemastore.org/sarif-2.1.0.json"
 
@@ -77,16 +77,11 @@ def _rule(finding: Mapping[str, Any]) -> dict[str, Any]:
 
 def _left_out(entry: Mapping[str, Any]) -> str:
     what = "a previous version of " if entry["replaced"] else ""
-    return f"{what}{_entry(entry)} ({describe_reason(entry['why'])})"
-
-
-def _entry(entry: Mapping[str, Any]) -> str:
-    member = f" · {entry['member']}" if "member" in entry else ""
-    return f"{entry['service']}/{entry['name']}{member}"
+    return f"{what}{describe_entry(entry)} ({describe_reason(entry['why'])})"
 
 
 def _result(finding: Mapping[str, Any]) -> dict[str, Any]:
-    entries = ", ".join(map(_entry, finding["entries"]))
+    entries = ", ".join(map(describe_entry, finding["entries"]))
     which = "a previous version" if finding["replaced"] else "the value"
     what = f"This is {which} of {entries}" if entries else "This looks like a secret"
     revoke = f" To revoke it: {finding['revoke']}" if finding["revoke"] is not None else ""

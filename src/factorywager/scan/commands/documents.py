@@ -15,6 +15,7 @@ class Entry(TypedDict):
     member: NotRequired[
         Annotated[str, Schema(description="the field within the secret's value; absent if the whole value is meant")]
     ]
+    variable: NotRequired[Annotated[str, Schema(description="in a finding, the name that a manifest gives the secret")]]
     source: NotRequired[
         Annotated[
             str,
