@@ -153,6 +153,13 @@ def test_secrets_from_the_environment_are_found_and_settings_are_not(shop: Shop)
     assert b"at its source" in shop.fw("prove", ".", **variables).out
 
 
+def test_a_pattern_matches_either_spelling_of_an_undeclared_secret(shop: Shop) -> None:
+    shop.write("factorywager.toml", MANIFEST)
+    shop.must("set", "old-token", "--service", "local.shop", stdin=TOKEN)
+    shop.write("leak.txt", f"{TOKEN} {OWN}")
+    assert shop.find("--only", "OLD_*", ".") == shop.find("--only", "old-*", ".") == {("leak.txt", "old-token")}
+
+
 def test_a_value_that_lives_in_the_dotenv_file_is_no_finding(shop: Shop) -> None:
     shop.write("factorywager.toml", MANIFEST + 'DEV_KEY = {}\n[dotenv]\nfiles = [".env"]\n')
     shop.write(".env", f"DEV_KEY={TOKEN}\n")

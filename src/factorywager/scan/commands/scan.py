@@ -30,6 +30,7 @@ from ...ledger import leaks
 from ...model.plurals import format_count
 from ...model.settings import FORWARDED
 from ...project import current
+from ...project.naming import match_name
 from .. import baseline, document
 from ..files import Limits
 from ..finding import seen_by_others
@@ -239,6 +240,7 @@ def scope(session: Session, options: ScopeOptions) -> Scope:
         service=options.service,
         only=options.only,
         excepted=options.excepted,
+        match_name=partial(match_name, session),
         add_others=partial(add_sources, session),
         earlier=options.earlier,
         exclude=options.exclude,
