@@ -5,9 +5,14 @@ from __future__ import annotations
 import json
 import re
 import shlex
+from contextlib import closing
 
 import pytest
 
+from factorywager.cli.options import CommonOptions
+from factorywager.cli.output import Output
+from factorywager.cli.session import Session
+from factorywager.project.naming import list_twins
 from harness.command_line import CommandLine, Done
 
 SHOP = ("--service", "local.shop")
@@ -174,6 +179,21 @@ def test_get_prints_what_run_delivers(shop: CommandLine) -> None:
         assert shop("get", variable).out.decode().strip() == _run(shop, variable) == value
     assert shop("get", "login").out == b'{"password": "example-part"}\n'
     assert shop("get", "STRIPE_KEY", env={"STRIPE_KEY": "example-exported"}).out == b"example-old\n"
+
+
+def test_set_warns_if_run_does_not_read_the_store(shop: CommandLine) -> None:
+    _extend(shop, '[secrets.FROM_CI]\nchain = ["env"]\n')
+    assert "`fw run` does not read local.shop/from-ci" in shop("set", "FROM_CI", stdin=b"example-value").err
+
+
+def test_twins_are_listed_with_the_command_that_removes_one(shop: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
+    _set_outside(shop, "STRIPE_KEY", b"example-twin")
+    monkeypatch.chdir(shop.directory)
+    with closing(Session("doctor", CommonOptions(), Output())) as session:
+        ((used, other, line),) = list_twins(session)
+    assert (used.name, other.name) == ("stripe-key", "STRIPE_KEY")
+    _follow(shop, f"run `{line}`")
+    assert (_run(shop), _list_all(shop)) == ("example-old", ["local.shop/stripe-key"])
 
 
 def test_a_change_names_the_dotenv_line_that_wins(command: CommandLine) -> None:

@@ -194,13 +194,14 @@ class Session:
         """The store of that name over a connection of its own, which the caller closes."""
         return self.operations_on(self.providers.choice(self.settings.under(store=name)), name)
 
-    def open_store(self, name: str) -> Session:
-        """A session like this one on another store; it is closed with this one."""
+    def switch_store(self, name: str, operations: Operations) -> Session:
+        """A view of this session that works on the operations of `another`. It needs no closing."""
         from copy import copy
 
-        options = copy(self.options)
-        options.store = name
-        return self.once(lambda _: type(self)(self.command, options, self.output, alone=self.alone))
+        other = copy(self)
+        other.options, other.operations = copy(self.options), operations
+        other.options.store = name
+        return other
 
     def operations_on(self, store: Store | Choice, name: str | None = None) -> Operations:
         """Operations on a store, under the same terms; the caller closes them.  ``name``: of a different store."""

@@ -8,17 +8,21 @@ from __future__ import annotations
 
 import os
 from contextlib import closing, suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ..errors import ConflictError, FactoryWagerError
 from . import current, naming
 
 if TYPE_CHECKING:
+    from collections.abc import Collection
+
     from ..cli.session import Session
     from ..model import Ref
     from .inventory import Place
     from .manifest.compiled import Declaration
     from .project import Project
+
+_KEEPING: Final = ("store", "dotenv", "file")  # the kinds of places in which a value outlasts the shell
 
 
 def require_absent(session: Session, name: str, missing: Ref) -> None:
@@ -27,7 +31,7 @@ def require_absent(session: Session, name: str, missing: Ref) -> None:
     Raises:
         ConflictError: it has one.
     """
-    if (found := _find_leftover(session, name, missing)) is not None:
+    if (found := _find_leftover(session, name, missing, _KEEPING)) is not None:
         where, command = found
         raise session.operations.error(
             ConflictError, f"nothing was deleted, but a secret with this name exists at {where}", missing, hint=command
@@ -37,7 +41,7 @@ def require_absent(session: Session, name: str, missing: Ref) -> None:
 def warn_of_leftover(session: Session, name: str, removed: Ref) -> None:
     """Warn if a name has another value now that its entry is removed."""
     try:
-        if (found := _find_leftover(session, name, removed)) is not None:
+        if (found := _find_leftover(session, name, removed, (*_KEEPING, "env"))) is not None:
             session.output.warning(f"{name} still has a value at {found[0]}; {found[1]}")
     except FactoryWagerError as error:  # the removal itself has succeeded
         session.output.warning(f"could not check whether {name} has a value elsewhere: {error.message}")
@@ -49,12 +53,16 @@ def warn_if_unused(session: Session, ref: Ref) -> None:
     if project is None or session.dry_run:
         return
     with suppress(FactoryWagerError):  # the change itself has succeeded
-        for declaration in naming.list_declarations(session, ref):
+        for declaration in filter(None, naming.list_declarations(session, ref) or [naming.declared(session, ref.name)]):
             places = _list_places(session, project, declaration, until_store=True)
             used = next((place for place in places if place.is_used), None)
             if used is not None and used.error is None and not _is_entry(session, used, ref):
                 where, advice = _advise_removal(session, used)
                 session.output.warning(f"`fw run` still takes {used.variable} from {where}; {advice}")
+            elif used is None:
+                session.output.warning(
+                    f"`fw run` does not read {ref} here; run `fw explain {declaration.variable}` to see where it looks"
+                )
         if (variable := naming.find_variable(session, ref)) is not None and (
             apps := [os.path.relpath(each.directory) for each in naming.list_members(session, variable)]
         ):
@@ -73,13 +81,13 @@ def create_named_set(_: Session) -> set[tuple[str, Ref]]:
     return set()
 
 
-def _find_leftover(session: Session, name: str, removed: Ref) -> tuple[str, str] | None:
+def _find_leftover(session: Session, name: str, removed: Ref, kinds: Collection[str]) -> tuple[str, str] | None:
     """The place of the name's next value, and advice on removing it."""
     if (declaration := naming.declared(session, name)) is not None:
         for place in _list_places(session, current.project(session), declaration):
-            if place.error is not None and place.is_used:
+            if place.error is not None:
                 raise place.error
-            if place.kind in ("store", "dotenv", "file") and not (place.error or _is_entry(session, place, removed)):
+            if place.kind in kinds and not _is_entry(session, place, removed):
                 return _advise_removal(session, place)
     others = [*naming.list_candidates(session, name), *naming.list_shared_candidates(session, name)]
     if (ref := naming.find_first(session, (each for each in others if each != removed))) is None:

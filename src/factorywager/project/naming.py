@@ -9,7 +9,7 @@ Reading falls back to the service that all projects share. A change stays in the
 from __future__ import annotations
 
 import os
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from typing import TYPE_CHECKING, Final
 
 from ..errors import AccessDeniedError, ArgumentValueError, ConflictError, FactoryWagerError
@@ -54,7 +54,9 @@ def to_store(session: Session, name: str) -> Ref:
     """The entry to which a new value goes. Warns of each entry with the same name that keeps its value."""
     ref = session.ref_to_write(name)
     if not _is_exact(session, name):
-        found = find_first(session, list_candidates(session, name, reading=False))
+        found = None
+        with nullcontext() if _uses_project(session, name) else suppress(AccessDeniedError):  # it may be write-only
+            found = find_first(session, list_candidates(session, name, reading=False))
         ref = _name_new_entry(session, name) if found is None else _select_profile(session, name, found)
     if (other := _find_shared_twin(session, name, ref)) is not None:
         session.output.warning(

@@ -47,13 +47,12 @@ def run(session: Session, options: Options) -> Result[Database | DatabaseUrl]:
 def _read_setting(session: Session, service: str, name: str) -> str | None:
     """A part that `import` left in the project's dotenv file; never for the password of another service."""
     from ...project import current
+    from ...project.outcome import revealed
 
     manifest = current.manifest(session)
-    if manifest is None or not manifest.dotenvs or service not in manifest.services:
+    if manifest is None or service not in manifest.services:
         return None
-    from ...project.dotenv.values import Expander
-
-    return Expander(current.resolver(session).dotenv.layouts[-1], {}, lambda _: None).read(name)
+    return revealed(session.run(current.resolver(session).read_settings([name]))).get(name)
 
 
 def _document(found: database.Database) -> Database:

@@ -14,8 +14,8 @@ from ...model import Ref
 from ...model.ref import describe_store, entry_name, is_reserved, is_variable
 from ...model.reference import Reference, is_reference, parse, written
 from ...operations.limits import PlannedEntry, require_fit
-from ...project.leftovers import create_named_set
-from ...project.naming import find_project, is_project_service, list_declarations, to_store, words
+from ...project.leftovers import create_named_set, warn_if_unused
+from ...project.naming import find_entry, find_project, is_project_service, list_declarations, to_store, words
 from ..labels import label_secret
 from ..moving import EntryLocation, Original, bring, bring_key, bring_leak, fitted, original, remove
 
@@ -84,8 +84,7 @@ def relocated(session: Session, options: RelocationOptions, source: Ref, *, remo
         if new.operations is not old.operations:
             new.operations.close()
     session.once(create_named_set).update((each.operations.name, each.ref) for each in (old, new))
-    if removes:
-        _warn_of_references(session, old, new)
+    _warn_of_places(session, old, new, removes=removes)
     verb = ("renamed", "rename") if removes else ("copied", "copy")
     without = f", without {' and '.join(lost)}" if lost else ""
     return Result(
@@ -119,11 +118,12 @@ def _target(session: Session, options: RelocationOptions, old: EntryLocation, *,
         service = old.ref.service if removes or text is None else session.service
         ref = Ref.of(options.to_service or service, text or old.ref.name)
     store = options.to_store or provider
+    there = session if store is None else session.switch_store(store, session.another(store))
     if is_project_service(session, ref.service):
-        spelled = to_store(session if store is None else session.open_store(store), written(ref))
-        if not (removes and store is None and spelled == old.ref and not session.in_project):  # it leaves no twin
-            ref = spelled
-    return EntryLocation(old.operations if store is None else session.another(store), ref)
+        found = find_entry(there, written(ref), reading=False) if text is None else to_store(there, written(ref))
+        is_respelled = removes and there is session and found == old.ref and not session.in_project  # leaves no twin
+        ref = ref if found is None or is_respelled else found
+    return EntryLocation(old.operations if store is None else there.operations, ref)
 
 
 def _advise_target(*_: object) -> str:
@@ -221,9 +221,12 @@ def _rehearse(session: Session, old: EntryLocation, new: EntryLocation, there: O
         session.run(old.operations.delete(old.ref))
 
 
-def _warn_of_references(session: Session, old: EntryLocation, new: EntryLocation) -> None:
+def _warn_of_places(session: Session, old: EntryLocation, new: EntryLocation, *, removes: bool) -> None:
     """Name the places that the user has to change."""
-    is_same_store = new.operations.name == old.operations.name
+    if is_same_store := new.operations.name == old.operations.name:
+        warn_if_unused(session, new.ref)
+    if not removes:
+        return
     reference = written(new.ref, None if is_same_store else new.operations.name)
     warn_of_files(session, old.ref, instead=reference)
     if (project := find_project(session, old.ref.service)) is None:
