@@ -9,6 +9,7 @@ from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
 from factorywager.operations import Operations
 from factorywager.testing import IsolatedSecrets
+from harness.command_line import CommandLine
 from harness.openbao import Development
 from resolution.projects import Shop
 
@@ -64,6 +65,23 @@ def test_a_login_that_is_missing_is_named(server: Development, login: dict[str, 
     shop = _shop(server, {"bao/role-id": login["bao/role-id"]}, allowed=True)
     assert "source company needs its secret_id" in str(shop.outcomes()["DB"].error)
     shop.resolver.close()
+
+
+@pytest.mark.long
+def test_scan_searches_for_the_values_of_the_server(
+    server: Development, login: dict[str, str], command: CommandLine
+) -> None:
+    (command.directory / "factorywager.toml").write_text(
+        '[project]\nname = "shop"\nservice = "shop"\n' + _PROJECT.format(address=server.address)
+    )
+    (command.directory / "leak.txt").write_text("made-up")
+    for name, value in login.items():
+        assert command("set", name, "--service", "shop", stdin=value.encode()).status == 0
+    done = command("scan", "leak.txt")
+    assert (done.status, "cannot search the source company" in done.err, "fw allow" in done.err) == (21, True, True)
+    assert [command("allow", *more).status for more in ((), ("--profile", "prod"))] == [0, 0]
+    done = command("scan", "leak.txt")
+    assert (done.status, b"DB (team/prod)" in done.out) == (20, True), done
 
 
 def test_an_isolated_test_reaches_no_server(isolated_secrets: IsolatedSecrets) -> None:

@@ -198,7 +198,7 @@ def test_a_source_that_only_another_profile_reads_does_not_stop_a_commit(shop: S
     assert statuses == [0, 21]
 
 
-def test_an_invalid_manifest_makes_the_scan_incomplete_unless_it_is_excluded(shop: Shop) -> None:
+def test_an_invalid_manifest_is_a_gap_unless_it_is_excluded(shop: Shop) -> None:
     shop.write("fixtures/factorywager.toml", "[project")
     done = shop.fw("scan", ".")
     assert (done.status, "invalid manifest" in done.err) == (21, True), done.err
