@@ -57,7 +57,7 @@ def _set_outside(shop: CommandLine, name: str, value: bytes) -> Done:
 
 
 def _follow(shop: CommandLine, message: str) -> Done:
-    done = shop(*shlex.split(re.findall(r"(?:run|use) `fw (.*?)`", message)[-1]))
+    done = shop(*shlex.split(re.findall(r"run `fw (.*?)`", message)[-1]))
     assert done.status == 0, done.err
     return done
 

@@ -33,7 +33,8 @@ def test_spellings_that_were_synced_separately_have_no_common_state() -> None:
 def test_an_entry_that_the_manifest_names_has_no_other_spelling(command: CommandLine) -> None:
     fw = VariableProject(command, "shop", 'name = "staging-token"\n')
     fw("set", "DB_PASSWORD", value="a")
-    fw("set", "--service", "shop", "API_TOKEN", value="another")
+    with Secrets(service="shop") as secrets:  # `fw set` would write the entry that the manifest names
+        secrets.set("API_TOKEN", "another")
     assert fw.read_variables() == "a None"
 
 

@@ -96,10 +96,12 @@ def _advise_source(session: Session, ref: Ref) -> str | None:
         return None
     if place.operations is None or place.ref is None:
         return f"`fw run` takes its value from {place.description}"
-    if place.operations.name == "team" and session.command in ("history", "diff", "restore"):
+    store = place.operations.name
+    if store == "team" and session.command in ("history", "diff", "restore"):
         return "its value is in the team file, whose versions are in git; run `git log -- factorywager.team`"
-    command = format_command(session, session.command, place.operations.name, place.ref)
-    return f"its value is in the {place.operations.name} store; use `{command}`"
+    if session.command in ("delete", "purge", "history"):
+        return f"its value is in the {store} store; run `{format_command(session, session.command, store, place.ref)}`"
+    return f"its value is in the {store} store; add `--store {store}`"
 
 
 def _find_inherited(session: Session, ref: Ref, own: Sequence[Ref]) -> Ref | None:

@@ -53,7 +53,8 @@ def warn_if_unused(session: Session, ref: Ref) -> None:
     if project is None or session.dry_run:
         return
     with suppress(FactoryWagerError):  # the change itself has succeeded
-        for declaration in filter(None, naming.list_declarations(session, ref) or [naming.declared(session, ref.name)]):
+        named = naming.declared(session, ref.name)  # one that is not read from this entry
+        for declaration in naming.list_declarations(session, ref) or ([named] if named else []):
             places = _list_places(session, project, declaration, until_store=True)
             used = next((place for place in places if place.is_used), None)
             if used is not None and used.error is None and not _is_entry(session, used, ref):
