@@ -16,7 +16,7 @@ from .preloaded import preloaded
 
 ON_A_MAC = [sys.executable, "-P", str(Path(__file__).with_name("macos.py"))]  # a double
 _PATIENCE = 60.0
-_FALLBACK = re.compile(r"^warning: no system keyring is available .*\n", re.M)
+_FALLBACK = re.compile(rb"^warning: no system keyring is available .*\n", re.M)
 
 
 class Done(NamedTuple):
@@ -91,7 +91,9 @@ class CommandLine:
 
     def _make_done(self, status: int, out: bytes, err: bytes) -> Done:
         """The notice comes again for each home that a test passes to a command."""
-        return Done(status, out, _FALLBACK.sub("", err.decode()) if self._hides_fallback else err.decode())
+        if self._hides_fallback:
+            out, err = _FALLBACK.sub(b"", out), _FALLBACK.sub(b"", err)
+        return Done(status, out, err.decode())
 
 
 def replay(page: str, run: CommandLine) -> None:
