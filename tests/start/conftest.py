@@ -11,7 +11,7 @@ from tempfile import TemporaryDirectory
 
 import pytest
 
-from harness.default_store import dismiss_fallback_notice
+from harness.default_store import remember_vault
 from harness.issuers import GitHub
 from harness.journey import README
 from harness.powershell import PowerShell, locate_profile
@@ -68,7 +68,7 @@ def machine(
             return request.getfixturevalue("darwin_like").open_shell(environment, directory)
         if setting == "windows":
             return WindowsShell(environment, directory, tmp_path_factory.mktemp("windows"))
-        dismiss_fallback_notice(environment)
+        remember_vault(Path(environment["HOME"], ".local/share/factorywager"))  # the pages show no fallback notice
         if setting == "bash":
             return Shell(environment, directory)
         if has_hook:
