@@ -95,7 +95,6 @@ DEBUG: Final = Setting("debug", "`1`: show a traceback for unexpected errors", "
 
 # The memory of the shell's hook, which sets it; it is not a setting.
 HOOK_STATE: Final = "FACTORYWAGER_HOOK"
-UNLOCKED: Final = "FACTORYWAGER_UNLOCKED"  # set by `run`: the project whose protected secrets it has passed on
 POWERSHELL_PID: Final = "FACTORYWAGER_POWERSHELL"  # the PowerShell whose alias `fw` the hook has removed
 
 # `run --broker` sets it for its command, to the broker's address; it is not a setting.
@@ -173,7 +172,6 @@ class Settings:
             POWERSHELL_PID,
             BROKER,
             BROKER_ENV,
-            UNLOCKED,
             WITHHELD,
             *(each.variable for each in SETTINGS),
         }
