@@ -95,6 +95,7 @@ DEBUG: Final = Setting("debug", "`1`: show a traceback for unexpected errors", "
 
 # The memory of the shell's hook, which sets it; it is not a setting.
 HOOK_STATE: Final = "FACTORYWAGER_HOOK"
+DELIVERED: Final = "FACTORYWAGER_DELIVERED"  # the variables that were set from a project; see `project.record`
 POWERSHELL_PID: Final = "FACTORYWAGER_POWERSHELL"  # the PowerShell whose alias `fw` the hook has removed
 
 # `run --broker` sets it for its command, to the broker's address; it is not a setting.
@@ -169,6 +170,7 @@ class Settings:
         """Variables that begin as ours do and are not settings; probably misspelt."""
         known = {
             HOOK_STATE,
+            DELIVERED,
             POWERSHELL_PID,
             BROKER,
             BROKER_ENV,
