@@ -1,0 +1,1 @@
+"""Every command means the same secret: the table of docs/rules.md, and random sequences of commands."""
