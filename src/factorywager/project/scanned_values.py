@@ -20,7 +20,7 @@ from ..scan.finding import Findings, Unsearched
 from ..scan.other_values import OtherStore, OtherValues, describe_failure
 from ..scan.stored_values import FROM_COMMAND, PROTECTED, UNREADABLE, SkippedEntry, StoredValue
 from ..stores.team import place as team_place
-from ..stores.team.file import FILE, STORE
+from ..stores.team.file import STORE
 from ..transports.repositories import list_search_path
 from .inventory import Inventory, Place, take_inventory
 from .location import LOCAL, NAME, PYPROJECT, may_have_project
@@ -76,7 +76,7 @@ def add_projects(
         except FactoryWagerError as error:
             found.failures.append((None, Unsearched(f"the project in {directory}", describe_failure(error))))
             continue
-        team = _name_team_store(project.directory)
+        team = team_place.name_store(project.directory)
         if (project.directory, team) in seen:
             continue
         resolver = Resolver(
@@ -85,7 +85,7 @@ def add_projects(
             environment=os.environ,
             timeout=operations.timeout,
             allowed=lambda project=project: Trust().is_allowed(project),  # type: ignore[misc]
-            settings=settings if team == STORE else settings.under(store=team),
+            settings=settings,
         )
         opened.callback(resolver.close)
         inventory = opened.enter_context(closing((yield from take_inventory(resolver))))
@@ -100,12 +100,6 @@ def _load_project(directory: str, profiles: Sequence[str]) -> Project:
         return load(directory, profiles, os.environ, __version__)
     except ArgumentValueError:  # the selected profile may be another project's
         return load(directory, (), os.environ, __version__)
-
-
-def _name_team_store(directory: str) -> str:
-    """Return the value of ``--store`` that opens a project's team file from the current directory."""
-    file = _find_above(directory, FILE)
-    return STORE if file in (None, team_place.find("")) else f"{STORE}://{file}"
 
 
 def _add_place(found: OtherValues, inventory: Inventory, place: Place, team: str) -> Flow[None]:

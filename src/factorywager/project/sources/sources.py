@@ -12,6 +12,7 @@ from ...flow import Deadline, Flow
 from ...model import Ref, Secret
 from ...model.dangerous_variables import is_dangerous
 from ...model.reference import is_reference
+from ...model.settings import Settings
 from ...operations import Operations
 from ..manifest.compiled import KEEP_NOTHING, Declaration
 from ..outcome import ValueStatus
@@ -20,7 +21,6 @@ from .store_source import StoreSource
 
 if TYPE_CHECKING:
     from ...leases.leases import Leases
-    from ...model.settings import Settings
     from ...transports.programs import Programs
     from ..project import Project
     from .search import ChainWalk
@@ -148,7 +148,6 @@ class Sources:
         ]
         if not own or self._operations.name == "team":
             return []
-        from ...model.settings import Settings
         from ..team_copies import TeamCopies
 
         store = (self._settings or Settings.current()).store
@@ -301,6 +300,7 @@ class Sources:
         return PromptSource(name, self._ask if ask else None, "would ask for the value")
 
     def _of_provider(self, name: str, kind: str) -> Operations:
+        from ...stores.provider import place_of
         from ...stores.registry import PROVIDERS, open_named
         from ..manifest.problem import nearest
 
@@ -308,7 +308,12 @@ class Sources:
         if kind not in kinds:
             hint = nearest(kind, kinds) or f"choose from: {', '.join(kinds)}"
             raise ArgumentValueError(f"source {name} has the unknown kind {kind!r}", hint=hint)
-        return self._operations.on(open_named(kind, f"the source {name}", self._settings))
+        settings = self._settings or Settings.current()
+        if kind == "team" and not place_of(kind, settings):
+            from ...stores.team import place
+
+            settings = settings.under(store=place.name_store(self._project.directory))
+        return self._operations.on(open_named(kind, f"the source {name}", settings))
 
 
 _IDENTITY: Final = "store:age-identity"  # opens a sealed file whose source names no identity

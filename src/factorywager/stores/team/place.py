@@ -41,6 +41,14 @@ def find(place: str) -> str:
     return next(filter(os.path.lexists, paths), os.path.join(start, FILE))
 
 
+def name_store(directory: str) -> str:
+    """The value of ``--store`` that opens the team file of a project's directory from the current one."""
+    here = os.path.join(os.getcwd(), "")
+    paths = (os.path.join(each, FILE) for each in list_search_path(directory))
+    path = next(filter(os.path.lexists, paths), os.path.join(directory, FILE))
+    return STORE if here.startswith(os.path.join(directory, "")) or path == find("") else f"{STORE}://{path}"
+
+
 def read(path: str) -> bytes:
     """The file's bytes.
 
