@@ -5,14 +5,9 @@ from __future__ import annotations
 import json
 import re
 import shlex
-from contextlib import closing
 
 import pytest
 
-from factorywager.cli.options import CommonOptions
-from factorywager.cli.output import Output
-from factorywager.cli.session import Session
-from factorywager.project.naming import list_twins
 from harness.command_line import CommandLine, Done
 
 SHOP = ("--service", "local.shop")
@@ -186,13 +181,11 @@ def test_set_warns_if_run_does_not_read_the_store(shop: CommandLine) -> None:
     assert "`fw run` does not read local.shop/from-ci" in shop("set", "FROM_CI", stdin=b"example-value").err
 
 
-def test_twins_are_listed_with_the_command_that_removes_one(shop: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_doctor_reports_twins_with_the_command_that_removes_one(shop: CommandLine) -> None:
     _set_outside(shop, "STRIPE_KEY", b"example-twin")
-    monkeypatch.chdir(shop.directory)
-    with closing(Session("doctor", CommonOptions(), Output())) as session:
-        ((used, other, line),) = list_twins(session)
-    assert (used.name, other.name) == ("stripe-key", "STRIPE_KEY")
-    _follow(shop, f"run `{line}`")
+    (twins,) = json.loads(shop("doctor", "--json").out)["sections"]["project"]
+    assert twins["detail"] == "local.shop has both stripe-key and STRIPE_KEY; `fw run` uses stripe-key"
+    _follow(shop, twins["hint"])
     assert (_run(shop), _list_all(shop)) == ("example-old", ["local.shop/stripe-key"])
 
 

@@ -10,18 +10,20 @@ damaged.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ...cli.options import RehearsedOptions, flag
 from ...cli.output import BOLD, GREEN, RED, STDOUT, YELLOW, fitted, in_options, painted, shown
 from ...cli.results import Result
 from ...cli.session import Session
-from ...errors import CorruptError
+from ...errors import CorruptError, FactoryWagerError
 from ...model.ref import describe_store
+from ...project.naming import list_twins
+from ...stores.abilities import Diagnosis
 from .. import doctor
 
 if TYPE_CHECKING:
-    from ...stores.abilities import Diagnosis
     from .documents import Examination
 
 _COLOURS = {"ok": GREEN, "note": YELLOW, "problem": RED}
@@ -46,6 +48,12 @@ class Options(RehearsedOptions):
 def run(session: Session, options: Options) -> Result[Examination]:
     with session.output.showing_warnings(mark=False, fallback=""):  # the report says why the vault is used
         report = session.run(doctor.examine(session.operations, session.settings, session.providers))
+    with suppress(FactoryWagerError):  # the report says why a store cannot be listed
+        for used, other, command in list_twins(session) if report.failure is None else ():
+            detail = f"{used.service} has both {used.name} and {other.name}; `fw run` uses {used.name}"
+            report.sections.setdefault("project", []).append(
+                Diagnosis("note", "two spellings", detail, f"if you do not need {other.name}, run `{command}`")
+            )
     status = CorruptError.exit_status if report.damaged else 0
     if report.failure is not None:
         status = report.failure.exit_status
