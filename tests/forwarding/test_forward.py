@@ -189,6 +189,9 @@ def test_only_the_selected_profile_is_forwarded(machines: Machines, serve: Serve
     shutil.copytree(machines.here.directory, machines.checkout, dirs_exist_ok=True)  # as in a bind mount
     done = there("run", "env")
     assert (done.status, TOKEN.encode() in done.out, LOGIN.encode() in done.out) == (0, True, False), done.err
+    assert "fw setup" not in done.err
+    done = there("run", "--profile", "production", "true")
+    assert (done.status, "not forwarded" in done.err) == (4, True), done.err
 
 
 def test_a_profile_of_a_mode_file_is_forwarded_on_request(machines: Machines, serve: Serve) -> None:

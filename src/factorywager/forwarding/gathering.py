@@ -71,7 +71,7 @@ def add_variables(
     try:
         try:
             # Warnings about the dotenv files are left to `run` on the other side, which has its own files.
-            resolver.require(Delivery(resolver, Request(os.environ, lambda _: None)).excuse(outcomes))
+            resolver.require(Delivery(resolver, Request(resolver.environment, lambda _: None)).excuse(outcomes))
         except NotFoundError as error:
             if warn is None:
                 raise

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from ...errors import ConflictError, LockedError, NotFoundError
 from ...model import Ref
 from ...model.named_tuple import NamedTuple
+from ...model.settings import FORWARDED
 from ..outcome import ValueOutcome, ValueStatus, revealed
 from .forms import encode_value, list_unserved
 from .lines import name_shadowed_entry
@@ -318,6 +319,8 @@ class Delivery:
         if skipped is not None:
             skipped += [name for name, each in outcomes.items() if each.is_protected]
             outcomes = {name: each for name, each in outcomes.items() if not each.is_protected}
+            if resolver.operations.name == FORWARDED:  # `fw ssh` has named what it holds back
+                outcomes = {name: each for name, each in outcomes.items() if each.status is not ValueStatus.FAILED}
         in_files = {name for name, outcome in outcomes.items() if resolver.dotenv.is_from_file(outcome)}
         try:
             resolver.require(outcomes)

@@ -128,7 +128,7 @@ def _parse_values(response: dict[str, Any]) -> dict[str, Secret]:
     for name, entry in response["values"].items():
         found[name] = Secret(b64decode(entry["value"], validate=True))
         found[name].expires = _parse_time(entry["expires"])
-    for name in response["refused"]:
+    for name in (*response["refused"], *response.get("held_back", ())):
         found.unreadable[name] = AccessDeniedError(
             "this secret was not forwarded",
             hint="check the profile and the variables that you gave `fw ssh` or `fw forward`, or add the secret there",
