@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import closing
+from contextlib import ExitStack, closing
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -13,8 +13,10 @@ from ..backup import backups
 from ..errors import FactoryWagerError, NotFoundError
 from ..flow import Flow
 from ..model import Info, Ref
+from ..model.settings import FORWARDED, Settings
 from ..model.shell import quote_argument
 from ..operations import Operations
+from ..project.location import here
 from ..stores.provider import is_alone
 from .overview import UNUSED_NOT_CHECKED, Overview, with_copies
 
@@ -23,6 +25,7 @@ if TYPE_CHECKING:
     from ..ledger.leaks import Leak
     from ..project.manifest.compiled import Manifest
     from ..project.resolver import Resolver
+    from ..scan.other_values import OtherValues
 
 _RECENT: Final = timedelta(days=7)  # a request that was refused before then needs nobody any more
 
@@ -202,6 +205,8 @@ class Gathering:
 
         overview, resolver = self.overview, self._resolver()
         is_here = overview.store == STORE
+        if overview.store == FORWARDED:  # the forwarding machine has the key
+            return
         if not is_here and not (resolver and resolver.manifest.reads_team and os.path.lexists(place.find(""))):
             return
         from ..team_admin.team import Teams
@@ -242,12 +247,17 @@ class Gathering:
         """Search the paths that the user has named, and add what stands there."""
         if not self.subject.paths:
             return
+        from ..project.scanned_values import add_projects, find_projects
+        from ..scan.document import finding_document
         from ..scan.scan import Scope, scan
 
-        scope = Scope(self.subject.paths, service=self.subject.service)
-        report = yield from scan(self.subject.operations, scope)
-        from ..scan.document import finding_document
+        def add_others(scope: Scope, found: OtherValues) -> Flow[None]:
+            directories = [here(), *find_projects(scope.paths, (), ())]
+            return add_projects(found, directories, self.subject.operations, Settings.current(), opened)
 
+        with ExitStack() as opened:
+            scope = Scope(self.subject.paths, service=self.subject.service, add_others=add_others)
+            report = yield from scan(self.subject.operations, scope)
         self._add(report=report)
         self.overview = with_copies(self.overview, [finding_document(finding) for finding in report.findings])
 

@@ -26,7 +26,7 @@ def add_variables(overview: Overview, inventory: Inventory, *, is_whole: bool) -
     places: dict[Ref, Place] = {}
     origins, elsewhere = {}, Counter(overview.elsewhere)
     for place in inventory.places:
-        is_here = place.operations is not None and place.operations.name == overview.store
+        is_here = (place.kind if place.operations is None else place.operations.name) == overview.store
         ref = place.ref or _name_value(inventory, place)
         if ref is None or ref in places or not (is_here if ref in entries else is_whole):
             continue
@@ -42,7 +42,7 @@ def add_variables(overview: Overview, inventory: Inventory, *, is_whole: bool) -
         if (info := place.info) and (date := due(place.declaration, info.modified or info.created, info.expires)):
             dates[ref] = date
     order = {service: at for at, service in enumerate(dict.fromkeys(ref.service for ref in entries))}
-    failures = (f"could not read {each.description}: {each.error}" for each in inventory.failures if is_whole)
+    failures = {f"could not read {each.description}: {each.error}": each for each in inventory.failures if is_whole}
     return overview._replace(
         project=inventory.resolvers[0].manifest.project,
         entries=sorted(entries.values(), key=lambda info: order[info.service]),
@@ -54,7 +54,8 @@ def add_variables(overview: Overview, inventory: Inventory, *, is_whole: bool) -
             if place.is_used or place.resolver.manifest.is_entry_of(place.declaration, ref.name)
         },
         missing=list(_find_missing(inventory)) if is_whole else (),
-        failures=list(dict.fromkeys(failures)),
+        failures=[text for text, place in failures.items() if place.is_selected],
+        unknown=[*overview.unknown, *(text for text, place in failures.items() if not place.is_selected)],
         by_hand={ref for ref, place in used.items() if (place.declaration.rotate or {}).get("driver") == "by-hand"},
         due={ref: date.said(overview.now) for ref, date in dates.items() if date.at <= overview.now},
         governed=frozenset(dates),
@@ -99,7 +100,7 @@ def _find_missing(inventory: Inventory) -> Iterator[str]:
 def _has_value(inventory: Inventory, resolver: Resolver, name: str) -> bool:
     """A place that could not be read counts, and so does one that an app inherits, which is listed only once."""
     declaration, services = resolver.manifest.declarations[name], resolver.manifest.services_of(name)
-    return (declaration.default is not None and resolver._may_default(declaration)) or any(
+    return (declaration.default is not None and resolver.may_default(declaration)) or any(
         each.is_used and (each.resolver is resolver or (each.ref.service in services if each.ref else each.is_selected))
         for each in inventory.list_places(name)
     )

@@ -478,7 +478,7 @@ class Resolver:
         if value is not None:
             return self._checked(declaration, value, place, tried)
         default = declaration.default
-        if default is not None and self._may_default(declaration):
+        if default is not None and self.may_default(declaration):
             return self._checked(declaration, Secret(default), "the default", tried, ValueStatus.DEFAULTED)
         if self._sources.can_make(declaration):
             return ValueOutcome(
@@ -516,7 +516,7 @@ class Resolver:
             return ValueOutcome(declaration, ValueStatus.INVALID, None, place, tried, problem)
         return ValueOutcome(declaration, status, value, place, tried)
 
-    def _may_default(self, declaration: Declaration) -> bool:
+    def may_default(self, declaration: Declaration) -> bool:
         return not declaration.secret or _PROFILES_WITHOUT_DEFAULTS.isdisjoint(self.manifest.profiles)
 
     def _missing(self, declaration: Declaration, tried: Sequence[SourceAttempt], problem: str | None) -> ValueOutcome:

@@ -9,11 +9,12 @@ from glob import escape, glob
 from typing import TYPE_CHECKING, Final
 
 from ...backup.backups import latest
-from ...entries.labels import find_manifest, label_secret
+from ...entries.labels import label_secret
 from ...entries.purging import contains_value
 from ...errors import FactoryWagerError
 from ...model import Ref
 from ...project import current, requirement
+from ...project.naming import find_manifest
 
 if TYPE_CHECKING:
     from ...cli.session import Session

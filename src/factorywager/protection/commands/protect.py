@@ -4,7 +4,7 @@ A program that reads your files or your keyring, or that runs `fw`, cannot get a
 such as `fw get` and `fw run` prompt once. `fw set` needs no prompt, and the secret stays protected.
 
 In a project, it protects a variable in every profile, mode file and app; with `--profile`, only in that profile. It
-names the places that stay readable, such as the team file, and exits with 21 if it could not load a profile or an app.
+names the places that stay readable, such as the team file, and exits with 21 if it could not check one.
 
 The first use asks for a new passphrase and shows a recovery sheet. Protecting a secret deletes its readable previous
 versions and undo data; at a terminal you are asked to confirm, unless you pass `--yes`. If the command is interrupted,
@@ -180,8 +180,8 @@ def _protect(session: Session, options: Options, refs: Sequence[Ref], others: Se
 
 
 def _choose_status(others: Sequence[Place]) -> int:
-    """A profile or an app that could not be loaded may have entries that should have been changed."""
-    return UNSEARCHED if any(each.kind == "manifest" for each in others) else 0
+    """A place that could not be read may have a readable value; another profile's source is only named."""
+    return UNSEARCHED if any(each.error and (each.is_selected or each.kind == "manifest") for each in others) else 0
 
 
 def _prepare_key(session: Session, options: Options, records: KeyRecords) -> None:
