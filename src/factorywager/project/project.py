@@ -16,6 +16,7 @@ from ..model.home import cache_directory
 from ..model.json_reading import read
 from ..model.named_tuple import NamedTuple
 from ..transports.files.reading import read_owned
+from ..transports.repositories import top_of
 from .manifest.compiled import DEFAULT, SCHEMA, Manifest
 
 _LONGEST: Final = 1 << 24  # bytes of a compiled manifest
@@ -173,7 +174,7 @@ def _kept_at(start: str, named: Sequence[str], environment: Mapping[str, str]) -
         return None
     from ..model.digests import blake2b
 
-    text = "\0".join([start, environment.get("XDG_CONFIG_HOME", ""), *named])
+    text = "\0".join([start, top_of(start) or "", environment.get("XDG_CONFIG_HOME", ""), *named])
     key = blake2b(text.encode("utf-8", "surrogatepass"), digest_size=16)
     return os.path.join(base, "manifests", f"{key.hexdigest()}.json")
 
