@@ -10,8 +10,6 @@ if TYPE_CHECKING:
     from ..cli.session import Session
     from ..model import Ref
 
-__all__ = ["find_manifest", "label_secret"]
-
 
 def label_secret(session: Session, ref: Ref) -> str:
     """A secret's name for a message.  The service is included unless it is the project's main service."""

@@ -131,7 +131,9 @@ class OtherCopies:
         commit = "" if in_team else " and commit the file"
         if deleted:
             command = copies.spell_delete(pair, in_team=not in_team)
-            return f"{has} {pair.name}, so `fw run` will still use it; to delete it there, run {command}{commit}"
+            is_undo = self._session.command in ("import", "migrate")  # then the dotenv file has the value again
+            use = "" if is_undo else ", so `fw run` will still use it"
+            return f"{has} {pair.name}{use}; to delete it there, run {command}{commit}"
         use = ", which `fw run` uses on this machine" if in_team else ", which your team uses"
         if in_team and self._session.run(copies.is_outdated(pair)):
             use = ""
@@ -144,18 +146,6 @@ class OtherCopies:
     @staticmethod
     def _describe(operations: Operations) -> str:
         return FILE if operations.name == STORE else f"your {operations.name} store"
-
-    def find_replacement(self, name: str) -> Ref | None:
-        """Warn if the two values of a variable differ; returns the team's entry if it replaces the user's copy.
-
-        A user who cannot read the team's value gets no warning.
-        """
-        declaration = declared(self._session, name)
-        with suppress(FactoryWagerError):
-            for each in self._session.run(self._copies.find_differences([declaration] if declaration else [])):
-                self._session.output.warning(each.detail)
-                return each.pair.team if each.is_outdated else None
-        return None
 
     @contextmanager
     def following(self) -> Iterator[None]:

@@ -35,25 +35,6 @@ class Compared(TypedDict):
     parts: list[PartCompared]
 
 
-class Needing(TypedDict):
-    """An entry that needs attention."""
-
-    why: Literal["due", "leaked", "differs", "refused", "unused", "no policy"]
-    service: str
-    name: str
-    detail: str
-
-
-class Standing(TypedDict):
-    """The entries of a store that need attention."""
-
-    store: str
-    entries: int
-    found: list[Needing]
-    unknown: Annotated[list[str], Schema(description="checks that could not be completed, with the reason")]
-    backup: Annotated[Moment | None, Schema(description="when this store was last backed up on this computer")]
-
-
 class Purged(TypedDict):
     """An entry that was removed with its history."""
 

@@ -14,6 +14,7 @@ from ...project.dotenv.delivery import Delivery, Request
 from ...project.dotenv.forms import encode_value
 from ...project.dotenv.lines import index_lines
 from ...project.dotenv.loaders import LOADERS
+from ...project.inheritance import Inheritance
 from ...project.outcome import ValueStatus, revealed
 from ...transports.files.reading import text_of
 from ..checkout import open_resolver
@@ -137,7 +138,8 @@ def _deliver(
             pass  # it was missing before the import, too
         finally:
             values = revealed(outcomes)
-        if missing := [name for name in missing if name not in os.environ]:
+        own = Inheritance(os.environ, project).own
+        if missing := [name for name in missing if name not in own]:
             warn(f"`fw run` still needs a value for {', '.join(missing)}; run `fw setup`")
         yield from delivery.arrange(values)
     finally:

@@ -6,11 +6,11 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
 from ...cli.results import Table
-from ...entries.labels import find_manifest, label_secret
+from ...entries.labels import label_secret
 from ...model.plurals import format_count
 from ...model.settings import FORWARDED
 from ...model.shell import quote_argument
-from ...project.naming import words
+from ...project.naming import find_manifest, words
 from ...transports.files.descriptor import BLOCKED_BY_MACOS
 from ..document import coverage, describe_places, describe_reason, stated
 from ..exposure import Exposure
