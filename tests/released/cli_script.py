@@ -100,7 +100,7 @@ COMMANDS: Final = {
     "ui": "ui *",
     "deny": "deny *",
     "status": "status *; status clean",
-    "checkup": "checkup *; checkup clean; checkup missing",
+    "checkup": "checkup clean; checkup missing",  # without a path it searches HOME, which is empty in the test
     "rotate": """set turned made_up_turned_1 | rotate turned --driver generated *; rotate --status; rotate --plan;
         rotate --due; rotate turned; rotate --install-timer cron; rotate turned --undo --no-wait;
         rotate turned --resume; rotate turned --driver generated --with length=40""",

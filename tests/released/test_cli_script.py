@@ -38,6 +38,9 @@ OWN_ENTRIES: Final = {
 # Lines that 5e5f8d5 rejected as usage errors, and that have a meaning now.
 ACCEPTED: Final = {"import --undo --all": 0}
 
+# The same for 5e5f8d5 and 1.4.0.  An earlier line has made the file, and `export` does not overwrite it.
+ACCEPTED_OUTPUT: Final = {"export --output made": 12, "export -o made": 12}
+
 
 def _rows(commit: str) -> list[tuple[str, str]]:
     """Each line of a commit's script: its status, and the command."""
@@ -80,9 +83,9 @@ def test_the_script_of_the_second_ends_as_it_did(command: CommandLine) -> None:
 
 @pytest.mark.long
 def test_the_script_of_the_third_ends_as_it_did(command: CommandLine) -> None:
-    assert "\n".join(_differences(_rows("5e5f8d5"), ACCEPTED, command)) == ""
+    assert "\n".join(_differences(_rows("5e5f8d5"), ACCEPTED | ACCEPTED_OUTPUT, command)) == ""
 
 
 @pytest.mark.long
 def test_the_script_of_1_4_0_ends_as_it_did(command: CommandLine) -> None:
-    assert "\n".join(_differences(_rows("3ef5fb5"), {}, command)) == ""
+    assert "\n".join(_differences(_rows("3ef5fb5"), ACCEPTED_OUTPUT, command)) == ""

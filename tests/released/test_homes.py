@@ -27,6 +27,16 @@ _RELEASES = {path.parent.name: json.loads(path.read_text()) for path in _EXPECTE
 _CODE = {"hook"}  # checks whose output only this program's own hook runs, so that its text may change
 _MESSAGE = re.compile(r"\.(tried\[\d+\]\.why|held|not_asked\.the kernel) is '.+', and was '")  # prose within JSON
 
+# Answers that were wrong, by release and check: the position of the line, and what it answers today.
+_PRODUCTION = "made-up-production-9Sd4cX15\n{0}\npostgresql://app:{0}@localhost/shop\n".format(
+    "made-up-password-8Rc3bY04"
+)
+CORRECTED = {
+    # 1.4.0 silently omitted the settings of the imported files
+    ("3ef5fb5", "import, run"): {1: {"content": '{\n  "PORT": "3000"\n}\n'}},
+    ("3ef5fb5", "import, profile"): {1: {"status": 0, "content": f"{_PRODUCTION}80\n"}},
+}
+
 
 @pytest.fixture(scope="module")
 def place(tmp_path_factory: pytest.TempPathFactory) -> Place:
@@ -51,6 +61,8 @@ def home(place: Place, release: str) -> Place:
 def test_answers_as_the_released_program_did(home: Place, release: str, name: str) -> None:
     recorded = _RELEASES[release]["checks"][name]
     check = read_check(recorded)
+    corrected = CORRECTED.get((release, name), {})
+    expected = [answer | corrected.get(position, {}) for position, answer in enumerate(recorded["answers"])]
     said: list[str] = []
     with ExitStack() as stack:
         bus = stack.enter_context(desktop(home.home)) if check.needs_keyring else ""
@@ -60,7 +72,7 @@ def test_answers_as_the_released_program_did(home: Place, release: str, name: st
             said.append(done.err)
             return done
 
-        found = differences(recorded["answers"], answers(check, run, home.home))
+        found = differences(expected, answers(check, run, home.home))
     found = [each for each in found if not _MESSAGE.search(each)]
     if name in _CODE:
         found = [each for each in found if ".content is " not in each]

@@ -44,6 +44,7 @@ REASONS: Final = {
     ],
     "A command that an earlier release rejected may work now": [r"^a3c7766 .*rotate --store team api-token --leaked"],
     "`scan --install-hook` installs four hooks": [r"^6cf2ae4 .* \+  ~/shop/\.git/hooks/"],
+    "1.4.0 omitted them from most exports": [r"^(5e5f8d5|3ef5fb5) docs/reference/cli\.md .* \+  \$COLOUR"],
     "`import` moves only secrets": [
         rf"^5e5f8d5 .* -  local\.shop/{_DATABASE}",
         r"^5e5f8d5 (README|docs/(start|reference/cli|guides/migrate)).* "
@@ -51,7 +52,6 @@ REASONS: Final = {
         r"^5e5f8d5 docs/guides/migrate\.md \(text\) .* "
         r".(  \S+/[a-z-]+: |factorywager migrate --replace --declare => 0)",
         r"^5e5f8d5 (README|docs/start/(ci|project))\.md inside a project .fw run .* => 0",
-        r"^5e5f8d5 docs/reference/cli\.md .* -  \$COLOUR",
         r"^5e5f8d5 docs/start/team\.md .* .fw run -- npm start",
     ],
 }

@@ -49,6 +49,7 @@ _VARYING: Final = {
     r"(?:\b|(?<=\\n))((vault|secret-service): [\w./-]+: ).*?\\n": r"\1<message>\\n",
     r"(?<=helper = )/\S*(?=/git-credential)": "<bin>",
     r"-{70}.*?\\n\\n": "",  # unittest's count and time
+    r"(\bFW_\w+_)[0-9A-F]{8}\b": r"\1<id>",
     r"-----BEGIN.*KEY-----": "<key>",
     r"(?<![\w+/-])(?=[\w+/-]*[A-Z0-9])[\w+-]{32,}=*": lambda found: f"<{len(found[0])} random characters>",
     r"(?<=-)[0-9a-f]{8,}(?=\.(service|timer))": "<id>",
