@@ -33,7 +33,7 @@ def add_sources(session: Session, scope: Scope, found: OtherValues) -> Flow[None
     opened, main = session.once(lambda _: ExitStack()), session.once(open_main_store)
     if main is not session.operations:
         found.stores[FORWARDED] = OtherStore(FORWARDED, session.operations)
-    if session.options.store is None:
+    if session.settings.named_store in (None, FORWARDED):
         for name in list_other_local_stores((yield from main.serving(main.terms())).name):
             found.stores[name] = OtherStore(name, opened.enter_context(closing(session.another(name))))
     is_git = scope.stage is not None
