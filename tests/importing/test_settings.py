@@ -86,7 +86,7 @@ def test_run_sets_a_setting_that_no_other_file_has(shop: CommandLine) -> None:
     assert (given["SITE"], given["REGION"]) == ("https://shop.example", "eu")
 
 
-def test_run_leaves_to_the_loader_what_test_runners_set_only_if_it_is_unset(command: CommandLine) -> None:
+def test_run_leaves_the_defaults_of_test_runners_to_the_loader(command: CommandLine) -> None:
     files = {
         "composer.json": '{"require": {"laravel/framework": "^12"}}',
         "phpunit.xml": '<env name="DB_DATABASE" value=":memory:"/>',
@@ -105,3 +105,15 @@ def test_export_writes_a_private_file(shop: CommandLine, form: str) -> None:
     assert os.stat(shop.directory / "out").st_mode & 0o777 == 0o600
     assert form == "github" or done.out == b""
     assert ("already exists" in shop(*words).err, shop(*words, "--force").status) == (True, 0)
+
+
+def test_export_names_the_settings_of_a_file_without_secrets(command: CommandLine) -> None:
+    import_files(command, {**NEXT, ".env": "SITE=http://localhost\n", ".env.local": f"API_KEY={SECRET}\n"})
+    assert "skipped SITE in .env" in command("export", "--secrets", "--format", "json").err
+    manifest = command.directory / "factorywager.toml"
+    manifest.write_text(manifest.read_text().replace("files = [", 'files = [".env", '))
+    assert export(command, "--secrets") == {"API_KEY": SECRET, "SITE": "http://localhost"}
+
+
+def test_add_warns_of_a_variable_that_differs_only_in_case(shop: CommandLine) -> None:
+    assert "API_KEY is declared too" in shop("add", "api_key").err

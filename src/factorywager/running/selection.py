@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from typing import TYPE_CHECKING
 
 from ..project.delivery import visible
@@ -34,6 +35,12 @@ class Selection:
 
     def read_settings(self, warn: Callable[[str], None], *, unlock: bool = True) -> Flow[dict[str, ValueOutcome]]:
         """Return the outcomes of the settings, and warn of each one that has to be skipped."""
+        for layout in () if self._only else self._resolver.dotenv.layouts:
+            base, known = layout.locate(".env"), {*self._resolver.list_settings(), *layout.table.variables}
+            file = None if ".env" in layout.table.files else layout.read_file(base)
+            if file is not None and (left := [name for name in file.lines if name not in known]):
+                where = os.path.relpath(base)
+                warn(f"skipped {', '.join(left)} in {where}; to include that file, add it to `files` under [dotenv]")
         if not self.settings:
             return {}
         from ..project.dotenv.settings import is_restricted

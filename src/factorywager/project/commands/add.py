@@ -14,6 +14,7 @@ from ...cli.options import ProjectOptions, RehearsedOptions, argument, flag, opt
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ArgumentValueError, ConflictError
+from ...model.ref import entry_name
 from .. import current
 from ..kinds.registry import SpecificationError, read
 from ..manifest.tree import ValueTree, parse
@@ -89,6 +90,8 @@ def run(session: Session, options: Options) -> Result[Declared]:
     if there is not None or options.name in _declared(file):
         where = "".join(f" at {place}" for place in project.manifest.declared_at(options.name)[:1])
         raise ConflictError(f"{options.name} is already declared{where}", hint="edit the existing declaration instead")
+    for twin in (name for name in project.manifest.declarations if entry_name(name) == entry_name(options.name)):
+        session.output.warning(f"{twin} is declared too; the two are separate variables, and each needs its own value")
     change = file.declaring({options.name: options.said()})
     change.write(rehearse=options.dry_run)
     tree = parse(change.after, file.shown)
