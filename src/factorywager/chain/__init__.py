@@ -78,6 +78,7 @@ class ChainedOperations:
         self.written: dict[Ref, tuple[int, int]] = {}
         self._links = links
         self._for_text = False
+        self._is_first_use = True
 
     def __setattr__(self, name: str, value: object) -> None:
         self.__dict__.pop("texts", None)  # it has the former conditions
@@ -382,7 +383,8 @@ class ChainedOperations:
             from ..transports.files.store_changes import mark_change
 
             mark_change()
-        if (verb.writes or result) and not (self.caller.rehearsing or self.caller.internal):
+        if self._is_first_use and (verb.writes or result) and not (self.caller.rehearsing or self.caller.internal):
+            self._is_first_use = False
             self.store.remember()
         return result
 
