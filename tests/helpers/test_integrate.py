@@ -117,7 +117,6 @@ def test_a_service_that_would_be_ignored_is_refused(place: Place) -> None:
 
 @pytest.mark.external
 def test_a_store_that_the_tool_would_not_ask_is_named(place: Place) -> None:
-    place.helpers.env["FACTORYWAGER_STORE"] = "vault"
     assert "FACTORYWAGER_STORE" not in done_by(place, "git", "--store", "vault")  # it is the one in use
     place.helpers.env["FACTORYWAGER_STORE"] = "memory"
     assert "set FACTORYWAGER_STORE=vault in its environment" in done_by(place, "ansible", "--store", "vault")

@@ -370,7 +370,9 @@ class Session:
     @property
     def other_store(self) -> str | None:
         """The value of ``--store``, if a different store would serve without it."""
-        return None if self.options.store == Settings.current().store else self.options.store
+        if self.options.store in (None, Settings.current().store):
+            return None
+        return self.settings.named_store or self.store
 
     @property
     def store_option(self) -> str:

@@ -21,9 +21,8 @@ from dotenv import find_dotenv, main
 
 from ..errors import FactoryWagerError
 from ..model.reference import is_reference
-from ..model.settings import HOOK_STATE
+from ..model.settings import DELIVERED, HOOK_STATE
 from ..project.dotenv.layout import LONGEST
-from ..project.record import RECORD
 from ..transports.files.reading import read_found
 
 if TYPE_CHECKING:
@@ -87,7 +86,7 @@ class _DotEnv(main.DotEnv):
     @cached_property
     def _resolver(self) -> Resolver | None:
         """That of the file's project, unless neither the file nor the environment has anything of `fw`."""
-        if not (self._has_references or (self._raw and (RECORD in os.environ or HOOK_STATE in os.environ))):
+        if not (self._has_references or (self._raw and (DELIVERED in os.environ or HOOK_STATE in os.environ))):
             return None
         from ..api.project import find_resolver
         from ..flow import blocking

@@ -43,7 +43,7 @@ def gathering(
         timedelta(seconds=unused),
         paths,
         session.store_option,
-        session.settings.store,
+        session.settings.named_store,
         not session.has_named_service,
     )
     return Gathering(subject, datetime.now(UTC))

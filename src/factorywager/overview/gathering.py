@@ -42,7 +42,7 @@ class Subject(NamedTuple):
         unused: after this time without a reader, an entry is unused.
         paths: where copies in plain text are searched for.
         option: as in `Overview`.
-        store: the store of ``operations``, as ``--store`` names it.
+        store: the store of ``operations``, as ``--store`` names it; ``None`` for the default one.
         in_project: whether the services are the project's, and not one that the user has named.
     """
 
@@ -55,7 +55,7 @@ class Subject(NamedTuple):
     unused: timedelta
     paths: Sequence[str] = ()
     option: str = ""
-    store: str = "auto"
+    store: str | None = None
     in_project: bool = True
 
 

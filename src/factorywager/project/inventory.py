@@ -328,7 +328,7 @@ def _choose_used(resolver: Resolver, places: Sequence[Place]) -> Flow[Place | No
     if team is not None and team.operations is not None and own.operations and own.operations.name != "team":
         from .team_copies import TeamCopies
 
-        copies = TeamCopies(resolver.manifest, own.operations, team.operations, Settings.current().store)
+        copies = TeamCopies(resolver.manifest, own.operations, team.operations, Settings.current().named_store)
         for pair in copies.list_pairs(declaration):
             if (pair.own, pair.team) == (own.ref, team.ref) and (yield from copies.is_outdated(pair)):
                 return team

@@ -44,8 +44,8 @@ def redate_copy(store: str, own: Ref, old: datetime, new: datetime) -> None:
 def mark_written(store: str, entries: Iterable[Ref]) -> None:
     """Note that entries have changed.  A keyring's dates may not show that: they are whole seconds."""
     for own in entries:
-        with suppress(OSError):
-            os.replace(path := _locate_record(store, own), path + _WRITTEN)
+        if (record := _read_record(_locate_record(store, own))) is not None:
+            _write_record(store, own, *record, suffix=_WRITTEN)
 
 
 def forget_copy(store: str, own: Ref) -> None:
@@ -80,13 +80,13 @@ def _read_record(path: str) -> tuple[float, float] | None:
     return modified, team_modified
 
 
-def _write_record(store: str, own: Ref, modified: float, team_modified: float) -> None:
+def _write_record(store: str, own: Ref, modified: float, team_modified: float, suffix: str = "") -> None:
     with suppress(StoreError, OSError):
         path = _locate_record(store, own)
         for directory in (os.path.dirname(os.path.dirname(path)), os.path.dirname(path)):
             make_directory(directory)
         forget_copy(store, own)
-        create_private(path, f"{modified!r} {team_modified!r}".encode())
+        create_private(path + suffix, f"{modified!r} {team_modified!r}".encode())
 
 
 def _locate_record(store: str, own: Ref) -> str:

@@ -16,14 +16,13 @@ from typing import TYPE_CHECKING, Final
 from ..errors import FactoryWagerError
 from ..model.digests import blake2b
 from ..model.home import state_directory
-from ..model.settings import PREFIX, STORE, is_behind_broker
+from ..model.settings import DELIVERED, STORE, is_behind_broker
 from ..transports.files.private import create_whole, make_directory, read_private
 
 if TYPE_CHECKING:
     from ..model.settings import Settings
     from .manifest.compiled import Manifest
 
-RECORD: Final = f"{PREFIX}DELIVERED"
 EXTENDED: Final = ("NODE_OPTIONS", "TOX_OVERRIDE")  # `run` only adds to these, so they stay the caller's
 
 # The kinds of variables: declared by a project, one of its settings, or given by a reference or in an env file.
@@ -89,12 +88,12 @@ def write_record(variables: Mapping[bytes, bytes], origins: Mapping[bytes, Origi
         f"{kind}.{os.fsencode(service).hex()}.{os.fsencode(choice).hex()}.{when or now}.{''.join(hashes)}"
         for (kind, service, choice, when), hashes in groups.items()
     ]
-    return {RECORD.encode(): ":".join([_VERSION, *fields]).encode()[:_LONGEST]}
+    return {DELIVERED.encode(): ":".join([_VERSION, *fields]).encode()[:_LONGEST]}
 
 
 def read_record(environment: Mapping[str, str]) -> dict[str, Origin]:
     """Return the variables that still have the value that was recorded."""
-    version, *groups = environment.get(RECORD, "").split(":")
+    version, *groups = environment.get(DELIVERED, "").split(":")
     if version != _VERSION or (key := find_key()) is None:
         return {}
     known: dict[str, Origin] = {}

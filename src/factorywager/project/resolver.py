@@ -32,13 +32,13 @@ from ..errors import (
 from ..flow import Deadline, Flow
 from ..model import Secret
 from ..model.fields import InvalidError
-from ..model.settings import FORWARDED, HOOK_STATE, Settings
+from ..model.settings import DELIVERED, FORWARDED, HOOK_STATE, Settings
 from ..operations import Operations
 from .delivery import check_declared
 from .manifest import delivered
 from .manifest.compiled import DEFAULT, Declaration
 from .outcome import ValueOutcome, ValueStatus
-from .record import RECORD, describe_choice
+from .record import describe_choice
 from .sources.search import Search
 from .sources.source import EnvironmentSource, Source, SourceAttempt
 from .sources.sources import Sources
@@ -94,7 +94,7 @@ class Resolver:
         self._environment = environment
         self._timeout = timeout
         self._settings = settings
-        self.is_nested = RECORD in environment or HOOK_STATE in environment  # whether `fw` may have set variables
+        self.is_nested = DELIVERED in environment or HOOK_STATE in environment  # whether `fw` may have set variables
         self._sources = Sources(project, operations, environment, ask, allowed, settings, leases)
 
     @cached_property

@@ -45,10 +45,10 @@ class OtherCopies:
     def __init__(self, session: Session, manifest: Manifest) -> None:
         self._session = session
         self.in_team = session.settings.store == STORE
-        own_store = (Settings.current() if self.in_team else session.settings).store
-        self._opened = session.another(own_store if self.in_team else STORE)
+        settings = Settings.current() if self.in_team else session.settings
+        self._opened = session.another(settings.store if self.in_team else STORE)
         own, team = (self._opened, session.operations) if self.in_team else (session.operations, self._opened)
-        self._copies = copies = TeamCopies(manifest, own, team, own_store)
+        self._copies = copies = TeamCopies(manifest, own, team, settings.named_store)
         self._here, self.operations = (copies.team, copies.own) if self.in_team else (copies.own, copies.team)
 
     def close(self) -> None:

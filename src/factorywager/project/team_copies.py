@@ -59,10 +59,10 @@ class TeamCopies:
     A protected entry is compared by its value if the command has unlocked that, and otherwise by `known_copies`.
 
     Args:
-        own_store: the user's own store, as ``--store`` names it.
+        own_store: the user's own store, as ``--store`` names it; ``None`` for the default one.
     """
 
-    def __init__(self, manifest: Manifest, own: Operations, team: Operations, own_store: str) -> None:
+    def __init__(self, manifest: Manifest, own: Operations, team: Operations, own_store: str | None) -> None:
         self._manifest = manifest
         self._own_store = own_store
         self.own, self.team = (each.declared().unprompted().internally(_REASON) for each in (own, team))
@@ -140,7 +140,7 @@ class TeamCopies:
 
     def spell_copy(self, pair: Pair, *, to_team: bool, is_protected: bool = False) -> str:
         """The commands that give one entry the value of the other; a team file takes no protected value."""
-        own = self.own.name if self._own_store == "auto" else quote_argument(self._own_store)
+        own = quote_argument(self._own_store or self.own.name)
         if to_team:
             source, target, stores = pair.own, pair.team, f"{self._spell_own()}--to-store {STORE}"
         else:
@@ -165,7 +165,8 @@ class TeamCopies:
         return {each.entry for each in self._manifest.declarations.values() if not self._list_refs(each, STORE)}
 
     def _spell_own(self) -> str:
-        return "" if self._own_store == Settings.current().store else f"--store {quote_argument(self._own_store)} "
+        is_usual = self._own_store == Settings.current().named_store
+        return "" if is_usual else f"--store {quote_argument(self._own_store or self.own.name)} "
 
     def _list_refs(self, declaration: Declaration, kind: str) -> Sequence[Sequence[Ref]]:
         """For each service of a source, the entry in its spellings."""

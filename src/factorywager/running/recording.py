@@ -6,8 +6,8 @@ import os
 from typing import TYPE_CHECKING
 
 from ..model.reference import SCHEME
-from ..model.settings import HOOK_STATE
-from ..project.record import DECLARED, EXTENDED, GIVEN, RECORD, SETTING, Origin
+from ..model.settings import DELIVERED, HOOK_STATE
+from ..project.record import DECLARED, EXTENDED, GIVEN, SETTING, Origin
 from .environment import inherited, spelled
 
 if TYPE_CHECKING:
@@ -26,7 +26,7 @@ class Recording:
         self._service = "" if project is None else project.manifest.service
         self._declared = declared
         self._before = None
-        if RECORD in os.environ or HOOK_STATE in os.environ:
+        if DELIVERED in os.environ or HOOK_STATE in os.environ:
             from ..project.inheritance import Inheritance
 
             self._before = Inheritance(os.environ, project, settings)

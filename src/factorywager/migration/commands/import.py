@@ -37,7 +37,6 @@ from ...model.shell import join_arguments
 from ...model.suggestions import suggest_name
 from ...project import value_files
 from ...project.manifest.compiled import DEFAULT
-from ...stores.provider import AUTO
 from ..importing.batch import Batch, carry_out, plan_batch
 from ..importing.choosing import Wishes
 from ..importing.gathering import Gathered, gather
@@ -207,7 +206,7 @@ def _get_profile(session: Session) -> str | None:
 
 def _make_context(session: Session, options: Options, gathered: Gathered) -> Context:
     other = session.other_store
-    provider = None if other == AUTO or "://" in (other or "") else other  # a comment has no room for an address
+    provider = None if "://" in (other or "") else other  # a comment has no room for an address
     profile = None if gathered.root.file is None else _get_profile(session)
     survey = gathered.survey
     return Context(session.operations, _read_wishes(options), survey.top, survey.files, provider, profile, options.only)

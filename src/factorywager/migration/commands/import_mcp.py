@@ -19,7 +19,6 @@ from ...flow import Deadline
 from ...model.plurals import format_count
 from ...model.shell import join_arguments
 from ...project import value_files
-from ...stores.provider import AUTO
 from ...transports.git import committed_at
 from ..importing.cautions import join_names
 from ..mcp.configs import McpConfig, is_mcp_file, parse_config
@@ -60,8 +59,9 @@ def import_mcp(session: Session, options: McpOptions, *, may_ask: bool) -> Resul
     plans, batch, taken = [], os.urandom(8).hex(), set[str]()
     for (config, raw), tokens in zip(files, found, strict=True):
         service = session.settings.service if session.has_named_service else name_service(config.project)
-        store = session.options.store if config.project is None else session.other_store
-        launcher = choose_launcher(config, locate_program(), None if store == AUTO else store)
+        named = session.options.store and session.settings.named_store
+        store = named if config.project is None else session.other_store
+        launcher = choose_launcher(config, locate_program(), store)
         wanted = [token if _is_wanted(options, token) else token._replace(problem=_EXCLUDED) for token in tokens]
         plans.append(plan_import(config, raw, wanted, service, launcher, batch, taken))
     active = [plan for plan in plans if plan.job is not None]

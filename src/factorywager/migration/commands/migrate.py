@@ -37,7 +37,6 @@ from ...model.ref import checked_name
 from ...project import value_files
 from ...project.folders import record_of
 from ...project.value_files import ValueFile
-from ...stores.provider import AUTO
 from .. import runs
 from ..leftovers import unknown_drafts
 from ..migrations import Job, Migrations, refuse_interrupted
@@ -208,7 +207,7 @@ def _migrate(
     given = None if options.from_env else options.files or (".env",)
     report = MigrateReport(session, given, options.treatment, choice, dry_run=options.dry_run)
     other = session.other_store
-    provider = None if other == AUTO or "://" in (other or "") else other  # a reference has no room for a place
+    provider = None if "://" in (other or "") else other  # a reference has no room for a place
     if not chosen:
         report.others = declare_the_rest(session, options, place, read)
         return report.result()

@@ -150,7 +150,7 @@ class Sources:
             return []
         from ..team_copies import TeamCopies
 
-        store = (self._settings or Settings.current()).store
+        store = (self._settings or Settings.current()).named_store
         try:
             team = self.store(next(name for name, kind in kinds.items() if kind == "team"))
             shared = team.operations.until(deadline)

@@ -86,7 +86,7 @@ def syncing(session: Session, name: str | None) -> Iterator[Syncs]:
         labels = {each.entry: name for name, each in manifest.declarations.items() if each.kept_as is None}
         project = ProjectNames(manifest.variable_names, labels | {**manifest.variable_names})
         is_team = pairing.store == "team" and manifest.reads_team
-        copies = TeamCopies(manifest, session.operations, other, session.settings.store) if is_team else None
+        copies = TeamCopies(manifest, session.operations, other, session.settings.named_store) if is_team else None
         syncs = Syncs(session.operations, other, pairing, int(time.time()), project, copies)
         try:
             yield syncs

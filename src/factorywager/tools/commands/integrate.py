@@ -21,7 +21,7 @@ from ...cli.output import shown
 from ...cli.results import Result, Table
 from ...cli.session import Session
 from ...errors import ArgumentValueError, FactoryWagerError
-from ...model.settings import SOCKET
+from ...model.settings import SOCKET, Settings
 from ...model.suggestions import suggest_name
 from ...project import current
 from ...stores.forwarded.own_store import find_own_store
@@ -80,7 +80,8 @@ def run(session: Session, options: Options) -> Result[Integrated | list[Integrab
     result = _reported(tool, options, outcome)
     for warning in outcome.warnings:
         session.output.warning(shown(warning))
-    if session.other_store is not None:
+    usual = session.providers.choice(Settings.current())
+    if session.other_store is not None and session.other_store != usual.find_name(session.operations.terms()):
         session.output.warning(
             f"{tool} will use the default store unless you set FACTORYWAGER_STORE={session.other_store} in its "
             f"environment"
