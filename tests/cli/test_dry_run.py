@@ -21,6 +21,7 @@ from factorywager.operations.rehearsal import _REHEARSED
 from harness import lender, team
 from harness.backups import PUBLIC, back_up
 from harness.command_line import CommandLine, Done
+from harness.default_store import remember_vault
 from harness.gnome_keyring import GnomeKeyring
 from harness.sandbox import Sandbox
 
@@ -100,7 +101,8 @@ def _fill(command: CommandLine) -> None:
             for entry in _ENTRIES:
                 assert command("set", entry, stdin=value.encode()).status == 0
         return
-    with Secrets("vault", service=DEFAULT_SERVICE) as secrets:  # a command for each would take most of the time
+    remember_vault(Path(command.env["FACTORYWAGER_HOME"]))
+    with Secrets(service=DEFAULT_SERVICE) as secrets:  # a command for each would take most of the time
         for value in _VALUES:
             for entry in _ENTRIES:
                 secrets.set(entry, value)

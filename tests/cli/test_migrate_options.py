@@ -140,7 +140,8 @@ def test_each_project_has_a_service_of_its_own(project: CommandLine) -> None:
 def test_folders_of_the_same_name_in_two_repositories_are_apart(project: CommandLine, folder: str, name: str) -> None:
     require("git")
     line = f"git init -q && mkdir {folder} && mv .env {folder} && factorywager migrate --dry-run --json {folder}/.env"
-    assert project("set", "api-token", stdin=b"of another folder").status == 0
+    other = "mkdir ~/other && cd ~/other && echo API_TOKEN=made-up-of-another-folder > .env && factorywager migrate"
+    assert project.shell(other).status == 0
     assert json.loads(project.shell(line).out)["service"] == f"local.{project.directory.name}.{name}"
 
 

@@ -18,6 +18,7 @@ from factorywager.model import Ref
 from factorywager.stores.store import Options, Terms
 from factorywager.stores.vault.store import VaultStore
 from harness.command_line import CommandLine
+from harness.default_store import remember_vault
 
 
 @pytest.mark.external
@@ -70,6 +71,7 @@ def test_large_values_survive_a_pipe(command: CommandLine) -> None:
 @pytest.mark.external
 @pytest.mark.unmeasured
 def test_nothing_slow_is_imported_on_the_way_to_a_secret(command: CommandLine) -> None:
+    remember_vault(Path(command.env["FACTORYWAGER_HOME"]))  # to look for a keyring takes sockets
     command("set", "x", "made-up")
     script = (
         "import sys; from factorywager.cli.main import main; status = main(['get', 'x']);"

@@ -111,7 +111,7 @@ def test_after_an_upgrade_undo_data_shows_a_job_that_the_keyring_is_in_use(user:
     assert not user.record.exists()
 
 
-def test_after_an_upgrade_a_job_that_writes_first_does_not_hide_the_keyring(user: User) -> None:
+def test_a_job_that_writes_first_after_an_upgrade_keeps_the_keyring(user: User) -> None:
     user.store_as_released("secret-service", "token", "in-the-keyring")
     assert user.job("set", "other", stdin=b"in-the-vault").status == 0
     assert user.desktop("get", "token").out == b"in-the-keyring\n"

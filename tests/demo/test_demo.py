@@ -29,7 +29,7 @@ from harness.raw_service import bun_attributes
 
 
 @pytest.fixture(autouse=True)
-def place(own_environment: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
+def place(command: CommandLine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
     """Where the program makes its temporary folder; nothing is left there, nor in the user's home."""
     place = tmp_path / "temporary"
     place.mkdir()

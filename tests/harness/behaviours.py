@@ -372,7 +372,8 @@ BEHAVIOURS: dict[str, Callable[[Caller], object]] = {
     "descriptors of the wrapper": lambda caller: caller.run(*PY, _DESCRIPTORS).stdout,
     "arguments": lambda caller: caller.run(*PY, "import sys; print(sys.argv[1:])", *_MANY).stdout,
     "variables added": lambda caller: sorted(
-        set(caller.run(*PY, "import os; print(*os.environ)").stdout.decode().split()) - {*caller.env, "_", "LC_CTYPE"}
+        set(caller.run(*PY, "import os; print(*os.environ)").stdout.decode().split())
+        - {*caller.env, "_", "LC_CTYPE", "FACTORYWAGER_DELIVERED"}
     ),
     "umask, niceness, directory": lambda caller: caller.shell("umask 037; cd /; RUN sh -c 'umask; nice; pwd'").stdout,
     "progress before the next byte": progress,

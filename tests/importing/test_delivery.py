@@ -99,7 +99,7 @@ def test_get_prints_a_setting_that_stayed_in_the_file(command: CommandLine) -> N
     text = f"API_KEY={SECRET}\nDATABASE_HOST=db.example.com\nBUILT=${{PORT:-80}}\nPORT=3000\n"
     import_files(command, {**NEXT, ".env": text, ".env.test": "PORT=3001\n"})
     assert [command("get", name).out for name in ("DATABASE_HOST", "database-host")] == [b"db.example.com\n"] * 2
-    assert [command("get", name).status for name in ("BUILT", "PORT")] == [3, 3]  # the loader decides on these
+    assert command("get", "PORT").out == b"3000\n"  # from the imported file, although .env.test has one too
     assert command("get", "DATABASE_HOST", "--service", "com.example.other").status == 3
 
 

@@ -22,7 +22,7 @@ names = st.sampled_from(NAMES)
 
 
 class Project(RuleBasedStateMachine):
-    """The model is: a value in .env wins, then the user's own unless it is an old copy of the team's, then the team's."""
+    """A value in .env wins, then the user's own unless it is an old copy of the team's, then the team's."""
 
     def __init__(self, folder):
         super().__init__()

@@ -380,7 +380,7 @@ def test_an_outdated_protected_copy_is_replaced_by_the_team_s_value(protected: C
     assert NEW in _unlock(protected, "get", "API_TOKEN")
 
 
-def test_a_protected_copy_without_a_record_gets_a_warning_until_it_is_compared(protected: CommandLine) -> None:
+def test_a_protected_copy_without_a_record_warns_until_compared(protected: CommandLine) -> None:
     records = Path(protected.env["FACTORYWAGER_HOME"], "team-copies")
     shutil.rmtree(records)
     assert "is protected, and may differ" in _succeed(protected, "check").err
