@@ -86,10 +86,6 @@ class Inventory:
         """Return a variable's places in all folders and profiles."""
         return list(self._by_variable.get(variable, {}).values())
 
-    def find_used(self, variable: str) -> Place | None:
-        """Return the place that `run` takes a variable from here; ``None`` for a default, composed or missing value."""
-        return next((each for each in self.list_places(variable) if each.is_selected and each.is_used), None)
-
     def read_value(self, place: Place) -> Flow[Secret | None]:
         """Read a place's value as it is stored; ``None`` if it is gone, or is a prompt or a lease. A command is run.
 

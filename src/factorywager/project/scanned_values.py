@@ -38,7 +38,7 @@ def find_projects(paths: Iterable[str], exclude: Sequence[str], rule_files: Sequ
     rules, virtual = ScanRules(exclude, rule_files, Findings()), list_virtual_devices()
     for path in filter(os.path.exists, paths):
         if (nearest := _find_above(os.path.realpath(path), NAME, LOCAL, PYPROJECT)) is not None:
-            yield os.path.dirname(nearest)  # many paths share it, and each directory's manifest is compiled anew
+            yield os.path.dirname(nearest)  # many paths share it, and each directory's manifest is compiled again
         rules.starts(path)
         for directory, below, files in os.walk(path):
             rules.enters(directory, set(files))

@@ -28,8 +28,10 @@ def run(session: Session, options: Options) -> Result[Database | DatabaseUrl]:
     session.allow_protected()
     try:
         service = service_of(session, DATABASE_NAMES)
+        if service == session.shared and _read_variable(session, session.service, "DATABASE_PASSWORD"):
+            service = session.service  # the project has its own, for example in the team file
         found = session.run(
-            database.load(session.operations, service, lambda name: _read_setting(session, service, name))
+            database.load(session.operations, service, lambda name: _read_variable(session, service, name))
         )
     except NotFoundError as error:
         from ..whereabouts import advise
@@ -44,15 +46,22 @@ def run(session: Session, options: Options) -> Result[Database | DatabaseUrl]:
     return Result(lambda: _document(found), table=Table(("FIELD", "VALUE"), rows))
 
 
-def _read_setting(session: Session, service: str, name: str) -> str | None:
-    """A part that `import` left in the project's dotenv file; never for the password of another service."""
+def _read_variable(session: Session, service: str, name: str) -> str | None:
+    """A part that is in another of the project's sources, or its dotenv file; never for the password of another service."""
     from ...project import current
     from ...project.outcome import revealed
 
     manifest = current.manifest(session)
     if manifest is None or service not in manifest.services:
         return None
-    return revealed(session.run(current.resolver(session).read_settings([name]))).get(name)
+    resolver = current.resolver(session)
+    declaration = manifest.declarations.get(name)
+    if declaration is None or not declaration.reaches("get"):
+        return revealed(session.run(resolver.read_settings([name]))).get(name)
+    outcomes = session.run(resolver.resolve_all([name]))
+    if (error := outcomes[name].error) is not None:
+        raise error
+    return revealed(outcomes).get(name)
 
 
 def _document(found: database.Database) -> Database:

@@ -30,7 +30,7 @@ DELIVERIES: Final[Mapping[str, Sequence[str]]] = {
 # Kinds of sources to which nothing is ever written.
 KEEP_NOTHING: Final = frozenset({"env", "file", "prompt", "command", "lease"})
 
-SCHEMA: Final = 8  # of the document; another number is compiled anew
+SCHEMA: Final = 8  # of the document; with another number, it is compiled again
 
 
 class SourceLink(NamedTuple):
