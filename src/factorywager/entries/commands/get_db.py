@@ -47,7 +47,7 @@ def run(session: Session, options: Options) -> Result[Database | DatabaseUrl]:
 
 
 def _read_variable(session: Session, service: str, name: str) -> str | None:
-    """A part that is in another of the project's sources, or its dotenv file; never for the password of another service."""
+    """A part from the project's other sources or its dotenv file, if `service` is one of the project's."""
     from ...project import current
     from ...project.outcome import revealed
 
