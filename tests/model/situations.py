@@ -188,8 +188,10 @@ class TeamFounder:
     def after_import(world):
         user, mate = world.user, User(world.folder / "teammate")
         (world.folder / "mate.pub").write_text(mate.do("team key"))
-        for line in ("team init ada", "allow", "sync apply", f"team add mate {world.folder}/mate.pub"):
+        for line in ("team init ada", "allow", f"team add mate {world.folder}/mate.pub"):
             user.do(line)
+        synced = user.fw("sync apply --profile default")
+        assert (synced.status, "local.shop/production" in synced.err) == (0, ".env.production" in world.texts)
         mate.directory = world.root
         mate.do(f"set {PASSWORD} --store team", make_value("from a teammate"))
         world.elsewhere[world.values[PASSWORD]] = PASSWORD
@@ -208,8 +210,8 @@ class TeamColleague:
         (world.folder / "mate.pub").write_text(world.user.do("team key"))
         founder.do("team init founder")
         founder.do(f"team add ada {world.folder}/mate.pub")
-        for each in founder.do("list --all --names").split():
-            founder.do(f"copy fw://{each} --to-store team")
+        for service, _, name in (each.rpartition("/") for each in founder.do("list --all --names").split()):
+            founder.do(f"copy {name} --service {service} --to-store team")
         founder.shell("git add -A; git commit -qm Share")
         world.clone(world.user)
         world.root = world.user.directory

@@ -20,7 +20,17 @@ from ...model.plurals import format_count
 from ...model.stored_format import StoredFormat
 from ...transports.files.reading import FileKind, read_named
 from ..merging import Consent
-from .parts import ALWAYS, SyncOptions, document_of, list_notes, needs_person, syncing, table_of, what
+from .parts import (
+    ALWAYS,
+    SyncOptions,
+    document_of,
+    list_notes,
+    name_other_profiles,
+    needs_person,
+    syncing,
+    table_of,
+    what,
+)
 
 if TYPE_CHECKING:
     from ..execution import Plan
@@ -69,7 +79,10 @@ def run(session: Session, options: Options) -> Result[SyncPlanned]:
         return Result(
             lambda: document,
             table=table_of(outcome.plan, outcome.failed),
-            note=f"applied {format_count(len(done), 'change')}" if document["changes"] else "already in sync",
+            note=(
+                f"applied {format_count(len(done), 'change')}" if document["changes"] else "already in sync",
+                *name_other_profiles(session, syncs.pairing),
+            ),
             status=PERSON if needs_person(outcome.plan) else 0,
             failure=outcome.failure or first,
         )

@@ -155,6 +155,19 @@ def list_notes(plan: Plan) -> tuple[str, ...]:
     )
 
 
+def name_other_profiles(session: Session, pairing: Pairing) -> list[str]:
+    """A line that names the project's other services in the user's store, because a sync covers one profile."""
+    project = current.project(session)
+    inventory = current.find_inventory(session) if set(project.profiles) - {"default"} else None
+    others = {
+        place.ref.service
+        for place in (inventory.places if inventory else ())
+        if place.ref and place.operations and place.operations.store is session.operations.store
+        if place.resolver.project.directory == project.directory and place.ref.service != pairing.here
+    }
+    return [f"to sync the secrets in {', '.join(sorted(others))} too, use --profile"] if others else []
+
+
 def needs_person(plan: Plan) -> bool:
     """Whether something is left that only a person can decide."""
     return any(change.held not in (None, PROTECTED) or change.action is Action.CONFLICT for change in plan.changes)
