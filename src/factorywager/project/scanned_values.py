@@ -12,7 +12,7 @@ from ..errors import AccessDeniedError, ArgumentValueError, CanceledError, Facto
 from ..flow import Flow
 from ..model import Ref, Secret
 from ..model.reference import SCHEME
-from ..model.settings import FORWARDED, Settings
+from ..model.settings import FORWARDED, Settings, is_behind_broker
 from ..operations import Operations
 from ..scan.exclusions import ScanRules
 from ..scan.files import list_virtual_devices
@@ -110,6 +110,8 @@ def _add_place(found: OtherValues, inventory: Inventory, place: Place, team: str
     ref = place.ref or Ref(manifest.home_of(place.variable), place.declaration.entry)
     found.variables.setdefault(ref, place.variable)
     if not place.declaration.secret or place.kind == "dotenv":
+        return
+    if place.kind == "env" and is_behind_broker():  # a placeholder
         return
     if operations is not None and place.info is not None and place.source is not None:
         if operations.store is not place.resolver.operations.store:  # all of which is searched anyway
