@@ -190,9 +190,10 @@ def test_a_timeout_must_be_above_zero(timeout: float) -> None:
         (None, {"FACTORYWAGER_INTERACTIVE": "0", "DISPLAY": ":0"}, False),
         (None, {"FACTORYWAGER_INTERACTIVE": "no", "DISPLAY": ":0"}, False),
         (None, {"FACTORYWAGER_INTERACTIVE": "1"}, True),
-        (None, {"DISPLAY": ":0"}, True),
-        (None, {"WAYLAND_DISPLAY": "wayland-0"}, True),
-        (None, {}, False),
+        (None, {"DISPLAY": ":0"}, sys.platform != "win32"),
+        (None, {"WAYLAND_DISPLAY": "wayland-0"}, sys.platform != "win32"),
+        (None, {}, sys.platform == "darwin"),
+        (None, {"SSH_TTY": "/dev/ttys001"}, False),
     ],
 )
 def test_who_may_be_prompted(

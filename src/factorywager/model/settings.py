@@ -317,7 +317,7 @@ def may_prompt(interactive: bool | None = None) -> bool:
 def has_display() -> bool:
     """Whether this process can show a dialog. Windows has none to show: its keyring never asks."""
     if sys.platform == "darwin":
-        return "SSH_CONNECTION" not in os.environ
+        return os.environ.keys().isdisjoint(("SSH_CONNECTION", "SSH_TTY"))
     return sys.platform != "win32" and bool(os.environ.get("DISPLAY") or os.environ.get("WAYLAND_DISPLAY"))
 
 
