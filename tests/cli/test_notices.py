@@ -45,7 +45,7 @@ FOR_COMMAND_LINES += ("broker/refusal.py", "running/preparation.py", "running/re
 FOR_COMMAND_LINES += ("transports/supervision/descriptor_holder.py", "transports/supervision/files.py")
 # parts of whole commands, and the names of other programs
 FOR_COMMAND_LINES += ("project/dotenv/delivery.py", "project/dotenv/loaders.py", "project/team_copies.py")
-FOR_COMMAND_LINES += ("scan/installed_files.py", "sync/merging.py")
+FOR_COMMAND_LINES += ("scan/installed_files.py", "scan/proof.py", "sync/merging.py")
 FOR_COMMAND_LINES += (
     "running/exports/hooks.py",
     "running/exports/powershell_hook.py",

@@ -52,7 +52,7 @@ def _encrypt(command: CommandLine, name: str, text: str) -> bytes:
 
 def _read_added(command: CommandLine, printed: bytes) -> dict[str, str]:
     variables = json.loads(printed)
-    ignored = {"PWD", "LC_CTYPE", "SHLVL", "_", "COVERAGE_PROCESS_CONFIG"}
+    ignored = {"PWD", "LC_CTYPE", "SHLVL", "_", "COVERAGE_PROCESS_CONFIG", "FACTORYWAGER_DELIVERED"}
     return {name: variables[name] for name in variables.keys() - command.env.keys() - ignored}
 
 

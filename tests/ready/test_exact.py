@@ -140,7 +140,7 @@ def test_a_stopped_daemon_does_not_outlast_the_timeout(fresh: Ready, limit: tupl
 def test_a_frozen_keyring_costs_one_timeout(fresh: Ready, bus: Bus, keyring: GnomeKeyring) -> None:
     """The client waits 5 s for the daemon, so a second full attempt would end after 25 s at the earliest."""
     keyring.start()
-    fresh.env |= {"DBUS_SESSION_BUS_ADDRESS": bus.address}
+    fresh.env |= {"DBUS_SESSION_BUS_ADDRESS": bus.address, "FACTORYWAGER_STORE": "secret-service"}
     fresh.plain("set", "token", stdin=b"made-up-value")
     fresh.start()
     assert fresh.served("get", "token").out == b"made-up-value\n"

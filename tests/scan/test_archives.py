@@ -171,8 +171,9 @@ def test_bombs_end_at_the_bounds(keep: Callable[..., None], search: Search, tmp_
     header = tarfile.TarInfo("./PaxHeaders/x")
     header.type, header.size = tarfile.XHDTYPE, 1 << 40
     (tmp_path / "header").write_bytes(header.tobuf(tarfile.GNU_FORMAT) + bytes(2048))
+    before = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
     report = search(tmp_path, bounds=Bounds(size=32 << 20, members=1000))
     told = {Path(each.path.partition("!")[0]).name: each.why for each in report.skipped}
     assert set(told) == {"large", "wide", "deep", "many", "header"}
     assert report.findings == []
-    assert resource.getrusage(resource.RUSAGE_SELF).ru_maxrss < 1 << 20  # KiB: this whole process, tests and all
+    assert resource.getrusage(resource.RUSAGE_SELF).ru_maxrss - before < 1 << 19  # KiB

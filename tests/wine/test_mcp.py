@@ -28,7 +28,7 @@ async def person(context, question):
 
 async def main():
     server = json.load(open('.mcp.json'))['mcpServers']['factorywager']
-    env = {name: os.environ[name] for name in ('PYTHONPATH', 'FACTORYWAGER_STORE', 'SSL_CERT_FILE')}
+    env = {name: os.environ[name] for name in ('PYTHONPATH', 'SSL_CERT_FILE')}
     async with Client(StdioServerParameters(**server, env=env), elicitation_callback=person) as client:
         for tool, arguments in json.load(open('calls.json')):
             result = await client.call_tool(tool, arguments)

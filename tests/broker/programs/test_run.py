@@ -28,7 +28,8 @@ for path in ("user", "orgs"):
         print(error)
 """
 # A person's other terminal, which is not behind the broker.
-_ELSEWHERE = f'elsewhere() {{ env -u FACTORYWAGER_BROKER "{sys.executable}" -m factorywager "$@" >&2; }}\n'
+_OUTSIDE = "env -u FACTORYWAGER_BROKER -u FACTORYWAGER_BROKER_ENV"
+_ELSEWHERE = f'elsewhere() {{ {_OUTSIDE} "{sys.executable}" -m factorywager "$@" >&2; }}\n'
 _GET = 'get() { curl -sS -H "Authorization: Bearer $GITHUB_TOKEN" "https://api.example.test/$1"; echo; }\n'
 
 _LEASE = """
