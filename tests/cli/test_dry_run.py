@@ -160,6 +160,8 @@ def test_what_changes_anything_has_a_dry_run(name: str, command: CommandLine) ->
     if name in GROUPS["Projects"] and name != "init":
         (command.directory / "factorywager.toml").write_text('[project]\nname = "p"\n[secrets.TOKEN]\n')
         assert command("schema", "--values").status == 0  # what is compiled is kept, which changes nothing for anybody
+    if name == "run":
+        assert _run(command, name).status == 0  # the first run creates the key for the record of delivered values
     if name == "edit":
         command.env["EDITOR"] = "sh -c 'echo changed > $0'"
     if name == "protect":
