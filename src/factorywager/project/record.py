@@ -56,7 +56,9 @@ def read_key(directory: str, *, create: bool) -> bytes | None:
 def find_key(*, create: bool = False) -> bytes | None:
     """Return the key in the user's home or, if that is missing or read-only, in the temporary directory."""
     temporary = os.environ.get("TMPDIR") or "/tmp"  # noqa: S108 - the folder in it is checked
-    spare = None if sys.platform == "win32" else f"{temporary}/factorywager-{os.geteuid()}"
+    spare = None
+    if sys.platform != "win32":
+        spare = f"{temporary}/factorywager-{os.geteuid()}"
     for directory in filter(None, (state_directory(), spare)):
         try:
             if create and directory == spare:

@@ -85,6 +85,8 @@ def find_user_runtime() -> str | None:
 
 def needs_user_bus_mark() -> bool:
     """Return whether the session bus is the one in ``/run/user/UID``, although HOME is not the account's."""
+    if sys.platform == "win32":
+        return False
     try:
         return not _has_own_home() and os.path.samefile(
             session_bus_addresses()[0].path, f"{_RUNTIME}/{os.getuid()}/bus"
@@ -94,6 +96,8 @@ def needs_user_bus_mark() -> bool:
 
 
 def _has_own_home() -> bool:
+    if sys.platform == "win32":
+        return True
     import pwd
 
     home = os.environ.get("HOME") or Settings.current().home
