@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import resource
 import subprocess
+import sys
 from collections import Counter
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -159,6 +160,7 @@ def test_a_limit_on_file_sizes(on_vault: Workshop) -> None:
     at = on_vault.file.with_name("draft")
 
     def work() -> None:
+        sys.dont_write_bytecode = True  # Python would keep a truncated .pyc
         resource.setrlimit(resource.RLIMIT_FSIZE, (40_000, 40_000))
         with pytest.raises(StorageFullError):
             FileDraft(str(on_vault.file), str(at), KIND).write(on_vault.file.read_bytes())

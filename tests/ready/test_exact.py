@@ -109,6 +109,7 @@ def test_a_full_pipe_that_does_not_block(ready: Ready, env: dict[str, str]) -> N
 def test_a_file_that_takes_only_a_part(fresh: Ready) -> None:
     fresh.plain("set", "large", stdin=_LARGE)
     limited = ["prlimit", "--fsize=4096"]
+    fresh.env["PYTHONDONTWRITEBYTECODE"] = "1"  # Python would keep a truncated .pyc, which breaks later tests
     fresh("get", "token", inside=limited)
     eventually(lambda: fresh.servers, "a server")
     results = []

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import resource
+import sys
 from pathlib import Path
 
 import pytest
@@ -77,6 +78,7 @@ def test_a_limit_on_file_sizes_is_a_full_disk_too(home: Path) -> None:
     vault.close()
 
     def work() -> None:
+        sys.dont_write_bytecode = True  # Python would keep a truncated .pyc
         resource.setrlimit(resource.RLIMIT_FSIZE, (40_000, 40_000))  # EFBIG; Python ignores SIGXFSZ
         store = VaultStore(home)
         with pytest.raises(StorageFullError):
