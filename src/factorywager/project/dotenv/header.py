@@ -1,0 +1,42 @@
+"""The comment at the top of a dotenv file whose secrets are in the store.  No I/O."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from .lines import index_lines
+
+# Only letters and plain punctuation: xargs, make and PHP's parse_ini_file also read the text of a comment.
+# `remove_header` looks for these exact lines, so it must keep recognizing them if they are ever reworded.
+HEADER: Final = (
+    "# The secrets in this file are stored by FactoryWager. Start the app with: fw run -- COMMAND",
+    "# Do not upload this file to a server or hosting service, because it lacks their values.",
+)
+
+_BOM: Final = "\ufeff"
+_NEWLINE: Final = r"\r\n?|\n"
+_HEADER_LINE: Final = f"(?:{'|'.join(map(re.escape, HEADER))})"
+
+
+def add_header(raw: bytes) -> bytes:
+    """The file with the comment, in its own newlines; unchanged if it has one of the comment's lines already."""
+    if remove_header(raw) != raw:
+        return raw
+    text = raw.decode("utf-8", "surrogateescape")
+    newline = found[0] if (found := re.search(_NEWLINE, text)) else "\n"
+    comment, at = newline.join(HEADER), 0
+    if text.startswith((_BOM, "#!")):  # the first line stays first: not every loader skips a byte order mark
+        spans = [line.span for line in index_lines(text.replace(_BOM, " ", 1)).values()]
+        ends = (end for end in re.finditer(_NEWLINE, text) if not any(a < end.start() < b for a, b in spans))
+        at = next((end.end() for end in ends), -1)
+    text = text + newline + comment if at < 0 else text[:at] + comment + newline + text[at:]
+    return text.encode("utf-8", "surrogateescape")
+
+
+def remove_header(raw: bytes) -> bytes:
+    """The file without the comment, wherever it is now, and with every other byte."""
+    text = raw.decode("utf-8", "surrogateescape")
+    text = re.sub(rf"(?:(?:{_NEWLINE}){_HEADER_LINE}){{1,2}}\Z", "", text)
+    text = re.sub(rf"(?<![^\r\n{_BOM}]){_HEADER_LINE}(?:{_NEWLINE})", "", text)
+    return text.encode("utf-8", "surrogateescape")
