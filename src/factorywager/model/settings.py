@@ -96,6 +96,7 @@ DEBUG: Final = Setting("debug", "`1`: show a traceback for unexpected errors", "
 # The memory of the shell's hook, which sets it; it is not a setting.
 HOOK_STATE: Final = "FACTORYWAGER_HOOK"
 DELIVERED: Final = "FACTORYWAGER_DELIVERED"  # the variables that were set from a project; see `project.record`
+WATCHED: Final = "FACTORYWAGER_WATCHED"  # marks the processes of a command under `run --watch`, on macOS
 POWERSHELL_PID: Final = "FACTORYWAGER_POWERSHELL"  # the PowerShell whose alias `fw` the hook has removed
 
 # `run --broker` sets it for its command, to the broker's address; it is not a setting.

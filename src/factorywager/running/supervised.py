@@ -73,6 +73,8 @@ class SupervisedCommand:
             self._output.failure(failure, None)
         if self._options.mask_report:
             self._report()
+        if sys.platform != "win32":
+            supervisor.interrupt_caller()
         supervisor.carry_on()
         if sys.platform != "win32":
             status = end_as(status)

@@ -4,8 +4,11 @@ from __future__ import annotations
 
 import os
 import sys
+from collections.abc import Iterator
 from contextlib import suppress
 from typing import Final
+
+from ..model.named_tuple import NamedTuple
 
 # Linux has not enforced RLIMIT_LOCKS since 2.4.25, but every child inherits it. Unlike a variable or a descriptor, it
 # survives `env -i`, closefrom(3), a changed process title and PR_SET_DUMPABLE.
@@ -14,19 +17,29 @@ _PS_TIMEOUT: Final = 10.0  # seconds
 _PS_OUTPUT: Final = 1 << 27  # bytes
 
 
+class ProcessInfo(NamedTuple):
+    """A running process. ``started`` tells it from a later one with the same ID."""
+
+    pid: int
+    parent: int
+    group: int
+    session: int
+    started: bytes
+
+
 def create_mark() -> int:
     """Return a random number for `set_mark`."""
     return (1 << 30) + int.from_bytes(os.urandom(4)) % (1 << 30)
 
 
-def set_mark(mark: int) -> int | None:
+def set_mark(mark: int, limit: int = _RLIMIT_LOCKS) -> int | None:
     """Mark this process and its future descendants, on Linux. Returns the previous mark, or None if that failed."""
     if sys.platform == "linux":
         import resource
 
         with suppress(OSError, ValueError):
-            previous, hard = resource.getrlimit(_RLIMIT_LOCKS)
-            resource.setrlimit(_RLIMIT_LOCKS, (mark, hard))
+            previous, hard = resource.getrlimit(limit)
+            resource.setrlimit(limit, (mark, hard))
             return previous
     return None
 
@@ -34,38 +47,60 @@ def set_mark(mark: int) -> int | None:
 def find_descendant(mark: int, text: str) -> int | None:
     """Return a running process that has the mark (Linux), or that has the text in its environment (macOS)."""
     if sys.platform != "linux":
-        return _search_environments(text)
+        return next(iter(search_environments(text)), None)
     checked: set[str] = set()
     # A process may fork and exit between the listing and its turn, so list until nothing is new.
     while new := {name for name in os.listdir("/proc") if name.isdigit()} - checked:
         for pid in sorted(map(int, new)):
-            if _has_mark(pid, mark):
+            if has_mark(pid, mark) and _read_process(pid) is not None:
                 return pid
         checked |= new
     return None
 
 
-def _has_mark(pid: int, mark: int) -> bool:
+def has_mark(pid: int, mark: int, limit: int = _RLIMIT_LOCKS) -> bool:
+    """Whether a process has a mark of `set_mark`."""
     if sys.platform == "linux":
         import resource
 
         with suppress(OSError):  # it has ended, or is another user's
-            if resource.prlimit(pid, _RLIMIT_LOCKS)[0] == mark:
-                with open(f"/proc/{pid}/stat", "rb") as file:
-                    is_zombie = file.read().rpartition(b") ")[2].startswith(b"Z")
-                return not is_zombie or len(os.listdir(f"/proc/{pid}/task")) > 1
+            return resource.prlimit(pid, limit)[0] == mark
     return False
 
 
-def _search_environments(text: str) -> int | None:
+def search_environments(text: str) -> list[int]:
+    """Return this user's processes that have the text in their environment, on macOS."""
+    found = (line.split()[0] for line in _run_ps("-xEww", "-o", "pid=,command=") if text.encode() in line)
+    return [int(word) for word in found if word.isdigit()]
+
+
+def list_processes() -> Iterator[ProcessInfo]:
+    """Yield the running processes, on Unix; none if the system does not show them."""
+    if sys.platform == "linux":
+        with suppress(OSError):
+            yield from filter(None, (_read_process(int(name)) for name in os.listdir("/proc") if name.isdigit()))
+    elif sys.platform != "win32":
+        for line in _run_ps("-A", "-o", "pid=,ppid=,pgid=,stat=,lstart="):
+            with suppress(OSError, ValueError):  # it has ended
+                pid, parent, group, state, started = line.split(None, 4)
+                if not state.startswith(b"Z"):
+                    yield ProcessInfo(int(pid), int(parent), int(group), os.getsid(int(pid)), started)
+
+
+def _read_process(pid: int) -> ProcessInfo | None:
+    with suppress(OSError, IndexError), open(f"/proc/{pid}/stat", "rb") as file:
+        fields = file.read().rpartition(b") ")[2].split()  # proc_pid_stat(5), from the third field on
+        if fields[0] != b"Z" or int(fields[17]) > 1:  # other threads may outlive the first
+            return ProcessInfo(pid, int(fields[1]), int(fields[2]), int(fields[3]), fields[19])
+    return None
+
+
+def _run_ps(*options: str) -> list[bytes]:
     from ..errors import FactoryWagerError
     from ..flow import Deadline
     from .processes import Command, Run
 
-    command = Command(["/bin/ps", "-xEww", "-o", "pid=,command="], {})
-    try:
-        listed = Run(command, Deadline(_PS_TIMEOUT), longest=_PS_OUTPUT).perform().output
-    except FactoryWagerError:
-        return None
-    found = (line.split()[0] for line in listed.splitlines() if text.encode() in line)
-    return next((int(word) for word in found if word.isdigit()), None)
+    with suppress(FactoryWagerError):
+        listed = Run(Command(["/bin/ps", *options], {}), Deadline(_PS_TIMEOUT), longest=_PS_OUTPUT).perform()
+        return listed.output.splitlines()
+    return []

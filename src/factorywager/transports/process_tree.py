@@ -9,6 +9,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
 
+from .descendants import list_processes
+
 if TYPE_CHECKING:
     from .child import Child
 
@@ -41,10 +43,8 @@ def _open_descendants(pid: int) -> list[int]:
     descriptors: list[int] = []
     if sys.platform == "linux":
         children: dict[int, list[int]] = {}
-        with suppress(OSError):
-            for name in filter(str.isdigit, os.listdir("/proc")):
-                with suppress(OSError, IndexError), open(f"/proc/{name}/stat", "rb") as file:
-                    children.setdefault(int(file.read().rpartition(b")")[2].split()[1]), []).append(int(name))
+        for process in list_processes():
+            children.setdefault(process.parent, []).append(process.pid)
         pending = children.pop(pid, [])
         while pending:
             each = pending.pop()

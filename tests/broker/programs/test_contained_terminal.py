@@ -46,6 +46,15 @@ def test_window_size_and_ctrl_c_reach_the_command(shop: Shop, options: Sequence[
     assert terminal.screen.count("got INT") == 1
 
 
+@_MODES
+def test_ctrl_c_ends_the_script_around_the_command(shop: Shop, options: Sequence[str]) -> None:
+    line = shlex.join(_argv(shop, "sh", "-c", "echo asking; read -r line", options=options))
+    terminal = _at_terminal(shop, ["/bin/bash", "-c", f"{line}; echo DEPLOYED"])
+    terminal.expect("asking")
+    terminal.type("\x03")
+    assert terminal.end() == -signal.SIGINT
+
+
 @pytest.mark.parametrize("send", [os.kill, os.killpg])
 @pytest.mark.parametrize("name", ["TERM", "HUP"])
 def test_a_signal_reaches_the_commands_handler(shop: Shop, name: str, send) -> None:

@@ -144,6 +144,16 @@ def end_as(status: int) -> int:
     return 128 + number  # as a shell reports it
 
 
+def signal_own_group(number: int) -> None:
+    """Send a signal to the other processes in this process group."""
+    if sys.platform == "win32":
+        raise NotImplementedError
+    handler = signal.signal(number, signal.SIG_IGN)
+    with suppress(PermissionError):
+        os.killpg(os.getpgrp(), number)
+    signal.signal(number, handler)
+
+
 def remove_at_end(remove: Callable[[], None]) -> int:
     """Start a process that waits for our end, however that comes, and then calls a function.
 

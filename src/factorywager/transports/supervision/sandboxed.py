@@ -17,7 +17,7 @@ from typing import Final, NoReturn
 from ..launch import NOT_EXECUTABLE, NotStartedError, Program
 from ..libc import call
 from ..privileges import block_terminal_injection, drop_privileges
-from .child import FORWARDED, StartedProgram, end_as, forked
+from .child import FORWARDED, StartedProgram, end_as, forked, signal_own_group
 
 if sys.platform != "linux":
     raise ImportError("this module is for Linux")
@@ -50,7 +50,9 @@ def run_sandboxed(bubblewrap: Sequence[str], program: Program, supervisor: int) 
         status = job.wait(heard, supervisor)
     finally:
         sandbox.close()
-        job.restore_terminal()
+        had_terminal = job.restore_terminal()
+    if had_terminal and os.WIFSIGNALED(status) and os.WTERMSIG(status) == signal.SIGINT:
+        signal_own_group(signal.SIGINT)  # Ctrl-C is meant for the rest of the caller's job too
     return end_as(status)
 
 
@@ -152,13 +154,15 @@ class _Job:
             elif pid:
                 return status
 
-    def restore_terminal(self) -> None:
-        """Take the terminal back if it belonged to a process group in the sandbox, which has ended."""
+    def restore_terminal(self) -> bool:
+        """Take the terminal back from a process group in the sandbox, which has ended; returns whether one had it."""
         with suppress(OSError):
             try:
                 os.killpg(os.tcgetpgrp(self._terminal), 0)
             except ProcessLookupError:
                 os.tcsetpgrp(self._terminal, self._group)
+                return True
+        return False
 
     def _follow_stop(self, number: int) -> None:
         """Stop as the program has, so that the caller's shell sees it, unless it only lacks the terminal."""

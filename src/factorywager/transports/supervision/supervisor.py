@@ -2,7 +2,8 @@
 
 Signals that are sent to us alone go on to the program, once.  Those that the terminal sends reach it without us, as it
 is in our process group; a `Witness` tells them apart.  The program stays in that group, so that the terminal stops,
-continues and interrupts both, unless it has a terminal of its own (`TerminalSession`).
+continues and interrupts both, unless it has a terminal of its own (`TerminalSession`).  A program that may be
+restarted is ended together with its descendants (`CommandTree`).
 """
 
 from __future__ import annotations
@@ -13,13 +14,14 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Collection
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from functools import partial
 from typing import Final, NoReturn
 
 from ..launch import Program
 from ..start import is_started
-from .child import FORWARDED, StartedProgram, forked
+from .child import FORWARDED, StartedProgram, forked, signal_own_group
+from .command_tree import CommandTree
 from .relay import STREAM_NAMES, Filter, Relay
 from .renewal import Renewal
 from .streams import ProgramStream, copy_size, is_foreground, streams
@@ -52,7 +54,9 @@ class Supervisor:
         self._program = program
         self._make = make
         self._renewal = renewal
+        self._tree = CommandTree() if renewal is not None and renewal.restarts else None
         self.replaced = False
+        self._is_ending = False  # whether its user has asked for that
         self._kill_at: float | None = None
         self._session: TerminalSession | None = None
         self._streams: list[ProgramStream] = []
@@ -74,12 +78,14 @@ class Supervisor:
         unhandled = [number for number in heard if signal.getsignal(number) is signal.SIG_DFL]
         try:
             with Witness(heard) as witness:
-                self._start(mask, inherited is signal.SIG_IGN, witness)
+                with self._tree.mark_program(self._program) if self._tree else nullcontext(self._program) as program:
+                    self._start(program, mask, inherited is signal.SIG_IGN, witness)
                 for relay in self.relays:
                     relay.start()
                 for number in unhandled:  # see `witness`
                     signal.signal(number, let_wait)
                 status = self._wait(heard, witness)
+                self._end_descendants(heard)
             self._left = [relay for relay in self.relays if not relay.finish()]
         finally:
             if self._session is not None:
@@ -104,6 +110,14 @@ class Supervisor:
                 )
         return found
 
+    def interrupt_caller(self) -> None:
+        """Pass Ctrl-C on to the rest of our job, such as a script, which the raw terminal has kept it from.
+
+        This waits for the end: a caller that died earlier would leave its shell with a raw terminal.
+        """
+        if self._session is not None and (number := self._session.interrupt):
+            signal_own_group(number)
+
     def carry_on(self) -> None:
         """Leave a process behind for what the program has left behind: it writes to our streams, maybe for long."""
         if self._left:
@@ -119,7 +133,7 @@ class Supervisor:
             thread.join()
         os._exit(0)
 
-    def _start(self, mask: set[int], ignores_children: bool, witness: Witness) -> None:
+    def _start(self, program: Program, mask: set[int], ignores_children: bool, witness: Witness) -> None:
         where: dict[int, int] = {}
         if self._make is not None:
             whole = is_foreground(0) and os.isatty(1)
@@ -135,17 +149,19 @@ class Supervisor:
         if ignores_children:
             signal.signal(signal.SIGCHLD, signal.SIG_IGN)
         if self._session is not None:
-            self._watched, self._child = self._session.start(self._program, where, mask)
+            self._watched, self._child = self._session.start(program, where, mask)
             witness.end_with_us(self._child)
         else:
             started = StartedProgram()
 
             def become() -> NoReturn:
                 witness.end_with_us(os.getpid())  # before it is the program, which may do anything at once
-                started.become(self._program, where, mask)
+                started.become(program, where, mask)
 
             self._watched = self._child = forked(become)
-            started.wait(self._program)
+            started.wait(program)
+        if self._tree is not None:
+            self._tree.set_root(self._child, self._watched)
         if ignores_children:
             signal.signal(signal.SIGCHLD, signal.SIG_DFL)
         for stream in self._streams:
@@ -155,17 +171,22 @@ class Supervisor:
         while True:
             status = self._changed()
             if status is not None:
+                if self._session is not None:
+                    self._session.note_end(status)
                 return status
             if self._renewal is not None and self._renewal.is_due():
                 self._renew(self._renewal)
             if self._kill_at is not None and time.monotonic() >= self._kill_at:
-                self._kill_at = None
                 self._send(signal.SIGKILL)
             number, sender = _next(heard)
-            if number != signal.SIGCHLD:
+            if number != signal.SIGCHLD and not self._is_echo(sender):
                 if number in _ENDING:
-                    self.replaced, self._kill_at = False, None  # it is its user who ends it
+                    self.replaced, self._kill_at, self._is_ending = False, None, True  # it is its user who ends it
                 self._hear(number, sender, witness)
+
+    def _is_echo(self, sender: int) -> bool:
+        """Whether a signal is the program's reaction to a restart, as with ``trap 'kill 0' EXIT``."""
+        return self.replaced and self._tree is not None and self._tree.includes(sender)
 
     def _renew(self, renewal: Renewal) -> None:
         if renewal.restarts:
@@ -173,9 +194,31 @@ class Supervisor:
             alarm = threading.Timer(_PATIENCE, os.kill, [os.getpid(), signal.SIGCHLD])  # wakes `_wait`
             alarm.daemon = True
             alarm.start()
+            if self._session is not None:
+                self._session.interrupt = 0  # the program has survived it
+        if self._tree is not None:
+            self._tree.signal_group(renewal.signal)
         self._send(renewal.signal)
         if renewal.restarts:
             self._send(signal.SIGCONT)  # one that is stopped could not end
+
+    def _end_descendants(self, heard: Collection[int]) -> None:
+        """End what the program has left behind, unless it has ended of its own accord."""
+        if self._tree is None:
+            return
+        if self._session is not None and self._session.interrupt:
+            self.replaced, self._is_ending = False, True
+
+        def is_impatient() -> bool:
+            if pending := signal.sigpending() & _ENDING & {*heard}:
+                number, sender = _next(pending)
+                if not self._is_echo(sender):
+                    self.replaced = False
+                    return number == signal.SIGINT
+            return False
+
+        if self.replaced or self._is_ending:
+            self._tree.end_rest(self._kill_at or time.monotonic() + _PATIENCE, is_impatient)
 
     def _changed(self) -> int | None:
         """The program's status, as waitpid(2) has it, if it has ended."""
@@ -214,6 +257,8 @@ class Supervisor:
             has_it = witness.has(number)
             if number == signal.SIGWINCH and any(stream.terminal for stream in self._streams):
                 has_it = False  # it may have looked before the new size was there
+        if self._tree is not None and (number in (signal.SIGINT, signal.SIGTERM) or (has_it and number in _ENDING)):
+            self._tree.signal_group(number, is_sent=has_it)
         if not has_it:
             self._send(number)
 

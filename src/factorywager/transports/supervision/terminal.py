@@ -38,7 +38,11 @@ _PID: Final = struct.Struct("=i")
 
 
 class TerminalSession:
-    """A pseudo-terminal in the place of the terminal that is our standard input and output."""
+    """A pseudo-terminal in the place of the terminal that is our standard input and output.
+
+    Attributes:
+        interrupt: SIGINT or SIGQUIT if the user has interrupted the program with a key, else 0.
+    """
 
     def __init__(self) -> None:
         self.outer, self._inner = os.openpty()
@@ -48,6 +52,9 @@ class TerminalSession:
         copy_size(_INPUT, self.outer)
         self._ended, self._ending = os.pipe()
         self._typing: threading.Thread | None = None
+        self._child = 0
+        self._last_key = 0  # the signal that the last such key stands for, even if the program reads keys itself
+        self.interrupt = 0
 
     def start(self, program: Program, streams: dict[int, int], mask: Iterable[int]) -> tuple[int, int]:
         """Start the program; returns the process numbers of the leader and of the program.
@@ -81,11 +88,12 @@ class TerminalSession:
         said = os.read(read, _PID.size)
         os.close(read)
         started.wait(program)
+        (self._child,) = _PID.unpack(said)
         os.close(self._inner)
         self.enter()
         self._typing = threading.Thread(target=self._type, name="factorywager-typing", daemon=True)
         self._typing.start()
-        return leader, _PID.unpack(said)[0]
+        return leader, self._child
 
     def _become(
         self, started: StartedProgram, program: Program, streams: dict[int, int], mask: Iterable[int]
@@ -127,6 +135,20 @@ class TerminalSession:
                 with suppress(termios.error):
                     termios.tcsetattr(_INPUT, termios.TCSADRAIN, self._modes)
 
+    def note_end(self, status: int) -> None:
+        """A program that reads keys itself, such as another `fw run --mask`, shows an interrupt by dying of it."""
+        if os.WIFSIGNALED(status) and os.WTERMSIG(status) == self._last_key:
+            self.interrupt = self._last_key
+
+    def _note_keys(self, typed: bytes) -> None:
+        with suppress(OSError, termios.error):
+            *_, flags, _, _, keys = termios.tcgetattr(self.outer)
+            for number, key in ((signal.SIGQUIT, keys[termios.VQUIT]), (signal.SIGINT, keys[termios.VINTR])):
+                if key in typed and key not in b"\0\xff":  # _POSIX_VDISABLE on Linux and macOS
+                    self._last_key = number
+                    if flags & termios.ISIG and os.tcgetpgrp(self.outer) == self._child:  # not a job of an inner shell
+                        self.interrupt = number
+
     def close(self) -> None:
         os.write(self._ending, b".")
         if self._typing is not None:
@@ -148,6 +170,7 @@ class TerminalSession:
                 typed = os.read(_INPUT, 1 << 12)
                 if not typed:
                     return
+                self._note_keys(typed)
                 at = 0
                 while at < len(typed):
                     at += os.write(self.outer, typed[at:])

@@ -1,0 +1,115 @@
+"""`CommandTree`: the processes that a command has started, so that `run --watch` can end all of them.
+
+The command cannot get a process group of its own, which would take the terminal from the rest of its job. So its
+processes are found by their parents and, once those have exited, by a mark that they inherit. One that has started a
+new session, as a daemon or a browser does, has left the command; Ctrl-C does not reach it either.
+"""
+
+from __future__ import annotations
+
+import os
+import signal
+import sys
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from typing import Final
+
+from ...model.settings import WATCHED
+from ..descendants import ProcessInfo, create_mark, has_mark, list_processes, search_environments, set_mark
+from ..launch import Program
+
+if sys.platform == "win32":
+    raise ImportError("this module is for Unix")
+
+_RLIMIT_RSS: Final = 5  # not enforced since Linux 2.4.30; the broker's mark is in RLIMIT_LOCKS
+_POLL: Final = 0.05  # seconds
+_GRACE: Final = 2.0  # seconds until SIGTERM follows another signal: a shell's background jobs ignore SIGINT
+_MOST_KILLS: Final = 40  # rounds of SIGKILL, which does not end another user's process
+
+
+class CommandTree:
+    """The descendants of one command."""
+
+    def __init__(self) -> None:
+        self._mark = create_mark() << 24  # as a number of bytes, more than any machine has
+        self._command = 0
+        self._sessions: set[int] = set()
+        self._groups: set[int] = set()
+        self._found: dict[int, ProcessInfo] = {}
+        self._signalled: dict[int, int] = {}  # the last signal of each process
+
+    @contextmanager
+    def mark_program(self, program: Program) -> Iterator[Program]:
+        """Start the yielded program inside this block."""
+        if sys.platform != "linux":
+            program = program._replace(environment={**program.environment, WATCHED.encode(): b"%d" % self._mark})
+        previous = set_mark(self._mark, _RLIMIT_RSS)
+        try:
+            yield program
+        finally:
+            if previous is not None:
+                set_mark(previous, _RLIMIT_RSS)
+
+    def set_root(self, command: int, leader: int) -> None:
+        """Record the command's process, and the leader of its session if it has a terminal of its own."""
+        self._command, self._groups, self._sessions = command, {command, os.getpgrp()}, {command, leader, os.getsid(0)}
+
+    def includes(self, pid: int) -> bool:
+        """Whether a process is the command, or was one of its descendants when they were last signalled."""
+        return pid == self._command or pid in self._signalled
+
+    def signal_group(self, number: int, *, is_sent: bool = False) -> None:
+        """Signal the descendants in the command's process group. Others are left to their parents for now.
+
+        Args:
+            is_sent: whether the group has the signal already, as after Ctrl-C.
+        """
+        for pid, process in self._refresh(is_running=True).items():
+            if process.group in self._groups:
+                self._signalled[pid] = number
+                if not is_sent:
+                    _send(pid, number)
+
+    def end_rest(self, deadline: float, is_impatient: Callable[[], bool]) -> None:
+        """After the command's exit, end what it has left behind, and wait for that.
+
+        Args:
+            deadline: when to send SIGKILL, on the monotonic clock.
+            is_impatient: whether the user has asked not to wait any longer.
+        """
+        grace, kills = time.monotonic() + _GRACE, 0
+        while kills < _MOST_KILLS and (left := self._refresh(is_running=False)):
+            now = time.monotonic()
+            if kills or now >= deadline or is_impatient():
+                kills += 1
+            for pid, process in left.items():
+                last = self._signalled.get(pid)
+                if kills:
+                    _send(pid, signal.SIGKILL)
+                elif last is None and process.parent in left:
+                    continue  # it may be cleaning up for its parent
+                elif last is None or (last != signal.SIGTERM and now >= grace):
+                    self._signalled[pid] = signal.SIGTERM
+                    _send(pid, signal.SIGTERM)
+            time.sleep(_POLL)
+
+    def _refresh(self, *, is_running: bool) -> dict[int, ProcessInfo]:
+        """Find the descendants. The command's own ID may be another process's once it has been waited for."""
+        table = {each.pid: each for each in list_processes() if each.session in self._sessions}
+        if sys.platform == "linux":
+            marked = {pid for pid in table if has_mark(pid, self._mark, _RLIMIT_RSS)}
+        else:
+            marked = set(search_environments(f"{WATCHED}={self._mark}"))
+        known = {pid for pid, each in self._found.items() if pid in table and table[pid].started == each.started}
+        members = marked | known | ({self._command} if is_running else set())
+        while children := {pid for pid, each in table.items() if each.parent in members} - members:
+            members |= children
+        self._found = {pid: table[pid] for pid in sorted(members - self._sessions) if pid in table}
+        return self._found
+
+
+def _send(pid: int, number: int) -> None:
+    with suppress(ProcessLookupError, PermissionError):
+        os.kill(pid, number)
+        os.kill(pid, signal.SIGCONT)  # one that is stopped could not end
