@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from itertools import islice
 from typing import Final
 
 from ..errors import ArgumentValueError, NotFoundError
@@ -10,8 +11,12 @@ from ..errors import ArgumentValueError, NotFoundError
 NAME: Final = "factorywager.toml"
 LOCAL: Final = "factorywager.local.toml"
 PYPROJECT: Final = "pyproject.toml"
+USUAL_DOTENV: Final = (".env", ".env.local")
 _TABLE: Final = b"tool.factorywager"
-_LONGEST: Final = 1 << 20  # bytes of a pyproject.toml in which the table is looked for
+_LONGEST: Final = 1 << 20  # bytes of a file in which a mark is looked for
+_DOTENV_NAMES: Final = (".env", ".dev.vars")  # parts of names; `file_names` is too slow to import for `get`
+_WORKSPACES: Final = ("apps", "packages", "services")  # the folders that hold a monorepo's apps
+_MOST_ENTRIES: Final = 200  # of one folder, so that a folder of data does not slow every command down
 
 
 def started_from(directory: str | None) -> str:
@@ -38,14 +43,74 @@ def here() -> str:
 
 
 def may_have_project(directory: str) -> bool:
-    """Whether a directory, or one above it in its repository, has a file that may be a manifest."""
+    """Whether a directory, or one above it in its repository, has a possible manifest or an imported dotenv file."""
     from ..transports.repositories import list_search_path
 
+    folders = list_search_path(directory)
     return any(
         any(os.path.lexists(os.path.join(each, name)) for name in (NAME, LOCAL))
         or _mentions(os.path.join(each, PYPROJECT))
-        for each in list_search_path(directory)
-    )
+        for each in folders
+    ) or bool(find_imported_file(folders, parents=folders[:1]))
+
+
+def is_manifest(path: str, raw: bytes) -> bool:
+    """Whether a factorywager.toml or pyproject.toml with these contents may be a manifest."""
+    return os.path.basename(path) != PYPROJECT or _TABLE in raw
+
+
+def find_imported_file(folders: list[str], parents: list[str]) -> str | None:
+    """A dotenv file with the lines that `import` leaves, in one of these folders of a repository.
+
+    A new worktree has no dotenv file yet, so there those of the main worktree count.
+
+    Args:
+        parents: the folders whose apps are searched as well.
+    """
+    from ..transports.repositories import repository_of, top_of
+
+    if not folders or (top := top_of(folders[0])) is None:
+        return None
+    paths = _list_dotenv_files(folders, parents)
+    if not any(os.path.basename(path) in USUAL_DOTENV for path in paths):
+        try:
+            main, name = os.path.split(repository_of(os.path.join(top, ".git")) or "")
+        except OSError:  # it is a directory
+            main = name = ""
+        if name == ".git":
+            paths += _list_dotenv_files(*([main + each[len(top) :] for each in some] for some in (folders, parents)))
+    return next(filter(_is_imported, paths), None)
+
+
+def _list_dotenv_files(folders: list[str], parents: list[str]) -> list[str]:
+    below = [path for folder in parents for path in _list_paths(folder)]
+    below += [app for path in below if os.path.basename(path) in _WORKSPACES for app in _list_paths(path)]
+    paths = [f"{folder}{os.sep}{name}" for folder in (*folders, *filter(os.path.isdir, below)) for name in USUAL_DOTENV]
+    for folder in folders:
+        paths += [path for path in _list_paths(folder) if any(part in path[len(folder) :] for part in _DOTENV_NAMES)]
+    return list(filter(os.path.isfile, dict.fromkeys(paths)))
+
+
+def _list_paths(folder: str) -> list[str]:
+    try:
+        with os.scandir(folder) as entries:
+            return [entry.path for entry in islice(entries, _MOST_ENTRIES)]
+    except OSError:
+        return []
+
+
+def _is_imported(path: str) -> bool:
+    from ..transports.files.reading import read_found, text_of
+
+    try:
+        raw = read_found(os.path.realpath(path), _LONGEST)
+    except OSError:
+        return False
+    if b"FW_" not in raw and not (b"fw://" in raw and b"#" in raw):
+        return False
+    from .dotenv.lines import index_lines
+
+    return any(line.form != "value" for line in index_lines(text_of(raw)).values())
 
 
 def _mentions(path: str) -> bool:

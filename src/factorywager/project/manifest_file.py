@@ -217,7 +217,9 @@ def nearest(start: str, root: str) -> ManifestFile:
 
     Raises:
         NotFoundError: there are only local files.
+        ConflictError: it is on another branch.
     """
+    reject_other_branch(start)
     directory = start
     while True:
         found = manifest_in(directory)
@@ -229,6 +231,18 @@ def nearest(start: str, root: str) -> ManifestFile:
                 hint="run `fw import` to create one from a .env file, or `fw init`",
             )
         directory = os.path.dirname(directory)
+
+
+def reject_other_branch(directory: str) -> None:
+    """See `Project.require_checked_out`; a directory without a valid project passes."""
+    from .. import __version__
+    from .project import load
+
+    try:
+        project = load(directory, (), os.environ, __version__)
+    except FactoryWagerError:
+        return
+    project.require_checked_out()
 
 
 def _read(path: str) -> bytes | None:

@@ -3,13 +3,16 @@
 The search begins at a directory and stops at its repository's root, at a directory whose manifest sets ``root = true``,
 or, outside of a repository, at the nearest manifest without ``member = true``.  No file above that is read: any user
 who can write there would decide which values this project's programs get.
+
+An imported dotenv file is the same on every branch, but older branches lack its manifest.  That is then read from a
+branch that has it.  The dotenv file only triggers this: it never says which secrets a program gets.
 """
 
 from __future__ import annotations
 
 import os
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from ..errors import ConflictError, NotFoundError
 from ..model.home import config_directory
@@ -17,10 +20,13 @@ from ..model.named_tuple import NamedTuple
 from ..transports.files.descriptor import Failures
 from ..transports.files.reading import read_owned
 from ..transports.repositories import list_search_path, top_of
-from .location import LOCAL, NAME, PYPROJECT
+from .location import LOCAL, NAME, PYPROJECT, USUAL_DOTENV, find_imported_file, is_manifest
 from .manifest.merging import Layer, Role
 from .manifest.problem import FilePlace, Problem
 from .manifest.tree import LARGEST, ValueTree, parse
+
+if TYPE_CHECKING:
+    from ..transports.branches import Branch
 
 _TABLE: Final = ("tool", "factorywager")
 
@@ -50,6 +56,10 @@ class ManifestSearch:
         start: the directory, absolute.
         environment: ``XDG_CONFIG_HOME`` is looked up in it.
 
+    Attributes:
+        branch: the other branch from which manifests are read, if any.
+        depends_on: the paths besides the manifests whose change may change the result.
+
     Raises:
         NotFoundError: no directory from ``start`` up to the root has a manifest.
         AccessDeniedError: another user may have planted a file; see `read_owned`.
@@ -63,8 +73,19 @@ class ManifestSearch:
         self._extending: list[str] = []
         self._extended: set[str] = set()
         self._trees: dict[str, ValueTree | None] = {}
+        self.branch: Branch | None = None
+        self.depends_on: list[str] = []
+        self._checked_out: list[str] = []  # the folders that have a manifest of their own
         repository = top_of(start)
         directories = self._directories(start, repository)
+        if repository is not None and self._find_branch(repository, directories):
+            directories = self._directories(start, repository)
+        if not directories and not self.problems:  # a file that cannot be read may be the project's
+            raise NotFoundError(
+                f"no {NAME} found in {start} or its parent directories within the repository",
+                hint="run `fw import` to create one from a .env file, or `fw init`",
+            )
+        directories = directories or [start]
         self.root = directories[0]
         self._border = repository or self.root  # nothing outside of it is extended
         self._ruling = directories
@@ -105,12 +126,26 @@ class ManifestSearch:
                 break
         while found and self._main(found[-1]) is None:
             found.pop()
-        if not found and not self.problems:  # a file that cannot be read may be the project's
-            raise NotFoundError(
-                f"no {NAME} found in {start} or its parent directories within the repository",
-                hint="run `fw import` to create one from a .env file, or `fw init`",
-            )
-        return found[::-1] or [start]
+        return found[::-1]
+
+    def _find_branch(self, top: str, directories: Sequence[str]) -> bool:
+        """Look on other branches, if a dotenv file was imported and no manifest is as near as that file."""
+        self._checked_out = [each for each in directories if self._main(each) is not None]
+        folders = list_search_path(self._start)
+        if self._checked_out:
+            folders = folders[: folders.index(self._checked_out[-1])]
+        self.depends_on = [os.path.join(folder, name) for folder in folders for name in USUAL_DOTENV]
+        imported = find_imported_file(folders, parents=[] if self._checked_out else folders)
+        if imported is None or self.problems:
+            return False
+        from ..transports.branches import find_branch
+
+        paths = [os.path.join(folder, name) for name in (NAME, PYPROJECT) for folder in folders]
+        self.branch = find_branch(top, paths, is_manifest)
+        if self.branch is not None:
+            self.depends_on += [imported, *self.branch.list_ref_files()]
+            self._trees.clear()
+        return self.branch is not None
 
     def _main(self, directory: str) -> ValueTree | None:
         """A directory's main manifest, which has one of two names."""
@@ -174,6 +209,10 @@ class ManifestSearch:
             self.considered.append(path)
             raw = read_owned(path, LARGEST + 1, _FAILURES, found_from=self._start if in_checkout else None)
             shown = os.path.relpath(path, self._start) if path.startswith(self._start + os.sep) else path
+            if self.branch is not None and in_checkout and os.path.dirname(path) not in self._checked_out:
+                committed = None if os.path.basename(path) == LOCAL else self.branch.read(path)
+                if committed is not None:
+                    raw, shown = committed, f"{self.branch.name}:{self.branch.name_file(path).partition(':')[2]}"
             tree = None if raw is None else parse(raw, shown)
             if isinstance(tree, Problem):
                 if os.path.basename(path) != PYPROJECT or b"factorywager" in (raw or b""):

@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
-from ..errors import ArgumentValueError, FactoryWagerError
+from ..errors import ArgumentValueError, ConflictError, FactoryWagerError
 from ..model.home import cache_directory
 from ..model.json_reading import read
 from ..model.named_tuple import NamedTuple
@@ -35,6 +35,7 @@ class Project(NamedTuple):
         present, absent: the paths that were looked at: where there is a file, and where there is none.
         directory: that of the nearest manifest.
         profiles: all that the manifests define, whether they are active or not.
+        branch: the git branch from which its manifest was read, because the checked-out one lacks it; else empty.
     """
 
     root: str
@@ -45,6 +46,19 @@ class Project(NamedTuple):
     absent: Sequence[str] = ()
     directory: str = ""
     profiles: Sequence[str] = ()
+    branch: str = ""
+
+    def require_checked_out(self) -> None:
+        """Call this before changing or creating a manifest: a new one here would make `git switch` fail.
+
+        Raises:
+            ConflictError: the manifest is another branch's.
+        """
+        if self.branch:
+            raise ConflictError(
+                f"this project's manifest is on the branch {self.branch}, and cannot be changed from this one",
+                hint=f"run the command on {self.branch}, or merge {self.branch} into this branch first",
+            )
 
     def file_of(self, source: str) -> str | None:
         """The file that a source reads, absolute; ``None`` if it reads none."""
@@ -99,6 +113,7 @@ def load(directory: str | None, named: Sequence[str], environment: Mapping[str, 
         [path for path, status in files.items() if status is None],
         document["directory"],
         document["profiles"],
+        document["branch"],
     )
 
 
@@ -139,6 +154,8 @@ def _compiled(start: str, named: Sequence[str], environment: Mapping[str, str], 
         "digest": sha256(text.encode()).hexdigest(),
         "warnings": list(map(str, problems)),
         "files": {path: _status(path) for path in before.considered},
+        "depends_on": {path: _status(path) for path in files.depends_on},
+        "branch": "" if files.branch is None else files.branch.name,
         "manifest": manifest.document,
     }
 
@@ -188,7 +205,7 @@ def _kept(path: str, version: str) -> dict[str, Any] | None:
         document = read(raw.decode())
         if document["schema"] != SCHEMA or document["version"] != version:
             return None
-        if all(_status(path) == status for path, status in document["files"].items()):
+        if all(_status(path) == status for path, status in (document["files"] | document["depends_on"]).items()):
             return document  # type: ignore[no-any-return]
     except (FactoryWagerError, ValueError, KeyError, TypeError, AttributeError):
         pass

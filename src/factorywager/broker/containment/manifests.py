@@ -42,6 +42,8 @@ def check_manifests(project: Project) -> None:
     Raises:
         AccessDeniedError: it differs, and the user has not allowed it.
     """
+    if project.branch:  # a sandbox can commit to that branch unnoticed
+        Trust().require(project, f"the broker does not use the manifest of {project.branch}")
     if state_directory() and _was_changed(project) and not Trust().is_allowed(project):
         raise AccessDeniedError(
             f"{project.root}: the manifest has changed since a sandbox could write to it, so the command was not run",

@@ -22,7 +22,6 @@ from ...cli.terminal.progress import of_a_scan
 from ...errors import ArgumentValueError, FactoryWagerError, NotFoundError
 from ...model.plurals import format_count
 from .. import current
-from ..manifest_file import nearest
 from ..requirement import describe_problem, describe_search, spell_command
 from .annotations import Annotation, of_problems, wanted
 
@@ -58,6 +57,8 @@ def run(session: Session, options: Options) -> Result[Checked]:
     except ArgumentValueError as error:
         lines = "\n".join(shown(str(each)) for each in of_problems(str(error))) if wanted() else ""
         return Result(text=lines or None, failure=error)
+    if branch := current.project(session).branch:
+        session.output.note(f"This branch has no manifest, so the manifest of the branch {branch} is used.")
     names = _visible(session, options)
     outcomes: Mapping[str, ValueOutcome] | None = None
     due: Mapping[str, str] = {}
@@ -156,9 +157,8 @@ def _usage(session: Session) -> Comparison:
     from ..needs.usage import compared
 
     project = current.project(session)
-    file = nearest(os.path.realpath(os.curdir), project.root)
     with of_a_scan(session.output) as progress:
-        usage = compared(project.manifest, file.directory, progress)
+        usage = compared(project.manifest, project.directory, progress)
     for path, error in usage.skipped.items():
         session.output.warning(f"skipped {path}: {error}")
     if not project.manifest.dotenvs:
@@ -192,7 +192,7 @@ def _advise_declaring(manifest: Manifest) -> str:
 
 def _base(session: Session) -> str:
     """The directory of the nearest manifest, from the current one."""
-    return os.path.relpath(nearest(os.path.realpath(os.curdir), current.project(session).root).directory)
+    return os.path.relpath(current.project(session).directory)
 
 
 class _Report:

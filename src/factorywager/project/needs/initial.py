@@ -15,7 +15,7 @@ from ...stores.team.file import FILE as TEAM_FILE
 from ..location import NAME, PYPROJECT
 from ..manifest.team_source import with_team
 from ..manifest.writing import declaration, key, value
-from ..manifest_file import manifest_in
+from ..manifest_file import manifest_in, reject_other_branch
 from .declaration_drafts import Drafts, staying
 
 if TYPE_CHECKING:
@@ -100,8 +100,9 @@ def _profiles_in(required: Any) -> list[str]:
 def refuse_existing(directory: str) -> None:
     """
     Raises:
-        ConflictError: the directory has a manifest.
+        ConflictError: the directory has a manifest, on this branch or another.
     """
+    reject_other_branch(directory)
     there = manifest_in(directory)
     if there is not None:
         table = f"a [{'.'.join(there.below)}] table in " if there.below else ""

@@ -312,7 +312,10 @@ class Sources:
         if kind == "team" and not place_of(kind, settings):
             from ...stores.team import place
 
-            settings = settings.under(store=place.name_store(self._project.directory))
+            where = place.name_store(self._project.directory)
+            if self._project.branch:  # the file is on that branch too, so no search finds it
+                where = f"{kind}://{self._project.root}"
+            settings = settings.under(store=where)
         return self._operations.on(open_named(kind, f"the source {name}", settings))
 
 

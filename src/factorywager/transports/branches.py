@@ -1,0 +1,83 @@
+"""Read the files that another git branch has and the checked-out commit lacks.  Nothing is written or fetched."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from functools import cache
+from typing import Final
+
+from ..errors import PlatformError
+from ..flow import Deadline
+from ..model.named_tuple import NamedTuple
+from .git import git
+from .processes import Run
+from .repositories import repository_of
+
+# What the team has agreed on comes before the user's other branches, which may be a stranger's pull request.
+_TRUNKS: Final = (
+    *(f"refs/heads/{name}" for name in ("main", "master", "develop")),
+    *(f"refs/remotes/origin/{name}" for name in ("main", "master", "develop", "HEAD")),
+)
+_LONGEST: Final = 64 << 20  # bytes that git may print
+_TIMEOUT: Final = 30  # seconds
+
+
+class Branch(NamedTuple):
+    """A branch of the repository whose worktree is ``top``; ``ref`` is its full name."""
+
+    top: str
+    ref: str
+
+    @property
+    def name(self) -> str:
+        """``main``, or ``origin/main``."""
+        return self.ref.split("/", 2)[2]
+
+    def read(self, path: str) -> bytes | None:
+        """The branch's version of a file in the worktree; ``None`` if it has none."""
+        return _run_git(self.top, "cat-file", "blob", self.name_file(path))
+
+    def name_file(self, path: str) -> str:
+        """A file of the worktree as git names it on this branch."""
+        return f"{self.ref}:{os.path.relpath(path, self.top).replace(os.sep, '/')}"
+
+    def list_ref_files(self) -> list[str]:
+        """The paths of which one changes when the branch moves (gitrepository-layout(5))."""
+        repository = os.path.join(self.top, ".git")
+        with suppress(OSError):  # it is a directory
+            repository = repository_of(repository) or repository
+        return [os.path.join(repository, name) for name in (self.ref, "refs/heads", "packed-refs", "reftable")]
+
+
+def find_branch(top: str, paths: Sequence[str], accepts: Callable[[str, bytes], bool]) -> Branch | None:
+    """The main branch if it has one of these files, or else the latest local branch that does.
+
+    Returns ``None`` if the checked-out commit has one, because then the user has deleted it.
+
+    Args:
+        accepts: whether a file counts, by its path and contents.
+    """
+    local = _run_git(top, "for-each-ref", "--sort=-committerdate", "--format=%(refname)", "refs/heads")
+    if not local or any("\n" in path for path in paths):
+        return None
+    refs = dict.fromkeys(["HEAD", *_TRUNKS, *os.fsdecode(local).split("\n")[:-1]])
+    files = [(Branch(top, ref), path) for ref in refs for path in paths]
+    names = os.fsencode("".join(f"{branch.name_file(path)}\n" for branch, path in files))
+    answers = _run_git(top, "cat-file", "--batch-check=%(objecttype) %(objectname)", given=names) or b""
+    read_blob = cache(lambda name: _run_git(top, "cat-file", "blob", name) or b"")
+    for (branch, path), answer in zip(files, answers.split(b"\n"), strict=False):
+        if answer.startswith(b"blob ") and accepts(path, read_blob(answer[5:].decode())):
+            return None if branch.ref == "HEAD" else branch
+    return None
+
+
+def _run_git(top: str, *arguments: str, given: bytes | None = None) -> bytes | None:
+    """The output; ``None`` if git is missing or fails, as it does in a repository that another user has planted."""
+    try:
+        command = git(*arguments)._replace(directory=top)
+        finished = Run(command, Deadline(_TIMEOUT), given=given, longest=_LONGEST).perform()
+    except PlatformError:
+        return None
+    return None if finished.status else finished.output
