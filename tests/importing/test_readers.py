@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 from collections.abc import Mapping
 from pathlib import Path
 
@@ -33,6 +34,12 @@ def find_readers(top: Path, files: Mapping[str, str], file: str = ".env") -> lis
 
 def find_loaders(top: Path, files: Mapping[str, str], file: str = ".env") -> str:
     return " ".join(sorted(reader.loader for reader in find_readers(top, files, file)))
+
+
+def list_caveats(top: Path) -> list[str]:
+    """Those that concern the file's line, whatever its form."""
+    caveats = Survey(str(top)).find_caveats(str(top / ".env"))
+    return [each.text for each in caveats if re.match(each.references, "API_TOKEN=made-up")]
 
 
 VIPER = 'import "github.com/spf13/viper"\n'
@@ -116,19 +123,19 @@ CONFIG = "require('dotenv').config"
         ("ops/stack.yml", "services:\n  a:\n    env_file:\n      - path: ../.env", "compose-env-file"),
         ("supabase/config.toml", 'secret = "env(API_TOKEN)"', "godotenv"),
         ("supabase/config.toml", 'secret = "env(OTHER)"', ""),
-        ("setup.js", "fs.writeFileSync('.env', fs.readFileSync('.env', 'utf8').split('=')[0])", ""),
+        ("setup.js", "fs.writeFileSync('.env', fs.readFileSync('.env', 'utf8').split('=')[0])", "unknown"),
     ],
 )
 def test_one_file_shows_the_loader(tmp_path: Path, name: str, text: str, loaders: str) -> None:
     readers = find_readers(tmp_path, {name: text})
     assert " ".join(sorted(reader.loader for reader in readers)) == loaders
-    assert not any(reader.caveat for reader in readers)
+    assert list_caveats(tmp_path) == []
 
 
 def test_an_invalid_compose_file_is_reported_and_still_counts_as_a_reader(tmp_path: Path) -> None:
     readers = find_readers(tmp_path, {"compose.yaml": "services:\n  a:\n    image: {{name}}\n    env_file: .env"})
     assert sorted(reader.loader for reader in readers) == ["compose", "compose-env-file"]
-    assert all("compose.yaml, line 3: invalid YAML" in reader.caveat for reader in readers)
+    assert all("compose.yaml, line 3: invalid YAML" in reader.caveats[0].text for reader in readers)
 
 
 @pytest.mark.parametrize(
@@ -215,11 +222,7 @@ BUILD = {"compose.yaml": "services:\n  a:\n    build: .", "Dockerfile": "COPY . 
         ({"Makefile": "run:\n\tdocker run \\\n --env-file .env a"}, "docker-env-file", "Makefile passes .env"),
         ({".devcontainer/devcontainer.json": '{"runArgs": [\n"--env-file",\n".env"]}'}, "docker-env-file", ".devc"),
         ({"compose.yaml": f"{MOUNT}./.env:/app/.env"}, "compose", "compose.yaml mounts .env"),
-        ({"Dockerfile": "COPY .env /app/"}, "unknown", "Dockerfile copies .env"),
         (BUILD, "dotenv", "Dockerfile copies .env"),
-        ({"bun.lock": "", "a.py": "for a in open('.env'): a.split('=', 1)"}, "unknown", "a.py parses .env itself"),
-        ({"a.sh": "export $(cat .env | xargs)"}, "unknown", "a.sh parses .env itself"),
-        ({"a.sh": "while read a; do :; done < .env"}, "unknown", "a.sh parses .env itself"),
         ({"compose.yaml": "services: {}", "Makefile": "up:\n\tsudo docker compose up"}, "compose", "Makefile starts"),
         (
             {"pyproject.toml": 'dependencies = ["environs"]\nenv-include = ["A"]'},
@@ -232,8 +235,22 @@ BUILD = {"compose.yaml": "services:\n  a:\n    build: .", "Dockerfile": "COPY . 
     ],
 )
 def test_a_caveat_names_what_run_cannot_serve(tmp_path: Path, files: dict[str, str], loader: str, caveat: str) -> None:
-    [reader] = [reader for reader in find_readers(tmp_path, files) if reader.caveat]
-    assert (reader.loader, reader.caveat[: len(caveat)]) == (loader, caveat)
+    assert loader in find_loaders(tmp_path, files).split()
+    assert list_caveats(tmp_path)[0].startswith(caveat)
+
+
+@pytest.mark.parametrize(
+    ("name", "text"),
+    [
+        ("Dockerfile", "COPY .env /app/"),
+        ("a.py", "for a in open('.env'): a.split('=', 1)"),
+        ("a.sh", "export $(cat .env | xargs)"),
+        ("a.sh", "while read a; do :; done < .env"),
+    ],
+)
+def test_what_reads_the_file_beside_a_loader_is_named(tmp_path: Path, name: str, text: str) -> None:
+    assert find_loaders(tmp_path, {"bun.lock": "", name: text}) == "bun"
+    assert Survey(str(tmp_path)).find_mentions(str(tmp_path / ".env")) == [(str(tmp_path / name), 1)]
 
 
 @pytest.mark.parametrize(
@@ -248,7 +265,8 @@ def test_a_caveat_names_what_run_cannot_serve(tmp_path: Path, files: dict[str, s
     ],
 )
 def test_no_caveat_where_the_secrets_arrive(tmp_path: Path, files: dict[str, str]) -> None:
-    assert {reader.caveat for reader in find_readers(tmp_path, files)} == {""}
+    assert find_readers(tmp_path, files)
+    assert list_caveats(tmp_path) == []
 
 
 def test_the_walk_skips_what_is_not_the_project(tmp_path: Path) -> None:

@@ -23,7 +23,8 @@ if TYPE_CHECKING:
     from ..model.settings import Settings
     from .manifest.compiled import Manifest
 
-EXTENDED: Final = ("NODE_OPTIONS", "TOX_OVERRIDE")  # `run` only adds to these, so they stay the caller's
+# `run` only adds to these, so they stay the caller's.
+EXTENDED: Final = ("NODE_OPTIONS", "RUBYLIB", "RUBYOPT", "TOX_OVERRIDE")
 
 # The kinds of variables: declared by a project, one of its settings, or given by a reference or in an env file.
 DECLARED, SETTING, GIVEN = "d", "s", "g"

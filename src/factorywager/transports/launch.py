@@ -17,7 +17,7 @@ from ..model.named_tuple import NamedTuple
 NOT_FOUND: Final = 127  # the exit statuses of POSIX, XCU 2.8.2
 NOT_EXECUTABLE: Final = 126
 
-_LONGEST_TEXT: Final = 32 * 4096  # bytes of one variable or argument, with its end (MAX_ARG_STRLEN, linux/binfmts.h)
+LONGEST_TEXT: Final = 32 * 4096  # bytes of one variable or argument, with its end (MAX_ARG_STRLEN, linux/binfmts.h)
 _NAMED: Final = 3  # variables that an error names as the largest
 
 # Python ignores both at its start, and a program would inherit that: `yes | head -1` would not end silently.
@@ -141,17 +141,17 @@ def failure(program: Program, error: OSError) -> NotStartedError:
 def _too_large(program: Program) -> tuple[str, int, str]:
     """The message, status and hint for what the kernel refuses as too large without naming it (execve(2), E2BIG)."""
     sizes = {name: len(name) + len(value) + 2 for name, value in program.environment.items()}
-    over = [name for name, size in sizes.items() if size > _LONGEST_TEXT]
+    over = [name for name, size in sizes.items() if size > LONGEST_TEXT]
     hint = "pass large values as files: set `as` for the variable in factorywager.toml"
     if over:
         named = ", ".join(f"{_text(name)} ({sizes[name]:,} bytes)" for name in over[:_NAMED])
         return (
-            f"the environment is too large: the limit for one variable is {_LONGEST_TEXT:,} bytes, exceeded by {named}",
+            f"the environment is too large: the limit for one variable is {LONGEST_TEXT:,} bytes, exceeded by {named}",
             126,
             hint,
         )
-    if any(len(word) >= _LONGEST_TEXT for word in program.argv):
-        return f"an argument is too long: the limit is {_LONGEST_TEXT:,} bytes", 126, "pass the data in a file instead"
+    if any(len(word) >= LONGEST_TEXT for word in program.argv):
+        return f"an argument is too long: the limit is {LONGEST_TEXT:,} bytes", 126, "pass the data in a file instead"
     largest = sorted(sizes, key=lambda name: -sizes[name])[:_NAMED]
     named = ", ".join(f"{_text(name)} ({sizes[name]:,} bytes)" for name in largest)
     words = sum(map(len, program.argv))

@@ -1,19 +1,22 @@
-"""What will not work as before once a folder's secrets have moved.  `import` says it before it changes anything."""
+"""What will not work as before once a folder's secrets have moved.  `import` says it first; `check` repeats some."""
 
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Iterator, Sequence
+import re
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
-from ...formats.document import OTHERS_STAY
-from ...project.dotenv.forms import find_literal_readers
-from ...project.dotenv.layout import Layout, is_within
-from ...project.dotenv.loaders import LOADERS, TURBO
+from ...project.dotenv.forms import find_literal_readers, list_unserved
+from ...project.dotenv.layout import DotenvFile, Layout, is_within
+from ...project.dotenv.loaders import LOADERS, RUNNERS, TURBO, UNKNOWN
+from .reading import DOCKER
 
 if TYPE_CHECKING:
+    from .detection.mentions import Mention
+    from .detection.tree import Caveat
     from .planning import FolderPlan, Move
-    from .readers import Survey
+    from .readers import Reader, Survey
     from .reading import ImportFile
 
 _MOST: Final = 8  # names in a line; --json has all of them
@@ -33,12 +36,16 @@ def list_cautions(plan: FolderPlan, survey: Survey, root: str) -> Iterator[str]:
     references = [move.found.key for move in plan.moves if move.is_reference]
     for file in plan.files:
         if moves := [move for move in plan.moves if move.file is file and move.text]:
-            yield from _check_file(file, moves, layout, has_references=bool(references))
+            yield from (each.text for each in survey.find_caveats(file.path) if each.kind == "advice")
+            yield from _check_file(file, moves, layout)
             yield from _check_modes(file, moves, layout, survey)
-    if references and (literal := find_literal_readers(layout.loaders)):
+    yield from list_reader_warnings(layout, survey, {move.found.key: move.delivered for move in plan.moves})
+    if references and layout.loaders:
+        literal = find_literal_readers(layout.loaders)
+        loader = next((each for each in (*literal, *layout.loaders) if each.name != "compose"), layout.loaders[0])
         yield (
-            f"always start your app with `fw run`; otherwise {literal[0].title} sets {join_names(references)} to the "
-            f"literal text ${{FW_…}}"
+            f"always start your app with `fw run`; otherwise {loader.title} sets {join_names(references)} to "
+            f"{'the literal text ${FW_…}' if literal else 'an empty value'}"
         )
     yield from _check_declared(plan, layout)
     turbos = [each for file in plan.files for each in file.readers if each.loader == TURBO]
@@ -47,27 +54,107 @@ def list_cautions(plan: FolderPlan, survey: Survey, root: str) -> Iterator[str]:
         yield f"to run Turborepo tasks from {above}, run `fw import` there too"
 
 
+def list_reader_warnings(layout: Layout, survey: Survey, values: Mapping[str, str] | None = None) -> list[str]:
+    """One sentence for each way in which a program may miss the moved secrets, or publish them.
+
+    Args:
+        survey: of ``layout.top``; one serves all layouts of a repository.
+        values: those of the secrets, as far as they are known.
+    """
+    warnings: list[str] = []
+    for file in layout.imported:
+        if all(line.form == "value" for line in file.lines.values()):
+            continue
+        references = {name: (values or {}).get(name, "") for name in _list_names(file, "reference")}
+        for caveat in survey.find_caveats(file.path):
+            if not caveat.references:
+                warnings += [caveat.text] if caveat.kind != "advice" else []
+            elif names := _list_affected(caveat, references):
+                warnings.append(f"{join_names(names)}: {caveat.text}")
+        for reader in survey.find_readers(file.path):
+            if names := _list_missed(layout, file, reader):
+                title = LOADERS[reader.loader].title if reader.loader in LOADERS else reader.loader
+                warnings.append(
+                    f"{title} ({os.path.relpath(reader.evidence)}) does not get {join_names(names)} from "
+                    f"{os.path.relpath(file.path)}; run `fw import` to update the file"
+                )
+        if mentions := survey.find_mentions(file.path):
+            warnings.append(
+                f"{describe_mentions(mentions)} {os.path.relpath(file.path)} without a known dotenv loader, and may "
+                f"miss the moved secrets; pass them with `fw run`, and change them with `fw set`"
+            )
+        if survey.is_partial:
+            warnings.append("the repository is too large to search all of it for programs that read your dotenv files")
+    return list(dict.fromkeys(warnings))
+
+
+def list_checked_loaders(plans: Iterable[FolderPlan]) -> list[str]:
+    """The titles of the loaders that were found, and whose values `import` has compared."""
+    is_checked: dict[str, bool] = {}
+    for plan in plans:
+        references = {move.found.key: move.delivered for move in plan.moves if move.is_reference}
+        for file in {move.file.path: move.file for move in plan.moves if move.is_new}.values():
+            for reader in file.readers:
+                caveats = [each for each in reader.caveats if each.kind != "advice"]
+                is_served = not any(not each.references or _list_affected(each, references) for each in caveats)
+                is_checked[reader.loader] = is_checked.get(reader.loader, True) and is_served
+    return [LOADERS[name].title for name in is_checked if is_checked[name] and name not in (UNKNOWN, DOCKER, *RUNNERS)]
+
+
+def describe_mentions(mentions: Iterable[Mention]) -> str:
+    """The start of a sentence, with the first such line of each file: ``Makefile:12, rotate.sh:3 use``."""
+    lines: dict[str, int] = {}
+    for each in mentions:
+        lines.setdefault(os.path.relpath(each.path), each.line)
+    places = [f"{path}:{line}" if line else path for path, line in lines.items()]
+    return f"{join_names(places)} {'uses' if len(places) == 1 else 'use'}"
+
+
 def join_names(names: Iterable[str]) -> str:
     """Names for a sentence, each once: all of them if they are few, else the first ones and a count."""
     unique = list(dict.fromkeys(names))
     return ", ".join(unique[:_MOST]) + (f" and {len(unique) - _MOST} more" if len(unique) > _MOST else "")
 
 
-def _check_file(file: ImportFile, moves: Sequence[Move], layout: Layout, *, has_references: bool) -> Iterator[str]:
-    for reader in file.readers:
-        if reader.caveat and (has_references or not reader.caveat.startswith("NODE_OPTIONS")):
-            yield reader.caveat
+def _list_names(file: DotenvFile, form: str) -> list[str]:
+    return [name for name, line in file.lines.items() if line.form == form]
+
+
+def _list_affected(caveat: Caveat, references: Mapping[str, str]) -> list[str]:
+    return [name for name, value in references.items() if re.match(caveat.references, f"{name}={value}", re.DOTALL)]
+
+
+def _list_missed(layout: Layout, file: DotenvFile, reader: Reader) -> list[str]:
+    """The secrets that a reader does not get, because it arrived after the lines and the manifest were written."""
+    comments, references = _list_names(file, "comment"), _list_names(file, "reference")
+    is_recorded = reader.loader in layout.table.loaders
+    if reader.loader in RUNNERS:
+        return [*comments, *references] if not is_recorded else comments if reader.loader == TURBO else []
+    if reader.loader in (UNKNOWN, DOCKER):  # these have warnings of their own
+        return []
+    loader = LOADERS[reader.loader]
+    unserved = [
+        name
+        for name in (() if is_recorded else references)
+        if list_unserved([loader], has_plain=not layout.find_rivals(name, file))
+    ]
+    return [*(comments if loader.file_only else ()), *unserved]
+
+
+def _check_file(file: ImportFile, moves: Sequence[Move], layout: Layout) -> Iterator[str]:
     if file.committed is not None:
         is_leaked = any(move.is_new and move.found.value.encode() in file.committed for move in moves)
         more = "; the secrets are still in the git history, so rotate them" if is_leaked else ""
         yield f"{file.shown} is tracked by git: once you commit this change, your teammates will need fw too{more}"
     if file.mode is not None and not all(move.is_reference for move in moves):
         yield f"to use the secrets from {file.shown}, start your app with `fw run --profile {file.mode}`"
-    if not layout.loaders:  # loaders differ on these lines, and it is not known which one counts
-        remarks = ((move.found.key, remark) for move in moves for remark in move.found.remarks)
-        yield from (
-            f"{name}: {remark}" for name, remark in remarks if " contains " not in remark and remark != OTHERS_STAY
-        )
+    if all(each.name == UNKNOWN for each in layout.loaders):
+        remarks = [(move.found.key, remark) for move in moves for remark in move.found.remarks]
+        if disputed := [name for name, remark in remarks if re.search("Node|Bun|docker compose", remark)]:
+            yield (
+                f"{join_names(disputed)}: dotenv loaders read such a line in different ways, and yours is not known; "
+                f"check the value with `fw get {disputed[0]}`"
+            )
 
 
 def _check_modes(file: ImportFile, moves: Sequence[Move], layout: Layout, survey: Survey) -> Iterator[str]:

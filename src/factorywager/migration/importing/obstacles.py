@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ...model import Secret
 from ...model.dangerous_variables import is_dangerous
 from ...project.demands import problem_of
+from ...project.dotenv.forms import choose_form
 from ...project.dotenv.loaders import LOADERS
 from ...project.dotenv.values import collect_parts
 from ...project.manifest import delivered
+from ...transports.launch import LONGEST_TEXT
 from .reading import DOCKER
 
 if TYPE_CHECKING:
@@ -19,6 +22,8 @@ if TYPE_CHECKING:
     from .choosing import Candidate
     from .reading import ImportFile
     from .targets import Target
+
+_REFERENCE_BYTES: Final = 32  # what the name of a reference's variable adds at most
 
 
 def find_reason_to_stay(
@@ -57,6 +62,13 @@ def _check_loaders(
         yield "it is set on more than one line; remove the duplicates"
     if "\0" in candidate.found.value:
         yield "it contains a NUL character"
+    if len(f"{name}={candidate.found.value}".encode(errors="replace")) + _REFERENCE_BYTES > LONGEST_TEXT:
+        yield "it is too large for an environment variable; put it in a file of its own, and set that file's path"
+    for caveat in (caveat for reader in file.readers for caveat in reader.caveats if caveat.kind == "obstacle"):
+        if re.match(caveat.references, f"{name}={candidate.found.value}", re.DOTALL):
+            indexed = next(each for each in layout.imported if each.path == file.path)
+            if choose_form(layout, indexed, name, candidate.found.value).form == "reference":
+                yield caveat.text
     if file.path.endswith(".local") and layout.loaders:
         weaker = file.path.removesuffix(".local")
         own = {each.name for each in file.loaders}

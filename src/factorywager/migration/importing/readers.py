@@ -1,16 +1,19 @@
-"""Find the programs that load a project's dotenv files."""
+"""Find the programs that load a project's dotenv files, and whatever else uses them."""
 
 from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterator
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import Final, NamedTuple
 
 from ...project.dotenv.loaders import TOX, TURBO, UNKNOWN
+from .detection.code import LANGUAGES
+from .detection.mentions import Mention, find_mentions
 from .detection.search import find_uses
-from .detection.tree import Tree, Use, is_project_file, match_path
+from .detection.tree import Caveat, Tree, Use, is_project_file, match_path
 
 # These pass the file's values on, and are not part of a program that could run inside a container.
 _OUTSIDE: Final = frozenset({"compose", "compose-env-file", "docker-env-file", "shell", "make", UNKNOWN})
@@ -28,12 +31,12 @@ class Reader(NamedTuple):
     Attributes:
         loader: a key of `LOADERS`, or one of `RUNNERS`.
         evidence: the file that shows it, absolute.
-        caveat: a way of starting programs that `run` cannot serve, as one sentence for the user; empty if none.
+        caveats: its own, with the names filled in.
     """
 
     loader: str
     evidence: str
-    caveat: str = ""
+    caveats: Sequence[Caveat] = ()
 
 
 class Survey:
@@ -51,48 +54,112 @@ class Survey:
         self.top = top
         self._tree = Tree(os.path.normpath(top))
         self.files: list[str] = self._tree.dotenv_files
+        self._runners: dict[str, list[Reader]] = {}
+        self._more_mentions: dict[str, Mapping[str, Sequence[Mention]]] = {}
 
-    @cached_property
-    def _uses(self) -> list[Use]:
-        return find_uses(self._tree)
-
-    @cached_property
-    def _targets(self) -> dict[str, str]:
-        return {path: os.path.realpath(path) for path in self.files}
+    @property
+    def is_partial(self) -> bool:
+        """Whether the repository is too large to search completely."""
+        return self._tree.is_partial
 
     def find_readers(self, path: str) -> list[Reader]:
-        """The programs that load this file, each loader once; empty if nothing in the project does."""
-        target = os.path.realpath(path)
-        names = {os.path.normpath(path), *(link for link, real in self._targets.items() if real == target)}
-        uses = [use for use in self._uses if any(match_path(name, each) for each in use.paths for name in names)]
-        loading = _drop_weak_uses([use for use in uses if use.loader])
+        """The programs that load this file, each loader once; `UNKNOWN` only if no other loader is known."""
+        uses = [use for use in self._find_uses(path) if use.loader]
+        known = [use for use in uses if use.loader != UNKNOWN]
         readers: dict[str, Reader] = {}
-        for use in loading:
-            if use.loader not in readers or (use.caveat and not readers[use.loader].caveat):
-                readers[use.loader] = Reader(use.loader, use.evidence, self._format_caveat(use, path))
-        # A container that gets a whole folder reads the file only if the app has a loader of its own.
-        notes = [use for use in uses if not use.loader and (not use.weak or readers.keys() - _OUTSIDE)]
-        free = [reader for reader in readers.values() if not reader.caveat]
-        if notes and free:
-            readers[free[0].loader] = free[0]._replace(caveat=self._format_caveat(notes[0], path))
+        for use in known or uses:
+            reader = readers.setdefault(use.loader, Reader(use.loader, use.evidence))
+            if use.caveat:
+                readers[use.loader] = reader._replace(caveats=[*reader.caveats, self._fill_in(use, use.caveat, path)])
+        for mention in () if readers else self.find_mentions(path):
+            if mention.path.rpartition(".")[2] in LANGUAGES:  # the app loads it in its own way
+                readers.setdefault(UNKNOWN, Reader(UNKNOWN, mention.path))
         if readers:
-            for folder in sorted({os.path.dirname(each) for each in (*names, *(use.evidence for use in loading))}):
-                for runner in self._find_runners(folder):
+            folders = {os.path.dirname(each) for each in (*self._list_names(path), *(use.evidence for use in uses))}
+            for parent in (parent for folder in sorted(folders) for parent in self._tree.list_parents(folder)):
+                if parent not in self._runners:
+                    self._runners[parent] = list(self._find_runners(parent))
+                for runner in self._runners[parent]:
                     readers.setdefault(runner.loader, runner)
         return list(readers.values())
 
-    def _format_caveat(self, use: Use, path: str) -> str:
-        return use.caveat.format(evidence=os.path.relpath(use.evidence, self.top), file=os.path.relpath(path, self.top))
+    def find_caveats(self, path: str) -> list[Caveat]:
+        """The ways of using this file that `run` cannot serve: those of its readers, and those of other tools."""
+        uses = self._find_uses(path)
+        # A container that gets a whole folder reads the file only if the app has a loader of its own.
+        has_own = any(use.loader and use.loader not in _OUTSIDE for use in uses)
+        found = [self._fill_in(use, use.caveat, path) for use in uses if use.caveat and (has_own or not use.weak)]
+        return list(dict.fromkeys(found))
+
+    def find_mentions(self, path: str) -> list[Mention]:
+        """The places that use a file of any name, and that no known loader explains."""
+        names = self._list_names(path)
+        found = [each for name in sorted(names) for each in self._search_mentions(name).get(name, ())]
+        named = {each.path for each in found}
+        unknown = [use.evidence for use in self._find_uses(path) if use.loader == UNKNOWN and use.evidence not in named]
+        return sorted({*found, *map(Mention, unknown)})
+
+    @cached_property
+    def _uses(self) -> Mapping[str, Sequence[tuple[int, Use]]]:
+        """Each use with its rank, by the folders of its files."""
+        uses = defaultdict(list)
+        for rank, use in enumerate(find_uses(self._tree)):
+            for folder in set(map(os.path.dirname, use.paths)):
+                uses[folder].append((rank, use))
+        return uses
+
+    @cached_property
+    def _links(self) -> Mapping[str, Sequence[str]]:
+        """The names of each dotenv file, by its real path."""
+        links = defaultdict(list)
+        for path in self.files:
+            links[os.path.realpath(path)].append(path)
+        return links
+
+    @cached_property
+    def _loading(self) -> Collection[str]:
+        """The files in which a known loader was found."""
+        uses = (use for each in self._uses.values() for _, use in each)
+        return {use.evidence for use in uses if use.loader not in ("", UNKNOWN) and not use.weak}
+
+    @cached_property
+    def _mentions(self) -> Mapping[str, Sequence[Mention]]:
+        return find_mentions(self._tree, self.files, self._loading)
+
+    def _search_mentions(self, path: str) -> Mapping[str, Sequence[Mention]]:
+        """One search serves all dotenv files; a file with another name, such as ``.envrc``, needs its own."""
+        if path in self._links.get(os.path.realpath(path), ()):
+            return self._mentions
+        if path not in self._more_mentions:
+            self._more_mentions[path] = find_mentions(self._tree, [path], self._loading)
+        return self._more_mentions[path]
+
+    def _list_names(self, path: str) -> set[str]:
+        return {os.path.normpath(path), *self._links.get(os.path.realpath(path), ())}
+
+    def _find_uses(self, path: str) -> list[Use]:
+        """The uses of a file.  A guess at the app's loader counts only if no such loader is certain."""
+        ranked = {
+            rank: use
+            for name in self._list_names(path)
+            for rank, use in self._uses.get(os.path.dirname(name), ())
+            if any(match_path(name, each) for each in use.paths)
+        }
+        is_certain = any(use.loader and use.loader not in _OUTSIDE and not use.weak for use in ranked.values())
+        return [use for _, use in sorted(ranked.items()) if not (use.loader and use.weak and is_certain)]
+
+    def _fill_in(self, use: Use, caveat: Caveat, path: str) -> Caveat:
+        evidence, file = os.path.relpath(use.evidence, self.top), os.path.relpath(path, self.top)
+        return caveat._replace(text=caveat.text.format(evidence=evidence, file=file))
 
     def _find_runners(self, folder: str) -> Iterator[Reader]:
-        """The task runners that filter the environment of programs in a folder."""
-        for parent in self._tree.list_parents(folder):
-            for name in self._tree.folders.get(parent, ()):
-                path = os.path.join(parent, name)
-                if name in ("turbo.json", "turbo.jsonc") and not self._is_loose(path):
-                    yield Reader(TURBO, path)
-                elif name in _TOX_FILES and re.search(_TOX_FILES[name], self._tree.read_text(path)):
-                    yield Reader(TOX, path)
+        """The task runners of a folder that filter the environment."""
+        for name in self._tree.folders.get(folder, ()):
+            path = os.path.join(folder, name)
+            if name in ("turbo.json", "turbo.jsonc") and not self._is_loose(path):
+                yield Reader(TURBO, path)
+            elif name in _TOX_FILES and re.search(_TOX_FILES[name], self._tree.read_text(path)):
+                yield Reader(TOX, path)
 
     def _is_loose(self, path: str) -> bool:
         """Whether a turbo.json leaves the filter off, and no script turns it on."""
@@ -101,13 +168,6 @@ class Survey:
         old = '"pipeline"' in text and "passthroughenv" not in text.lower()  # version 1 filters only on request
         loose = re.search(r'(?m)^[ \t{]*"envMode": *"loose"', text) is not None
         return (old or loose) and "--env-mode" not in scripts
-
-
-def _drop_weak_uses(uses: list[Use]) -> list[Use]:
-    """Keep a guess at the app's loader only if no such loader is certain, and `unknown` only if none is known."""
-    certain = {use.loader for use in uses if not use.weak}
-    kept = [use for use in uses if not use.weak or (use.loader != UNKNOWN and certain <= _OUTSIDE)]
-    return kept or uses
 
 
 def is_project_folder(folder: str) -> bool:

@@ -1,16 +1,35 @@
-"""The option that makes Node load ``preload.cjs``."""
+"""The options that make Node and Ruby load the scripts that expand references for their loaders."""
 
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
-from typing import Final
+from collections.abc import Iterable, Mapping
+from typing import TYPE_CHECKING, Final
+
+if TYPE_CHECKING:
+    from .loaders import Loader
 
 PRELOAD: Final = os.path.join(os.path.dirname(os.path.abspath(__file__)), "preload.cjs").replace(os.sep, "/")
 
 
+def add_preloads(loaders: Iterable[Loader], environment: Mapping[str, str]) -> dict[str, str]:
+    """The variables that make those of these loaders that have a preload expand references."""
+    names = {each.name for each in loaders if each.preloadable}
+    variables = {"NODE_OPTIONS": add_preload(environment)} if names - {"foreman"} else {}
+    if "foreman" in names:
+        folder, script = os.path.dirname(PRELOAD), "preload_foreman.rb"
+        if " " in folder:  # RUBYOPT has no quotes
+            variables["RUBYLIB"] = _prepend(folder, environment.get("RUBYLIB", ""), os.pathsep)
+        option = f"-r{script}" if " " in folder else f"-r{folder}/{script}"
+        variables["RUBYOPT"] = _prepend(option, environment.get("RUBYOPT", ""), " ")
+    return variables
+
+
 def add_preload(environment: Mapping[str, str]) -> str:
     """``NODE_OPTIONS`` with the preload first, so that it runs before ``--require dotenv/config``."""
-    options = environment.get("NODE_OPTIONS", "")
     option = f'--require "{PRELOAD}"' if " " in PRELOAD else f"--require {PRELOAD}"
-    return options if option in options else f"{option} {options}".rstrip()
+    return _prepend(option, environment.get("NODE_OPTIONS", ""), " ")
+
+
+def _prepend(item: str, items: str, separator: str) -> str:
+    return items if item in items else separator.join(filter(None, (item, items)))

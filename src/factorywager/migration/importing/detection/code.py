@@ -8,8 +8,9 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 
 from ....project.dotenv.loaders import LOADERS, UNKNOWN
+from .bundlers import find_bundler_uses
 from .paths import Source, read_expression
-from .tree import PARSES, Use, join_paths
+from .tree import Caveat, Use, join_paths
 
 MODE_FILES: Final = (".env", ".env.*")
 STANDARD_FILES: Final = (
@@ -25,9 +26,10 @@ _HINTS: Final = (
     re.compile(rb"\.env(?<![\w)\]?]\.env)(?!\w)"),
     re.compile(rb"\.env[\"'`](?<!process\.env.)"),
     re.compile(rb"otenv"),
+    re.compile(rb"process\.env(?![.\[\w])"),
 )
 _WORDS: Final[Mapping[str, tuple[bytes, ...]]] = {
-    "node": (b"loadEnv", b"ConfigModule.forRoot", b"envDir", b"Bun.", b"bun:"),
+    "node": (b"loadEnv", b"ConfigModule.forRoot", b"envDir", b"Bun.", b"bun:", b"EnvironmentPlugin"),
     "python": (b"import environ", b"read_env", b"decouple", b"BaseSettings"),
     "go": (b"viper", b"gotenv"),
 }
@@ -35,29 +37,29 @@ LANGUAGES: Final[Mapping[str, str]] = {
     **dict.fromkeys(("js", "cjs", "mjs", "jsx", "ts", "cts", "mts", "tsx", "sequelizerc"), "node"),
     **dict.fromkeys(("rb", "ru", "rake"), "ruby"),
     **dict.fromkeys(("java", "kt", "kts", "cs", "ex", "exs", "dart", "swift", "gradle"), "other"),
-    "py": "python",
+    **dict.fromkeys(("py", "ipynb"), "python"),
     "php": "php",
     "go": "go",
     "rs": "rust",
 }
 
-_READS: Final = r"readFile(?:Sync)?|readTextFile|Bun\.file|\bopen|file_get_contents|parse_ini_file|\bfile|\bfopen" + (
-    r"|File\.(?:read|readlines|foreach)|os\.(?:Open|ReadFile)|read_to_string"
+_OPENS: Final = (
+    r"(?:read|write)(?:Text)?File(?:Sync)?"
+    r"|\b(?:f?open|file_(?:get|put)_contents|File\.(?:read\w*|write|foreach)|os\.\w*(?:Open|File))"
 )
-_SPLITS: Final = (
-    r"""(?i)(?:split\w*|partition|explode|indexOf|Cut|startsWith)\([^()\n]{0,30}=["'`]|parse_ini_file"""
-    + (r"|\)(?:\\s\*)?=(?:\\s\*)?\(")
-)
-_WRITES: Final = (
-    r"""(?i)write_?(?:file|text)|appendFile|file_put_contents|File\.write|\.write(?:lines)?\(|["'][wa]\+?["']"""
-)
-_TEST_FILE: Final = re.compile(r"[._](?:test|spec)\.\w+$|^test_|Test\.\w+$")
+_IMPORTS_DOTENV: Final = r"(?im)^.{0,80}\b(?:import|require|use|using)\b.{0,80}dotenv"
 # Options with which the file wins over the environment, in libraries for which `LOADERS` has no such variant.
 _OVERRIDES: Final = (
     r"read_env\(.*overwrite=True|\.Over[lL]oad\(|create\w*Mutable\(|Dotenv\.over|->overload\(|dotenv_override\("
 )
-_OVERRIDDEN: Final = (
-    "{evidence} lets {file} override the environment, but variables that you set will now override its secrets."
+_OVERRIDDEN: Final = Caveat(
+    "{evidence} lets {file} override the environment, but variables that you set will now override its secrets",
+    "advice",
+)
+_UNEXPANDED: Final = Caveat(
+    "{evidence} lets {file} override the environment, and does not expand references; load it without overriding",
+    "obstacle",
+    references=".",
 )
 
 
@@ -68,26 +70,27 @@ def may_load(language: str, raw: bytes) -> bool:
 
 def find_code_uses(language: str, source: Source) -> list[Use]:
     """The loaders that a source file calls.  A use without paths is a library that is imported but loads no file."""
-    caveat = _OVERRIDDEN if language != "node" and source.has(_OVERRIDES) else ""
-    uses = [
-        Use(loader, source.path, paths, "" if LOADERS[loader].overrides else caveat)
-        for loader, paths in _FINDERS[language](source)
-    ]
-    if any(use.paths for use in uses) or _TEST_FILE.search(os.path.basename(source.path)) or source.has(_WRITES):
-        return uses
-    read = [path for call in source.find_calls(_READS) for path in source.locate_named(call)]
-    for found in re.finditer(r"\.(?:read_text|open)\(", source.text):
-        read += source.locate_named(source.text[max(0, found.start() - 200) : found.start()].rpartition("\n")[2])
-    if read:
-        parses = source.has(_SPLITS)
-        uses.append(Use(UNKNOWN, source.path, tuple(read), PARSES if parses else "", weak=not parses))
+    uses = [Use(loader, source.path, paths) for loader, paths in _FINDERS[language](source)]
+    if language != "node" and source.has(_OVERRIDES):
+        known = [use for use in uses if not LOADERS[use.loader].overrides]
+        uses += [use._replace(caveat=_OVERRIDDEN) for use in known]
+        uses += [use._replace(caveat=_UNEXPANDED) for use in known if not LOADERS[use.loader].expands]
+    if any(use.paths for use in uses):
+        if not source.has(r"(?i)parse(?:Env)?\(|stream="):  # else it reads the file for the loader
+            opened = tuple(path for call in source.find_calls(_OPENS) for path in source.locate_named(call))
+            uses.append(Use(UNKNOWN, source.path, opened))
     elif language == "node" and source.has(r"""\bBun\.\w|from ["']bun[:"']"""):
         uses.append(Use("bun", source.path, join_paths(source.project, STANDARD_FILES), weak=True))
-    elif not uses and source.has(r"(?im)^.{0,80}\b(?:import|require|use|using)\b.{0,80}dotenv"):
-        known = {"node": "dotenv", "python": "python-dotenv", "ruby": "ruby-dotenv"}.get(language, UNKNOWN)
-        loader = known if source.has(r"""(?:from|import|require)[ (]+["']?dotenv["'\s]""") else UNKNOWN
+    elif not uses and not is_test_file(source.path) and source.has(_IMPORTS_DOTENV):
+        usual = {"node": "dotenv", "python": "python-dotenv", "ruby": "ruby-dotenv"}.get(language, UNKNOWN)
+        loader = usual if source.has(r"""(?:from|import|require)[ (]+["']?dotenv["'\s]""") else UNKNOWN
         uses.append(Use(loader, source.path, source.locate_argument(""), weak=True))
-    return uses
+    return uses + (find_bundler_uses(source) if language == "node" else [])
+
+
+def is_test_file(path: str) -> bool:
+    """Whether a file holds tests, which usually make dotenv files of their own."""
+    return re.search(r"[._](?:test|spec)\.\w+$|^test_|Test\.\w+$", os.path.basename(path)) is not None
 
 
 def _read_option(arguments: str, name: str) -> str | None:
@@ -200,6 +203,9 @@ def _find_python(source: Source) -> _Found:
             yield UNKNOWN if "interpolate=False" in arguments else loader, _locate_python(source, arguments, upward)
         for arguments in source.find_calls(r"\b(?:dotenv_values|dotenv\.get_key)"):
             yield "dotenv-values", _locate_python(source, arguments, upward)
+    for arguments in source.find_after(r"(?m)^%dotenv\b", "\n"):  # IPython's magic command
+        loader = "python-dotenv-override" if re.search(r" (?:-o|--override)\b", arguments) else "python-dotenv"
+        yield loader, source.tree.find_upward(source.folder, [".env", *re.findall(r" (\S*\.env\S*)", arguments)][-1])
     yield from _find_python_settings(source)
 
 
@@ -240,25 +246,33 @@ def _find_php(source: Source) -> _Found:
         return
     for arguments in source.find_calls(r"Dotenv::create\w*|new \\?(?:Dotenv\\)?Dotenv"):
         folder = read_expression(arguments, 0, ",")
-        names = [os.path.basename(path) for path in source.locate_named(arguments[len(folder) :])] or [".env"]
+        if re.search(r"(?i)repo|Builder", folder) and "," in arguments[len(folder) :]:  # create($repository, $folder)
+            folder = read_expression(arguments, len(folder) + 1, ",")
+        names = [os.path.basename(path) for path in source.locate_named(arguments.partition(folder or ",")[2])] or [
+            ".env"
+        ]
         yield "phpdotenv", tuple(path for name in names for path in source.locate_in(folder, name))
 
 
 def _find_ruby(source: Source) -> _Found:
     if source.has(r"""["']dotenv/(?:load|tasks)["']"""):
         yield "ruby-dotenv", source.locate_default(".env")
-    for arguments in source.find_after(r"Dotenv\.(?:load|overload|overwrite|parse)\b!?", "\n"):
-        yield (
-            "ruby-dotenv",
-            source.locate_argument(arguments) if arguments.strip("() ") else source.locate_default(".env"),
-        )
+    # `parse`, like godotenv's `Read`, only returns what the file has.
+    for loader, calls in (("ruby-dotenv", "load|overload|overwrite"), (UNKNOWN, "parse")):
+        for arguments in source.find_after(rf"Dotenv\.(?:{calls})\b!?", "\n"):
+            yield loader, source.locate_argument(arguments) if arguments.strip("() ") else source.locate_default(".env")
 
 
 def _find_go(source: Source) -> _Found:
     if "godotenv/autoload" in source.text:
         yield "godotenv", source.locate_default(".env")
-    for library, loader in (("godotenv", "godotenv"), ("gotenv", "viper-env")):
-        for arguments in source.find_calls(rf"\b{library}\.(?:Load|Over[lL]oad|Read)"):
+    loads = "(?:Load|Over[lL]oad)"
+    for loader, calls in (
+        ("godotenv", f"godotenv.{loads}"),
+        ("viper-env", f"gotenv.{loads}"),
+        (UNKNOWN, "go(?:do)?tenv.Read"),
+    ):
+        for arguments in source.find_calls(rf"\b{calls}"):
             yield loader, source.locate_argument(arguments) if arguments else source.locate_default(".env")
     if "spf13/viper" in source.text:
         # Unmarshal sees only the keys that the file has, and with a prefix Viper looks for other variables.

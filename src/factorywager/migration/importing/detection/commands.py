@@ -7,19 +7,18 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from ....project.dotenv.loaders import UNKNOWN
 from .code import MODE_FILES, STANDARD_FILES
 from .paths import clean_path
-from .tree import PARSES, Tree, Use, join_paths
+from .tree import Caveat, Tree, Use, join_paths
 
-_Found = Iterator[tuple[str, list[str], str]]  # a loader, its files as they are written, and a caveat
+_Found = Iterator[tuple[str, list[str], Caveat | None]]  # a loader, its files as they are written, and a caveat
 
 _SCRIPT: Final = re.compile(
     r"(?:GNUm|[Mm])akefile|\.?[Jj]ustfile|Taskfile[\w.]*\.ya?ml|Procfile[\w.]*|\.envrc|\.?mise[\w.]*\.toml|.+\.(?:sh|bash|zsh|mk)"
     r"|nodemon\.json|deno\.jsonc?|project\.json|\.mocharc\.\w+|pyproject\.toml|tox\.ini|pytest\.ini|launch\.json"
     r"|devcontainer\.json|\.devcontainer\.json"
 )
-_SEPARATOR: Final = re.compile(r"&&|\|\||;")
+SEPARATOR: Final = re.compile(r"&&|\|\||;")
 _WORD: Final = r"""["']?((?:\$\([^()\n]*\)|[^\s"';&|()<>,\]])+)"""
 _ENV_FILE: Final = re.compile(rf"""--env-file(?:-if-exists)?(?:=|["',\s]+){_WORD}""")
 _DOTENV_CLI: Final = re.compile(
@@ -27,12 +26,43 @@ _DOTENV_CLI: Final = re.compile(
 )
 _INSTALLS: Final = re.compile(r"\b(?:install|add|i|echo|import|require)\s")
 
-_DOCKER: Final = "{evidence} passes {file} to `docker --env-file`, so that container will not get the moved secrets."
-_SUDO: Final = "{evidence} starts Compose with sudo, which drops the secrets moved from {file}; use `sudo -E`."
-_HATCH: Final = (
-    "{evidence} limits Hatch's environment with `env-include`, which can hide the secrets moved from {file}."
+_ASSIGNMENT: Final = re.compile(
+    r"""(?m)^[ \t]*(?:(?:export|local|readonly) )?(\w+) *[?:]?= *["']?"""
+    r"""(\$\(.{0,200}\))?(\S{0,200}\.env[\w.]*\}?)["']?$"""
 )
-_EDITOR: Final = "{evidence} loads {file} for the debugger, which gets the moved secrets only under `fw run`."
+
+_DOCKER: Final = Caveat(
+    "{evidence} passes {file} to `docker --env-file`, so that container will not get the moved secrets; add `-e NAME` "
+    "for each, and start it with `fw run`"
+)
+_SUDO: Final = Caveat("{evidence} starts Compose with sudo, which drops the secrets moved from {file}; use `sudo -E`")
+_HATCH: Final = Caveat(
+    "{evidence} limits Hatch's environment with `env-include`, which can hide the secrets moved from {file}"
+)
+_TASK: Final = "{evidence} has it in a template, and Task does not expand references in {file}; write $NAME there"
+# The manifest calls these foreman, as they read the file alike, but they are not written in Ruby.
+PROCFILE_RUNNER: Final = Caveat(
+    "{evidence} uses a Procfile runner that does not expand references in {file}; use foreman, or give it another file",
+    "obstacle",
+    references=".",
+)
+
+
+def is_makefile(name: str) -> bool:
+    """Whether make reads a file of this name."""
+    return name.lower().endswith(("makefile", ".mk"))
+
+
+def expand_variables(text: str) -> str:
+    """A script with the names of dotenv files in place of their variables, and without those assignments."""
+    used = set(re.findall(r"\$[{(]?(\w+)", _ASSIGNMENT.sub("", text)))
+    values = {name: ("$DIR" if call else "") + value for name, call, value in _ASSIGNMENT.findall(text) if name in used}
+    if not values:
+        return text
+    text = _ASSIGNMENT.sub(lambda found: "" if found[1] in values else found[0], text)
+    return re.sub(
+        r"\$(?:\{(\w+)\}|\((\w+)\)|(\w+))", lambda found: values.get(found[found.lastindex or 0], found[0]), text
+    )
 
 
 def is_script(name: str) -> bool:
@@ -47,10 +77,8 @@ def find_script_uses(tree: Tree, path: str, text: str) -> Iterator[Use]:
     folders = [folder]
     if name.endswith(("sh", "launch.json", "devcontainer.json")) or not is_script(name):
         folders = list(dict.fromkeys([folder, tree.find_project(folder), tree.top]))
+    text = expand_variables(text)
     yield from _find_settings(tree, path, text, folders)
-    values = dict(re.findall(r"""(?m)^[ \t]*(?:export )?(\w+) *[?:]?= *["']?(\S*\.env[\w.]*)\}?["']?$""", text))
-    if values:
-        text = re.sub(r"\$[{(]?(\w+)[})]?", lambda found: values.get(found[1], found[0]), text)
     if name.endswith(".json"):
         text = re.sub(r'",\s*\n\s*"', '", "', text)
     for line in text.split("\n"):
@@ -77,24 +105,23 @@ def _find_settings(tree: Tree, path: str, text: str, folders: list[str]) -> Iter
 
     if name == "config.toml":
         yield from _find_supabase_uses(tree, path, text)
-    elif name.lower().endswith(("makefile", ".mk")):
+    elif is_makefile(name):
         yield Use("make", path, locate(r"(?m)^[ \t]*[-s]?include +(.+)"))
     elif name.lower().endswith("justfile"):
         paths = locate(r"(?m)^set dotenv-(?:filename|path) *:= *(.+)")
         if paths or re.search(r"(?m)^set dotenv-(?:load|required)(?! *:= *false)", text):
             yield Use("dotenvy", path, paths or tree.find_upward(folder))
     elif name.startswith("Taskfile"):
-        yield Use("godotenv", path, locate(r"\bdotenv:(.*(?:\n *- .*)*)"))
+        names = "|".join(set(re.findall(r"[{ (]\.(\w+)", " ".join(re.findall(r"\{\{[^{}\n]*", text)))))
+        caveat = Caveat(_TASK, "obstacle", references=f"(?:{names})=")
+        yield Use("godotenv", path, locate(r"\bdotenv:(.*(?:\n *- .*)*)"), caveat)
     elif name == ".envrc":
         for word in re.findall(r"(?m)(?:^|[;&|]|then)[ \t]*dotenv(?:_if_exists)?\b[ \t]*([^\s;]*)", text):
             yield Use("shell", path, _locate(tree, folders, [word or ".env"]))
     elif "mise" in name:
         yield Use("shell", path, locate(r"(?m)^(?:_\.file|env_file) *= *(.+)"))
-    elif name == "launch.json":
-        yield Use(UNKNOWN, path, locate(r'"envFile": *(.+)'), _EDITOR, weak=True)
     elif name in ("pyproject.toml", "pytest.ini", "tox.ini"):
         yield Use("python-dotenv", path, locate(r"\benv_?files? *=(.*(?:\n[ \t]+.+)*)"))
-        yield Use(UNKNOWN, path, locate(r"\bfile\|(\S+)"), PARSES)
         if re.search(r"(?m)^env-include *=", text):
             yield Use("", path, join_paths(folder, [".env"]), _HATCH)
 
@@ -116,7 +143,7 @@ def find_command_uses(tree: Tree, path: str, line: str, folders: list[str]) -> I
         path: the file that has the line.
         folders: those in which it may run, the most likely first.
     """
-    for command in _SEPARATOR.split(line):
+    for command in SEPARATOR.split(line):
         if moved := re.fullmatch(r"[\s(@]*cd +([\w./-]+)\s*", command):
             folders = [join_paths(folder, [moved[1]])[0] for folder in folders]
         for loader, words, caveat in (*_read_shell_command(command), *_read_command(tree, path, command)):
@@ -127,21 +154,15 @@ def find_command_uses(tree: Tree, path: str, line: str, folders: list[str]) -> I
 def _read_shell_command(command: str) -> _Found:
     """The ways in which the shell itself reads a file."""
     command = re.sub(r"\$\((?:dirname|pwd|git) ?[^()]*\)", "$DIR", command)
-    if found := re.search(r"\bdone *< *(\S+)|=\"?\$\((?:grep|sed|awk) (.*)\| *(?:cut|sed|awk)", command):
-        yield UNKNOWN, (found[1] or found[2]).split(), PARSES
     for found in re.finditer(r"""(?:^|[\s("'@])(?:source|\.) +(\S+)""", command):
         if not command[: found.start()].strip(" \t@-(\"'") or re.search(
             r"(?:\bthen|\bdo|-c|\":|cmd:|=) *$", command[: found.start()]
         ):
-            yield "shell", [found[1].rstrip(")")], ""
+            yield "shell", [found[1].rstrip(")")], None
     if re.match(r"[\s@]*sudo docker[ -]compose\b.* (?:up|run)\b", command):
         yield "", [".env"], _SUDO
-    if piped := re.search(r"\b(export|env|eval|source) +\"?(?:[$<]+\(|`)(?:cat|grep|egrep|sed|xargs|<)(.*)", command):
-        words = re.findall(r"[^\s|()`<]+", piped[2])
-        if piped[1] in ("eval", "source"):
-            yield "shell", words, ""
-        else:
-            yield UNKNOWN, words, "" if "#" in piped[2] else PARSES
+    if piped := re.search(r"\b(?:eval|source) +\"?(?:[$<]+\(|`)(?:cat|grep|egrep|sed|xargs|<)(.*)", command):
+        yield "shell", re.findall(r"[^\s|()`<]+", piped[1]), None
 
 
 def _read_command(tree: Tree, path: str, command: str) -> _Found:
@@ -153,27 +174,31 @@ def _read_command(tree: Tree, path: str, command: str) -> _Found:
     elif named:
         before = command[: command.index("--env-file")]
         if re.search(r"(?i)compose", before):
-            yield "compose", named, ""
+            yield "compose", named, None
         elif re.search(r"(?i)\b(?:docker|podman)\b", before) or path.endswith("devcontainer.json"):
             yield "docker-env-file", named, _DOCKER
         else:
             runners = {"uv": "uv", "uvx": "uv", "uvicorn": "python-dotenv", "flask": "python-dotenv", "bun": "bun"}
             runners |= {"deno": "dotenvy", "wrangler": "wrangler", "bunx": "bun"}
             last = [runners[word] for word in re.findall(r"[\w-]+", before) if word in runners]
-            yield last[-1] if last else "node", named, ""
+            yield last[-1] if last else "node", named, None
     if re.search(r"\bdotenv(?:-safe)?/config", command):
-        yield "dotenv", re.findall(rf"(?i)dotenv_config_path={_WORD}", command) or [".env"], ""
+        yield "dotenv", re.findall(rf"(?i)dotenv_config_path={_WORD}", command) or [".env"], None
     if "dotenv-expand/config" in command:
-        yield "dotenv-expand", re.findall(rf"(?i)dotenv_config_path={_WORD}", command) or [".env"], ""
+        yield "dotenv-expand", re.findall(rf"(?i)dotenv_config_path={_WORD}", command) or [".env"], None
     if "dotenv-flow/config" in command:
-        yield "dotenv-flow", list(MODE_FILES), ""
+        yield "dotenv-flow", list(MODE_FILES), None
     if started := re.search(
         r"\b(?:(?:foreman|honcho|overmind|goreman|nf)\b.* (?:start|run|s)\b|heroku local).*", command
     ):
         files = re.findall(r"(?:-e|--env)[ =](\S+)", started[0])
-        yield "foreman", ",".join(files).split(",") if files else [".env"], ""
+        yield (
+            "foreman",
+            ",".join(files).split(",") if files else [".env"],
+            None if "foreman" in started[0] else PROCFILE_RUNNER,
+        )
     if re.search(r"(?:^|[\s\"])bun +(?!install|add|i\b)\S", command) and not named and path.endswith("package.json"):
-        yield "bun", list(STANDARD_FILES), ""
+        yield "bun", list(STANDARD_FILES), None
 
 
 def _read_dotenv_cli(tree: Tree, path: str, tool: str, rest: str) -> _Found:
@@ -182,19 +207,19 @@ def _read_dotenv_cli(tree: Tree, path: str, tool: str, rest: str) -> _Found:
     files = [name for each in files for name in each.split(",")] or [".env"]
     if tool == "dotenvx":
         if re.match(r"run\b", rest):
-            yield "dotenvx", list(MODE_FILES) if "--convention" in options else files, ""
+            yield "dotenvx", list(MODE_FILES) if "--convention" in options else files, None
     elif tool == "dotenv-flow":
-        yield tool, list(MODE_FILES), ""
+        yield tool, list(MODE_FILES), None
     elif tool in ("env-cmd", "godotenv"):
-        yield "dotenv" if "--no-override" in options else tool, files, ""
+        yield "dotenv" if "--no-override" in options else tool, files, None
     elif not path.endswith("package.json") and re.match(r"\s*(?:-\w +\S+ +)*run\b", rest):
-        yield "python-dotenv" if "--no-override" in options else "python-dotenv-override", files, ""
+        yield "python-dotenv" if "--no-override" in options else "python-dotenv-override", files, None
     elif not path.endswith("package.json") and "Gemfile" in tree.folders[tree.find_project(os.path.dirname(path))]:
-        yield "ruby-dotenv", files, ""
+        yield "ruby-dotenv", files, None
     else:
         if cascade := re.search(r" -c(?: +(\w+))?", options):
             modes = ["", f".{cascade[1]}"] if cascade[1] else [""]
             files = [name + mode + local for name in files for mode in modes for local in ("", ".local")]
-        yield "dotenv" if "--no-expand" in options else "dotenv-cli", files, ""
+        yield "dotenv" if "--no-expand" in options else "dotenv-cli", files, None
         if re.search(r" (?:-o|--override)\b", options):
-            yield "dotenv-override", files, ""
+            yield "dotenv-override", files, None

@@ -1,4 +1,4 @@
-"""Find how Compose files and Dockerfiles use dotenv files."""
+"""Find how Compose files use dotenv files."""
 
 from __future__ import annotations
 
@@ -10,17 +10,22 @@ from typing import Any, Final
 
 from ....errors import CorruptError
 from ....formats.yaml_tree import decode_yaml, read_documents, without_comments
-from ....project.dotenv.loaders import UNKNOWN
 from .paths import clean_path
-from .tree import Tree, Use, is_template, join_paths
+from .tree import Caveat, Tree, Use, is_template, join_paths
 
 _COMPOSE: Final = re.compile(r"(?:[\w.-]*[.-])?compose(?:[._-][\w.-]+)?\.ya?ml")
 _DEFAULT: Final = re.compile(r"(?:docker-)?compose(?:\.override)?\.ya?ml")
 
-_MOUNTED: Final = "{evidence} mounts {file} into a container, which will not get the moved secrets from it."
-_COPIED: Final = "{evidence} copies {file} into an image, which will not get the moved secrets from it."
-_UNREADABLE: Final = "; check that its containers still get the secrets from {file}."
-_RAW: Final = "{evidence} reads {file} with `format: raw`, so that container will not get the moved secrets."
+_MOUNTED: Final = Caveat(
+    "{evidence} mounts {file} into a container, which will not get the moved secrets from it; "
+    "add `env_file` to that service"
+)
+_COPIED: Final = Caveat(
+    "{evidence} copies {file} into an image, which will not get the moved secrets from it; "
+    "add `env_file` to that service"
+)
+_UNREADABLE: Final = "; check that its containers still get the secrets from {file}"
+_RAW: Final = Caveat("{evidence} reads {file} with `format: raw`, so that container will not get the moved secrets")
 
 
 def find_compose_uses(tree: Tree, path: str) -> Iterator[Use]:
@@ -33,7 +38,7 @@ def find_compose_uses(tree: Tree, path: str) -> Iterator[Use]:
     try:
         documents = [each for each in read_documents(text, os.path.relpath(path, tree.top)) if isinstance(each, dict)]
     except CorruptError as error:
-        caveat = error.message.replace("{", "{{").replace("}", "}}") + _UNREADABLE
+        caveat = Caveat(error.message.replace("{", "{{").replace("}", "}}") + _UNREADABLE)
         blocks = re.findall(r"env_file:(.*(?:\n *(?:- |path:|required:).*)*)", without_comments(text))
         paths = _locate(folder, re.findall(r"""[^\s"',\[\]]+""", " ".join(blocks)))
         yield Use("compose", path, join_paths(folder, [".env"]), caveat)
@@ -78,7 +83,6 @@ def _find_service_uses(tree: Tree, path: str, service: Mapping[str, Any]) -> Ite
     for volume in _as_list(service.get("volumes")):
         source = _expand(volume.get("source") if isinstance(volume, dict) else volume).partition(":")[0]
         if paths := tuple(each for each in _locate(folder, [source]) if each not in given):
-            yield Use(UNKNOWN, path, paths, weak=True)
             yield Use("", path, paths, _MOUNTED)
         elif source.startswith(".") and not given and _DEFAULT.fullmatch(os.path.basename(path)):
             yield Use("", path, join_paths(folder, [f"{source}/.env"]), _MOUNTED, weak=True)
@@ -100,14 +104,3 @@ def _copies_dotenv(tree: Tree, context: str, dockerfile: str) -> bool:
         if fnmatchcase(".env", rule.lstrip("!/").removeprefix("**/").removeprefix("./")):
             copied = rule.startswith("!")
     return copied
-
-
-def find_dockerfile_uses(tree: Tree, path: str) -> Iterator[Use]:
-    """The dotenv files that a Dockerfile copies by name."""
-    folder = os.path.dirname(path)
-    for line in re.findall(r"(?m)^(?:COPY|ADD) +(?!.*--from)(.+)", tree.read_text(path)):
-        for name in filter(None, map(clean_path, re.findall(r'[^\s",\[\]]+', line)[:-1])):
-            if not is_template(name):
-                paths = tree.find_first([folder, tree.find_project(folder), tree.top], name)
-                yield Use(UNKNOWN, path, paths, weak=True)
-                yield Use("", path, paths, _COPIED)

@@ -10,7 +10,8 @@ from typing import Any, Final, NamedTuple
 
 from ....project.dotenv.loaders import UNKNOWN
 from .code import MODE_FILES, STANDARD_FILES
-from .tree import PARSES, Tree, Use, join_paths
+from .commands import PROCFILE_RUNNER
+from .tree import Caveat, Tree, Use, join_paths
 
 _ONE: Final = (".env",)
 _LOCAL: Final = (".env", ".env.local")
@@ -31,6 +32,7 @@ _FRAMEWORKS: Final[Mapping[str, _Table]] = {
         **dict.fromkeys(("@vue/cli-service", "@rsbuild/core", "@adonisjs/core", "nx"), ("dotenv-expand", MODE_FILES)),
         **dict.fromkeys(("@strapi/strapi", "drizzle-kit", "fastify-cli", "@remix-run/dev"), ("dotenv", _ONE)),
         "gatsby": ("dotenv-parse", (".env.development", ".env.production")),
+        "react-native-config": (UNKNOWN, MODE_FILES),
         "react-native-dotenv": ("dotenv", STANDARD_FILES),
     },
     "python": {"pytest-dotenv": ("python-dotenv", _ONE), "honcho": ("foreman", _ONE)},
@@ -74,7 +76,17 @@ _NAMES: Final[Mapping[str, tuple[str, str]]] = {
     "go.mod": ("go", r"(?m)^(?:require)?[ \t]+(\S+) v\S+$"),
     "Cargo.toml": ("rust", r"(?m)^(?:\[[\w.-]*dependencies\.)?([\w-]+)(?: *=|\.workspace|\])"),
 }
-_ARTISAN: Final = "`php artisan serve` can hide the moved secrets from its server; add `--no-reload`."
+_CAVEATS: Final = {
+    "honcho": PROCFILE_RUNNER,
+    "@adonisjs/core": Caveat(
+        "AdonisJS would add a backslash to each $ if {file} referred to it; use a value without $",
+        "obstacle",
+        r"\w+=.*\$",
+    ),
+    "laravel/framework": Caveat(
+        "`php artisan serve` can hide the moved secrets from its server; add `--no-reload`", "advice"
+    ),
+}
 
 
 class Package(NamedTuple):
@@ -151,9 +163,8 @@ def find_framework_uses(tree: Tree, package: Package) -> Iterator[Use]:
 
     for name, (loader, names) in _FRAMEWORKS.get(package.language, {}).items():
         if name in needs and not (name == "@remix-run/dev" and "vite" in needs):
-            yield _make_use(
-                package, loader, names, _ARTISAN if name == "laravel/framework" and _serves(package) else ""
-            )
+            is_served = name == "laravel/framework" and not _serves(package)
+            yield _make_use(package, loader, names, None if is_served else _CAVEATS.get(name))
     if package.language == "node":
         yield from _find_node_tool_uses(package, files)
     elif package.language == "python":
@@ -178,11 +189,9 @@ def _find_node_tool_uses(package: Package, files: list[str]) -> Iterator[Use]:
         yield _make_use(package, "wrangler", _LOCAL)
     if {"bun", "bun-types", "@types/bun"} & needs.keys():
         yield _make_use(package, "bun", STANDARD_FILES)
-    if "react-native-config" in needs:
-        yield _make_use(package, UNKNOWN, MODE_FILES, PARSES.replace("{evidence}", "react-native-config"))
 
 
-def _make_use(package: Package, loader: str, names: Collection[str], caveat: str = "") -> Use:
+def _make_use(package: Package, loader: str, names: Collection[str], caveat: Caveat | None = None) -> Use:
     return Use(loader, package.path, join_paths(package.folder, names), caveat)
 
 
@@ -204,10 +213,11 @@ def find_library_uses(package: Package, called: Collection[str], has_code: bool)
     if any(loader.startswith((*families, *_VARIANTS.get(package.language, ()))) for loader in called):
         return
     # Beside a framework that loads the file, a library that the code never calls is a leftover.
-    weak = has_code and any(name in package.needs for name in _FRAMEWORKS.get(package.language, {}))
+    frameworks = _FRAMEWORKS.get(package.language, {})
+    weak = has_code and any(name in package.needs for name in frameworks)
     for name in package.needs:
         if name not in table:
-            if "dotenv" in name.lower() and not name.startswith(("@types/", "eslint")):
+            if "dotenv" in name.lower() and name not in frameworks and not name.startswith(("@types/", "eslint")):
                 yield Use(UNKNOWN, package.path, join_paths(package.folder, _ONE), weak=True)
         elif not (name == "dotenv" and {"dotenv-expand", "dotenv-cli"} & package.needs.keys()):
             yield Use(table[name][0], package.path, join_paths(package.folder, table[name][1]), weak=weak)

@@ -32,8 +32,8 @@ _MOST_STEPS: Final = 3  # from a variable to its definition
 
 
 def strip_comments(text: str) -> str:
-    """Source code without its comments and docstrings."""
-    return _COMMENT.sub("", text)
+    """Source code without its comments and docstrings; the other lines keep their numbers."""
+    return _COMMENT.sub(lambda found: "\n" * found[0].count("\n"), text)
 
 
 def read_expression(text: str, start: int, ends: str = "") -> str:
@@ -47,9 +47,14 @@ def read_expression(text: str, start: int, ends: str = "") -> str:
     return piece
 
 
+def mask_variables(written: str) -> str:
+    """A written path with ``*`` for its variable parts."""
+    return re.sub(r"\*+", "*", _PLACEHOLDER.sub("*", written))
+
+
 def clean_path(written: str) -> str | None:
-    """A written path with ``*`` for its variable parts; ``None`` unless it names a dotenv file."""
-    path = re.sub(r"\*+", "*", _PLACEHOLDER.sub("*", written))
+    """As `mask_variables`; ``None`` unless the path names a dotenv file."""
+    path = mask_variables(written)
     name = path.rpartition("/")[2]
     if name.endswith((".env.", ".env-")):
         path, name = path + "*", name + "*"
@@ -93,7 +98,7 @@ class Source:
     def locate_default(self, *names: str) -> tuple[str, ...]:
         """Files in the working directory."""
         folders = self.working
-        if self.path.endswith(".py"):  # unlike npm, nothing makes Python start in the project's folder
+        if self.path.endswith((".py", ".ipynb")):  # unlike npm, nothing makes Python start in the project's folder
             folders = [*folders, *self.tree.list_parents(self.project)]
         return tuple(path for name in names for path in self.tree.find_first(folders, name))
 
@@ -114,7 +119,7 @@ class Source:
                     name += "*"
                 paths += self._locate(name, _read_operands(expression, found.start()), found[2])
         if steps:
-            for definition in self._find_definitions(expression):
+            for definition in self.find_definitions(expression):
                 paths += self.locate_named(definition, steps - 1)
         return tuple(dict.fromkeys(paths))
 
@@ -122,7 +127,8 @@ class Source:
         """A file in the folder that an expression names."""
         return self._locate(name, expression, "") if expression.strip() else self.locate_default(name)
 
-    def _find_definitions(self, expression: str) -> Iterator[str]:
+    def find_definitions(self, expression: str) -> Iterator[str]:
+        """The expression that is assigned to each variable of an expression."""
         for name in list(dict.fromkeys(_NAME.findall(_STRING.sub("", expression))))[:6]:
             if name not in self._definitions:
                 word = re.escape(name)
@@ -158,7 +164,7 @@ class Source:
             self.path if _FILE_ITSELF.search(expression) else self.folder if _FILE_FOLDER.search(expression) else None
         )
         if base is None and steps:
-            for definition in self._find_definitions(expression):
+            for definition in self.find_definitions(expression):
                 if base := self._find_base(definition, steps - 1):
                     parts = [found[2].strip("/") for found in _STRING.finditer(definition)]
                     base = os.path.normpath(os.path.join(base, *parts))

@@ -11,17 +11,17 @@ from typing import Final
 from ....project.dotenv.loaders import LOADERS
 from .code import LANGUAGES, STANDARD_FILES, find_code_uses, may_load
 from .commands import find_command_uses, find_script_uses, is_script
-from .containers import find_compose_uses, find_dockerfile_uses
+from .containers import find_compose_uses
 from .dependencies import Package, find_framework_uses, find_library_uses, read_package
 from .paths import Source
-from .tree import Tree, Use, decode_text, join_paths
+from .tree import Caveat, Tree, Use, decode_text, join_paths
 
 _BUN_FILES: Final = frozenset({"bun.lock", "bun.lockb", "bunfig.toml"})
 _NOT_LIBRARY: Final = re.compile(r"(?i)config\.\w+$|test|spec|e2e|script|seed|migrat|example")
 _NEEDS_NO_PRELOAD: Final = re.compile(r"\s(?:next|nux[ti]|astro|vite|react-scripts|tsc|tsup|eslint|prettier)(?:\s|$)")
 _SETS_NODE_OPTIONS: Final = re.compile(r"""\bNODE_OPTIONS=("[^"]*"|'[^']*'|\S*)""")
 _NODE_OPTIONS: Final = (
-    "NODE_OPTIONS is overwritten by a script in {package}, so that script may not get the secrets from {{file}}."
+    "NODE_OPTIONS is overwritten by a script in {package}, so that script may not get the secrets from {{file}}"
 )
 
 
@@ -60,15 +60,13 @@ def _read_file(tree: Tree, folder: str, name: str) -> Iterator[Use]:
     path = f"{folder}{os.sep}{name}"
     extension = name.rpartition(".")[2]
     if extension in LANGUAGES and "." in name:
-        if not name.endswith((".min.js", ".d.ts")) and may_load(LANGUAGES[extension], raw := tree.read_bytes(path)):
+        if not name.endswith((".min.js", ".d.ts")) and may_load(LANGUAGES[extension], raw := tree.read_code(path)):
             source = Source(tree, path, decode_text(raw))
             yield from find_code_uses(LANGUAGES[extension], source)
     elif is_script(name) or (name == "config.toml" and os.path.basename(folder) == "supabase"):
         yield from find_script_uses(tree, path, tree.read_text(path))
     elif extension in ("yml", "yaml"):
         yield from find_compose_uses(tree, path)
-    elif "Dockerfile" in name or "Containerfile" in name:
-        yield from find_dockerfile_uses(tree, path)
     elif "." not in name and (folder == tree.find_project(folder) or os.path.basename(folder) in ("bin", "scripts")):
         raw = tree.read_bytes(path)
         if program := re.match(rb"#!.*(node|python|php|ruby|sh)", raw):
@@ -114,6 +112,6 @@ def _add_node_options_caveats(tree: Tree, uses: list[Use], packages: list[Packag
     }
     for index, use in enumerate(uses):
         package = next(filter(None, map(dropping.get, tree.list_parents(os.path.dirname(use.evidence)))), None)
-        if package and use.loader and LOADERS[use.loader].preloadable and not use.caveat:
-            uses[index] = use._replace(caveat=_NODE_OPTIONS.format(package=package))
+        if package and use.loader not in ("", "foreman") and LOADERS[use.loader].preloadable and not use.caveat:
+            uses[index] = use._replace(caveat=Caveat(_NODE_OPTIONS.format(package=package), references="."))
     return uses

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 from collections import deque
 from collections.abc import Iterable, Iterator
 from fnmatch import fnmatchcase
-from typing import Final, NamedTuple
+from typing import Final, Literal, NamedTuple
 
 from ....project.dotenv.file_names import is_dotenv_name
 from ....project.dotenv.layout import is_searched
@@ -17,6 +18,7 @@ from ....transports.files.reading import read_found
 MAX_ENTRIES: Final = 100_000
 MAX_TOTAL_BYTES: Final = 256 << 20
 MAX_FILE_BYTES: Final = 256 << 10
+MAX_NOTEBOOK_BYTES: Final = 16 << 20  # with the images of its outputs
 
 _PROJECT_FILE: Final = re.compile(
     r"package\.json|deno\.jsonc?|pyproject\.toml|setup\.(?:py|cfg)|Pipfile|requirements[\w.-]*\.(?:txt|in)|manage\.py"
@@ -25,7 +27,18 @@ _PROJECT_FILE: Final = re.compile(
 _TEMPLATE: Final = re.compile(r"(?i)(?:^|[._-])(?:example|sample|template|tmpl|tpl|dist|schema)(?:$|[._-])")
 
 
-PARSES: Final = "{evidence} parses {file} itself, so it will not see the moved secrets."
+class Caveat(NamedTuple):
+    """A way of using a dotenv file that `run` cannot serve.
+
+    Attributes:
+        text: for the user, with ``{evidence}`` and ``{file}`` in place of the names.
+        kind: an obstacle keeps a secret in its file; `check` repeats all but advice.
+        references: if it concerns only lines with references, a pattern for the start of their ``NAME=value``.
+    """
+
+    text: str
+    kind: Literal["warning", "advice", "obstacle"] = "warning"
+    references: str = ""
 
 
 class Use(NamedTuple):
@@ -35,14 +48,13 @@ class Use(NamedTuple):
         loader: a key of `LOADERS`; empty for a caveat about whichever loader reads the file.
         evidence: the file that shows it, absolute.
         paths: the files that it loads, absolute; ``*`` in a file name stands for any text.
-        caveat: as in `Reader`, with ``{evidence}`` and ``{file}`` in place of the names.
         weak: whether it is a guess that better evidence replaces.
     """
 
     loader: str
     evidence: str
     paths: tuple[str, ...]
-    caveat: str = ""
+    caveat: Caveat | None = None
     weak: bool = False
 
 
@@ -77,14 +89,17 @@ class Tree:
     Attributes:
         folders: the names of the files in each folder, parents first.
         dotenv_files: absolute and sorted.
+        is_partial: whether a limit has ended the walk or the reading.
     """
 
     def __init__(self, top: str) -> None:
         self.top = top
         self.folders: dict[str, list[str]] = {}
+        self.is_partial = False
         self._bytes_left = MAX_TOTAL_BYTES
         self._projects: dict[str, str] = {}
         self._dotenv: dict[str, list[str]] = {}
+        self._notebooks: dict[str, bytes] = {}
         self._walk()
         self.dotenv_files = sorted(path for paths in self._dotenv.values() for path in paths)
 
@@ -107,17 +122,27 @@ class Tree:
             paths = [os.path.join(folder, name) for name in files if is_dotenv_name(name)]
             self._dotenv[folder] = [path for path in paths if not os.path.isdir(path)]
             waiting += [os.path.join(folder, name) for name in sorted(below) if is_searched(name)]
+        self.is_partial = left <= 0
 
-    def read_bytes(self, path: str) -> bytes:
+    def read_bytes(self, path: str, limit: int = MAX_FILE_BYTES) -> bytes:
         """The start of a file; empty if it is not a readable regular file, or the limit is reached."""
         if self._bytes_left <= 0:
+            self.is_partial = True
             return b""
         try:
-            raw = read_found(path, MAX_FILE_BYTES)
+            raw = read_found(path, limit)
         except (OSError, ValueError):  # a path from a Compose file may hold a NUL
             return b""
         self._bytes_left -= len(raw)
         return raw
+
+    def read_code(self, path: str) -> bytes:
+        """`read_bytes`; of a Jupyter notebook, only the code cells."""
+        if not path.endswith(".ipynb"):
+            return self.read_bytes(path)
+        if path not in self._notebooks:
+            self._notebooks[path] = _extract_code(self.read_bytes(path, MAX_NOTEBOOK_BYTES))
+        return self._notebooks[path]
 
     def read_text(self, path: str) -> str:
         """`read_bytes`, as text."""
@@ -154,6 +179,16 @@ class Tree:
         return self.find_first(self.list_parents(folder), name)
 
 
+def _extract_code(notebook: bytes) -> bytes:
+    if b"env" not in notebook and b"decouple" not in notebook:  # saves parsing it
+        return b""
+    try:
+        cells = ["".join(cell["source"]) for cell in json.loads(notebook)["cells"] if cell["cell_type"] == "code"]
+    except (ValueError, LookupError, TypeError, RecursionError):
+        return b""
+    return "\n".join(cells).encode(errors="replace")[:MAX_FILE_BYTES]
+
+
 def decode_text(raw: bytes) -> str:
     """A file's text with Unix newlines, and without the very long lines of generated code, which slow down patterns."""
-    return "\n".join(line for line in raw.decode("utf-8-sig", "replace").splitlines() if len(line) < 20_000)
+    return "\n".join(line if len(line) < 20_000 else "" for line in raw.decode("utf-8-sig", "replace").splitlines())

@@ -1,0 +1,44 @@
+"""Find the bundler settings that copy the whole environment into the code that browsers download."""
+
+from __future__ import annotations
+
+import os
+import re
+from typing import Final
+
+from .paths import Source
+from .tree import Caveat, Use, join_paths
+
+_DEFINES: Final = r"\bdefine[\"']?\s*[:=]\s*|\b(?:(?:Define|Environment)Plugin|(?<![.\w])(?:replace|define))\s*(?=\()"
+_NEXT_DEFINES: Final = r"\b(?:env|publicRuntimeConfig)\s*:\s*"
+# process.env as a value: not one of its variables, a key in quotes, or the source of a destructuring
+_WHOLE: Final = r"(?<![\"'`])(?<!\} = )\bprocess\.env\b(?!\s*(?:\??\.|\[|=[^=]))"
+_EVERY_KEY: Final = re.compile(rf"(?:\bin |Object\.(?:keys|entries)\()(?={_WHOLE})")
+_SELECTS: Final = re.compile(r"\.(?:filter|startsWith|test|match|includes)\(|\bpick\w*\(")
+_DEFINES_KEY: Final = r"`(?:process|import\.meta)\.env\.\$\{|[\"'](?:process|import\.meta)\.env\.[\"']\s*\+"
+_LOOP: Final = 300  # characters in which a loop shows that it selects
+
+_BUNDLED: Final = Caveat(
+    "{evidence} copies the whole environment into the bundle, so a build under `fw run` publishes the secrets from "
+    "{file}; list only the variables that the browser needs"
+)
+
+
+def find_bundler_uses(source: Source) -> list[Use]:
+    """A caveat for the dotenv files beside and above a source file, if it bundles the environment."""
+    if not _bundles_environment(source):
+        return []
+    folders = source.tree.list_parents(source.folder)
+    return [Use("", source.path, tuple(path for each in folders for path in join_paths(each, ["*"])), _BUNDLED)]
+
+
+def _bundles_environment(source: Source) -> bool:
+    if source.has(r"EnvironmentPlugin\(\s*[\"']all[\"']\s*\)"):  # vite-plugin-environment
+        return True
+    is_next = os.path.basename(source.path).startswith(("next.config.", "nuxt.config."))
+    for value in source.find_after(f"{_DEFINES}|{_NEXT_DEFINES}" if is_next else _DEFINES, ",;\n"):
+        for each in (value, *source.find_definitions(value.replace("...", " "))):
+            if re.search(_WHOLE, each) and not _SELECTS.search(each):
+                return True
+    loops = (source.text[found.end() : found.end() + _LOOP] for found in _EVERY_KEY.finditer(source.text))
+    return any(re.search(_DEFINES_KEY, loop) and not _SELECTS.search(loop) for loop in loops)

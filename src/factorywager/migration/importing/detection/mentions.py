@@ -1,0 +1,202 @@
+"""Find the lines of scripts, code and configuration that use a dotenv file, but that no known loader explains."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Sequence
+from typing import Final, NamedTuple
+
+from ....project.dotenv.file_names import is_dotenv_name
+from ....scan.gitignore import IgnoreRules
+from .code import LANGUAGES, is_test_file
+from .commands import SEPARATOR, expand_variables, find_script_uses, is_makefile
+from .paths import mask_variables, strip_comments
+from .tree import Tree, decode_text, is_template, match_path
+
+# Prose, data, generated files, ignore lists, and CI, which does not have the developer's dotenv files.
+_SKIPPED_FILE: Final = re.compile(
+    r"(?i:\.(?:md[xc]?|markdown|rst|txt|adoc|org|tex|html?|s?css|svg|po|[ct]sv|jsonl|sql|log|map|snap|patch|diff|lock"
+    r"|min\.js|d\.ts)|-lock\.\w+|ignore|rules|include|\.git\w+|\.editorconfig|[.-](?:ci|pipelines|travis)\.ya?ml)$"
+    r"|^(?:[A-Z_]+|MANIFEST\.in|factorywager\.toml)$"
+)
+_SKIPPED_FOLDERS: Final = frozenset({"docs", "fixtures", "__fixtures__", "testdata", "third_party"})
+_LONGEST_LINE: Final = 1000  # characters; longer lines are generated
+_LONGEST_STATEMENT: Final = 40  # lines
+
+_WORD: Final = re.compile(r"[\w@.*/${}#%~-]+")
+_COMMENT: Final = re.compile(r"^[\s@]*(?:#|//|;|::|<!--|(?i:rem)\s).*|\s(?:#+|//)\s.*")
+_LIST_ITEM: Final = re.compile(r"[\s-]*+(?:(?:path|source): )?[^\s=(]++(?:(?<=,) \S++)*+\s*")
+_HANDLED: Final = re.compile(r"(?<![\w/.-])(?:fw|factorywager)(?![\w:/.-])")
+_RUNS: Final = re.compile(r"(?i)exec|spawn|system\(|subprocess|popen|\$`|\b(?:sh|cat|sed|grep|source) | --\w[\w-]+[ =]")
+
+# What precedes a file that is only talked about, created, tested for or excluded.
+_UNREAD: Final = re.compile(
+    r"\b(?:echo|printf?|touch|rm|chmod|chown|ls|git|log\w*|warn\w*|info|error|die|fail|success|Write-\w+) "
+    r"(?!.*(?:\$\(|[|<]))"
+    r"|(?<!\bfor \w)\b(?i:your|the|an?|no|into|to|from|of|and|or|edit|check|update|create)d? `?$"
+    r"|^(?!.*\bfor \w+ in ).*\bin `?$"
+    r"|(?<![=-])> *[\"']?$|(?:\[|\btest|!) -[a-z] [\"']?$|\.(?:example|sample|template|dist)\b"
+    r"|(?i:exclu|ignor|(?<!if-)exist|is_?file|wildcard|Test-Path|\b(?:omit|deny|skip)|watch(?:_file|\W*[:=])|inputs\W*:"
+    r"|globalD|associations)"
+)
+_UNREAD_AFTER: Final = re.compile(r"[`']? (?:files?|is|not|and|with)\b|[\"')]+\.(?:exists|is_file)\(")
+_COPIES: Final = re.compile(r"\b(?:cp|mv|ln) .*\S [\"']?$")
+
+
+class Mention(NamedTuple):
+    """One line that uses a dotenv file.
+
+    Attributes:
+        line: its number; 0 if it is not known.
+    """
+
+    path: str
+    line: int = 0
+
+
+def find_mentions(tree: Tree, files: Collection[str], loading: Collection[str]) -> dict[str, list[Mention]]:
+    """The unexplained lines for each of these files, from one pass over the repository.
+
+    Args:
+        loading: the files in which a known loader was found.
+    """
+    needles = {".env" if is_dotenv_name(name) and ".env" in name else name for name in map(os.path.basename, files)}
+    targets = _Targets(tree, files)
+    mentions: dict[str, list[Mention]] = defaultdict(list)
+    for path, text in _read_files(tree, [os.fsencode(each) for each in needles]):
+        is_code = path.rpartition(".")[2] in LANGUAGES
+        if is_code and path in loading:
+            continue
+        written = text.split("\n")
+        lines = (strip_comments(text) if is_code else expand_variables(text)).split("\n")
+        for index, line in enumerate(lines):
+            if (
+                len(line) > _LONGEST_LINE
+                or not any(each in line for each in needles)
+                or _HANDLED.search(written[index])
+            ):
+                continue
+            for above, command, word in _find_words(path, lines, index, needles):
+                found = [each for each in targets.locate(path, word) if each != path]
+                if found and not (path in loading and _is_loader(tree, path, "\n".join([*above, command]))):
+                    for file in found:
+                        mentions[file].append(Mention(path, 0 if path.endswith(".ipynb") else index + 1))
+    return mentions
+
+
+def _read_files(tree: Tree, needles: Collection[bytes]) -> Iterator[tuple[str, str]]:
+    """The path and text of each script, source or configuration file that contains one of these texts."""
+    binary: set[str] = set()  # extensions, so that a folder of images or data costs one read
+    for folder in _list_own_folders(tree):
+        for name in tree.folders[folder]:
+            extension = os.path.splitext(name)[1]
+            if (
+                extension in binary
+                or is_dotenv_name(name)
+                or is_template(name)
+                or is_test_file(name)
+                or _SKIPPED_FILE.search(name)
+            ):
+                continue
+            raw = tree.read_code(path := os.path.join(folder, name))
+            if b"\0" in raw:
+                binary.update([extension] if extension and extension[1:] not in LANGUAGES else ())
+            elif any(each in raw for each in needles):
+                yield path, decode_text(raw)
+
+
+def _list_own_folders(tree: Tree) -> Iterator[str]:
+    """The folders that git does not ignore.  An editor's hidden folder counts even if it does."""
+    rules: dict[str, list[tuple[str, IgnoreRules]]] = {}  # those that apply in each such folder, the nearest first
+    for folder, names in tree.folders.items():
+        parent, name = os.path.split(folder)
+        above = [] if folder == tree.top else rules.get(parent)
+        if above is None or (name in _SKIPPED_FOLDERS and folder != tree.top):
+            continue
+        deciding = (
+            each.deciding(os.fsencode(folder[len(base) :]).split(os.sep.encode())[1:], True) for base, each in above
+        )
+        rule = next(filter(None, deciding), None)
+        if rule is None or rule.negated or name.startswith("."):
+            own = [".gitignore"] if ".gitignore" in names else []
+            rules[folder] = [(folder, IgnoreRules(tree.read_bytes(os.path.join(folder, each)))) for each in own] + above
+            yield folder
+
+
+def _find_words(
+    path: str, lines: Sequence[str], index: int, needles: Collection[str]
+) -> Iterator[tuple[Sequence[str], str, str]]:
+    """The file names that one line may read or edit, each after the earlier lines of its statement and its command."""
+    name = os.path.basename(path)
+    has_strings = name.rpartition(".")[2] in (*LANGUAGES, "json") and name not in ("package.json", "composer.json")
+    line, above = _COMMENT.sub("", lines[index]), _list_lines_above(lines, index)
+    if is_makefile(name) and re.match(r"[^\t=:]*:(?!:?=)", line):  # a target and its prerequisites
+        return
+    head = above[0][:_LONGEST_LINE].rstrip("\\") if above and not SEPARATOR.search(" ".join(above)) else ""
+    for command in SEPARATOR.split(re.sub(r"\$\{\w+:?-([^{}]*)\}", r"\1", line)):
+        for found in _WORD.finditer(command):
+            if not any(each in found[0] for each in needles):
+                continue
+            before, after = command[: found.start()], command[found.end() :]
+            if found[0][0] == "." and before.endswith((")", "]", "?", "\\")):  # a property, or a regular expression
+                continue
+            is_string = before.endswith(("'", '"', "`", "=")) and after.startswith(("'", '"', "`"))
+            if has_strings and not is_string and not _RUNS.search(command):
+                continue
+            is_copied_to = _COPIES.search(before) and not after.strip(" \"',)")
+            if not (is_copied_to or _UNREAD.search(f"{head} {before}") or _UNREAD_AFTER.match(after)):
+                yield above, command, found[0]
+
+
+def _list_lines_above(lines: Sequence[str], index: int) -> Sequence[str]:
+    """The earlier lines of a statement: those that this one continues, or a list's key and its other items."""
+
+    def measure_indent(line: str) -> int:
+        return len(line) - len(line.lstrip(" \t-"))
+
+    start, limit = index, max(0, index - _LONGEST_STATEMENT)
+    while start > limit and lines[start - 1].endswith("\\"):
+        start -= 1
+    if start == index and _LIST_ITEM.fullmatch(_COMMENT.sub("", lines[index])):
+        indent = measure_indent(lines[index])
+        keys = (
+            at for at in range(index - 1, limit - 1, -1) if lines[at].strip() and measure_indent(lines[at]) < indent
+        )
+        start = next(keys, index)
+    return lines[start:index]
+
+
+def _is_loader(tree: Tree, path: str, statement: str) -> bool:
+    if path.endswith((".yml", ".yaml")) and re.match(r"\s*(?:env_file|volumes):", statement):
+        return True  # `find_compose_uses` has judged it
+    return any(use.loader and use.paths for use in find_script_uses(tree, path, statement))
+
+
+class _Targets:
+    """The files that are searched for, by folder."""
+
+    def __init__(self, tree: Tree, files: Collection[str]) -> None:
+        self._tree = tree
+        self._inside: dict[str, list[str]] = defaultdict(list)
+        self._below: dict[str, list[str]] = defaultdict(list)
+        for file in files:
+            self._inside[os.path.dirname(file)].append(file)
+            for folder in tree.list_parents(os.path.dirname(file)):
+                self._below[folder].append(file)
+
+    def locate(self, path: str, word: str) -> list[str]:
+        """The files that a word in a file means: the nearest ones above it, or for a bare name, those of its app."""
+        if word.startswith(("~", "$HOME", "${HOME}", "*")):
+            return []
+        masked = mask_variables(word + "*" if word.endswith(".") else word)
+        relative = re.sub(r".*\*[^/]*/", "", masked).lstrip("/@")
+        folder = os.path.dirname(path)
+        for parent in self._tree.list_parents(folder):
+            pattern = os.path.normpath(os.path.join(parent, relative))
+            found = [each for each in self._inside.get(os.path.dirname(pattern), ()) if match_path(each, pattern)]
+            if found and not relative.endswith("/"):
+                return found
+        below = self._below.get(self._tree.find_project(folder), ()) if "/" not in relative else ()
+        return [each for each in below if os.path.basename(each) == relative]

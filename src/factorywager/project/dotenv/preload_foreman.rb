@@ -1,0 +1,16 @@
+# Expands the references that `fw import` leaves in dotenv files for foreman, which would pass their text on to its
+# processes.  `fw run` adds this file to RUBYOPT only where a project needs it.
+if [$0, *ARGV].any? { |word| word.b.end_with?("foreman") }
+  module Foreman
+    class Env
+      prepend(Module.new do
+        def entries
+          super do |name, value|
+            variable = value.b[/\A\$\{((?:TURBO_)?FW_\w+_[0-9A-F]{8})\}\z/, 1]
+            yield name, variable ? ENV.fetch(variable, value) : value
+          end
+        end
+      end)
+    end
+  end
+end
