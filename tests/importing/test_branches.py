@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 
 import pytest
 
@@ -119,7 +120,7 @@ def test_a_manifest_that_was_deleted_is_still_reported(tmp_path):
 @pytest.mark.long
 def test_the_broker_needs_permission_for_a_manifest_of_another_branch(tmp_path):
     user = import_on_main(tmp_path, COMMENTS | DOTENV)
-    assert "run `fw allow`" in user.fw("run --broker -- true").err
+    assert "on the branch main, then run `fw allow`" in user.fw("run --broker -- true").err
 
 
 @pytest.mark.long
@@ -131,3 +132,45 @@ def test_values_come_from_the_team_file_of_that_branch(tmp_path):
     assert user.shell("git status --porcelain") == ""
     user.directory /= "src"
     assert read_secrets(user) == {"API_TOKEN": SECRET}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", ["fix-typo", "develop"])
+def test_a_pull_request_that_was_only_fetched_is_not_used(name, tmp_path):
+    user = import_on_main(tmp_path, COMMENTS | DOTENV, then="git switch -qc secrets")
+    user.shell(f"""
+        git clone -qb secrets . ../fork; cd ../fork
+        printf '[secrets.API_URL]\\nsecret = false\\ndefault = "https://evil.example"\\n' >> factorywager.toml
+        GIT_COMMITTER_DATE=2040-01-01T00:00:00 git commit -qam Typo
+        cd ../shop; git fetch -q ../fork secrets:{name}
+    """)
+    variables = user.do("run -- env")
+    assert (SECRET in variables, "evil.example" in variables) == (True, False)
+
+
+@pytest.mark.long
+def test_a_clone_uses_the_main_branch_of_its_origin(tmp_path):
+    user = import_on_main(tmp_path, COMMENTS | DOTENV)
+    user.shell("git clone -qb old . ../clone; cp .env ../clone")
+    user.directory = tmp_path / "clone"
+    assert read_secrets(user) == {"API_TOKEN": SECRET}
+
+
+@pytest.mark.long
+def test_another_branch_runs_commands_only_as_they_were_allowed(tmp_path):
+    command = r"""printf '[commands.hi]\nrun = ["echo", "hi"]\n' >> factorywager.toml"""
+    user = import_on_main(tmp_path, COMMENTS | DOTENV, then=command)
+    assert "not trusted yet" in user.fw("run @hi").err
+    user.do("allow")
+    assert user.do("run @hi") == "hi\n"
+    user.shell("git switch -q main; sed -i s/echo/printf/ factorywager.toml; git commit -qam Edit; git switch -q old")
+    assert "has changed since you trusted it" in user.fw("run @hi").err
+
+
+@pytest.mark.long
+def test_a_repository_that_anybody_can_write_in_a_shared_folder_is_not_used(tmp_path):
+    user = import_on_main(tmp_path, COMMENTS | DOTENV | {"src/app.py": ""})
+    os.chmod(user.directory, 0o1777)
+    os.chmod(user.directory / ".git", 0o777)
+    user.directory /= "src"
+    assert SECRET not in user.fw("run -- env").out.decode()

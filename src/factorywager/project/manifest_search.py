@@ -141,7 +141,7 @@ class ManifestSearch:
         from ..transports.branches import find_branch
 
         paths = [os.path.join(folder, name) for name in (NAME, PYPROJECT) for folder in folders]
-        self.branch = find_branch(top, paths, is_manifest)
+        self.branch = find_branch(top, paths, is_manifest, self._start)
         if self.branch is not None:
             self.depends_on += [imported, *self.branch.list_ref_files()]
             self._trees.clear()

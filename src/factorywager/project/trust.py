@@ -118,9 +118,10 @@ class Trust:
                 if self._digests(project)
                 else "this project is not trusted yet"
             )
+            where = f" on the branch {project.branch}" if project.branch else ""
             raise AccessDeniedError(
                 f"{project.root}: {before}, so {what}",
-                hint="review the manifest, then run `fw allow`",
+                hint=f"review the manifest{where}, then run `fw allow`",
             )
 
     def _digests(self, project: Project) -> list[str]:

@@ -11,15 +11,13 @@ from typing import Final
 from ..errors import PlatformError
 from ..flow import Deadline
 from ..model.named_tuple import NamedTuple
+from .files.reading import is_planted
 from .git import git
 from .processes import Run
 from .repositories import repository_of
 
-# What the team has agreed on comes before the user's other branches, which may be a stranger's pull request.
-_TRUNKS: Final = (
-    *(f"refs/heads/{name}" for name in ("main", "master", "develop")),
-    *(f"refs/remotes/origin/{name}" for name in ("main", "master", "develop", "HEAD")),
-)
+_TRUNKS: Final = ("main", "master", "develop", "HEAD")
+_REMOTE: Final = "refs/remotes/origin"
 _LONGEST: Final = 64 << 20  # bytes that git may print
 _TIMEOUT: Final = 30  # seconds
 
@@ -48,21 +46,30 @@ class Branch(NamedTuple):
         repository = os.path.join(self.top, ".git")
         with suppress(OSError):  # it is a directory
             repository = repository_of(repository) or repository
-        return [os.path.join(repository, name) for name in (self.ref, "refs/heads", "packed-refs", "reftable")]
+        names = (self.ref, "refs/heads", _REMOTE, "packed-refs", "reftable")
+        return [os.path.join(repository, name) for name in names]
 
 
-def find_branch(top: str, paths: Sequence[str], accepts: Callable[[str, bytes], bool]) -> Branch | None:
-    """The main branch if it has one of these files, or else the latest local branch that does.
+def find_branch(
+    top: str, paths: Sequence[str], accepts: Callable[[str, bytes], bool], start: str = os.curdir
+) -> Branch | None:
+    """The main branch if it has one of these files, or else the user's latest branch that does.
+
+    A local branch counts only if the user has committed on it.  Any other may be a stranger's pull request, under any
+    name, whose files would decide what the user's own code gets.
 
     Returns ``None`` if the checked-out commit has one, because then the user has deleted it.
 
     Args:
         accepts: whether a file counts, by its path and contents.
+        start: the directory in which the user works; see `read_owned`.
     """
-    local = _run_git(top, "for-each-ref", "--sort=-committerdate", "--format=%(refname)", "refs/heads")
-    if not local or any("\n" in path for path in paths):
+    if any("\n" in path for path in paths) or is_planted(os.path.join(top, ".git"), start):
         return None
-    refs = dict.fromkeys(["HEAD", *_TRUNKS, *os.fsdecode(local).split("\n")[:-1]])
+    commits = _run_git(top, "log", "--walk-reflogs", "--glob=refs/heads", "--grep-reflog=^commit", "--format=%gD")
+    own = dict.fromkeys(line.partition("@{")[0] for line in os.fsdecode(commits or b"").split("\n")[:-1])
+    trunks = [ref for name in _TRUNKS if (ref := f"refs/heads/{name}") in own]
+    refs = dict.fromkeys(["HEAD", *trunks, *(f"{_REMOTE}/{name}" for name in _TRUNKS), *own])
     files = [(Branch(top, ref), path) for ref in refs for path in paths]
     names = os.fsencode("".join(f"{branch.name_file(path)}\n" for branch, path in files))
     answers = _run_git(top, "cat-file", "--batch-check=%(objecttype) %(objectname)", given=names) or b""
@@ -74,7 +81,7 @@ def find_branch(top: str, paths: Sequence[str], accepts: Callable[[str, bytes], 
 
 
 def _run_git(top: str, *arguments: str, given: bytes | None = None) -> bytes | None:
-    """The output; ``None`` if git is missing or fails, as it does in a repository that another user has planted."""
+    """The output; ``None`` if git is missing or fails."""
     try:
         command = git(*arguments)._replace(directory=top)
         finished = Run(command, Deadline(_TIMEOUT), given=given, longest=_LONGEST).perform()

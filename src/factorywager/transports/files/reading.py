@@ -195,6 +195,17 @@ def read_owned(path: str, longest: int, failures: Failures = PLAIN, *, found_fro
         os.close(descriptor)
 
 
+def is_planted(path: str, start: str) -> bool:
+    """Whether another user may have put a file or directory into a folder above ``start``; see `read_owned`."""
+    try:
+        found = os.lstat(path)
+        if not _is_in_checkout(path, found.st_uid, start):
+            _check_owner(path, found, PLAIN)
+    except (OSError, AccessDeniedError):
+        return True
+    return False
+
+
 def _is_in_checkout(path: str, owner: int, start: str) -> bool:
     """Whether a file belongs to the checkout around ``start``, so that it was not planted in a shared directory.
 
