@@ -17,7 +17,7 @@ from ...transports.files.exchange import FileDraft, read_if_there
 from ...transports.files.private import make_directory, read_private
 from ...transports.files.reading import FileKind, read_owned
 from ...transports.files.writing import append, write_over
-from ...transports.repositories import list_search_path
+from ...transports.repositories import list_search_path, top_of
 from .file import FILE, LONGEST, STORE
 
 _FAILURES: Final = Failures(STORE, {ConflictError: "try again", NotFoundError: "check the path for typos"})
@@ -57,6 +57,11 @@ def read(path: str) -> bytes:
         AccessDeniedError: another user may have planted it; see `read_owned`.
     """
     raw = read_owned(path, LONGEST, _FAILURES, found_from=os.curdir)
+    if raw is None and (top := top_of(os.path.dirname(path))) is not None:  # a branch from before the team began
+        from ...transports.branches import find_branch
+
+        branch = find_branch(top, [path], lambda _path, _raw: True)
+        raw = None if branch is None else branch.read(path)
     if raw is None:
         raise UnavailableError(
             f"{FILE} not found in this directory or its parents",
