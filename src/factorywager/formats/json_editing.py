@@ -7,7 +7,8 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Mapping, Sequence
+from functools import cache
 from typing import Any, Final, NamedTuple
 
 from .json_text import without_comments
@@ -90,6 +91,32 @@ def delete_value(text: str, path: Sequence[str | int]) -> str:
     if before is not None:
         text = text[:before] + text[before + 1 :]
     return delete_value(text, path) if len(found) > 1 else text
+
+
+def edit_values(text: str, edits: Mapping[tuple[str | int, ...], Callable[[str], str]]) -> str:
+    """Edit several values in one pass over the document, however many changes each one needs.
+
+    Args:
+        edits: by the keys that lead to a value, a function that edits it.  It gets a small document with only that
+            value, at the same path and with the same indentation.  No value may contain another one.
+
+    Raises:
+        LookupError: a path is not in the document.
+    """
+    plain, spans = _blank_comments(text), []
+    start = len(plain) - len(plain.lstrip())
+    index = cache(lambda begin: {member.key: member for member in _list_members(plain, begin, "")})
+    for path, edit in edits.items():
+        begin = end = start
+        for key in path:
+            _, _, begin, end = index(begin)[key]
+        spans.append((begin, end, path, edit))
+    newline, indent, parts, at = _find_newline(text), _find_indent(plain), [], 0
+    for begin, end, path, edit in sorted(spans, key=lambda span: span[0]):
+        head = f"{{{newline}{indent}{':{'.join(map(json.dumps, path))}:{newline}{_find_margin(text, begin)}"
+        parts += [text[at:begin], edit(head + text[begin:end] + "}" * len(path))[len(head) : -len(path)]]
+        at = end
+    return "".join([*parts, text[at:]])
 
 
 def _blank_comments(text: str) -> str:

@@ -15,6 +15,7 @@ from .document import Document
 
 _COMMENT: Final = re.compile(r'"(?:[^"\\]|\\.)*+"|//[^\r\n]*+|/\*.*?\*/', re.DOTALL)
 _LAST_COMMA: Final = re.compile(r'"(?:[^"\\]|\\.)*+"|,(?=\s*+[}\]])', re.DOTALL)
+_PLAIN: Final = re.compile(r'(?:[^"/,]++|"(?:[^"\\]++|\\.)*+"|,(?!\s*+[}\]]))*+')  # has neither; a tenth of the time
 _NO_BREAK: Final = re.compile(r"[^\r\n]")
 
 _HINT: Final = "fix the line and try again"
@@ -62,6 +63,8 @@ def parsed(document: Document) -> tuple[Any, str]:
 
 def without_comments(text: str) -> str:
     """The text with spaces in the place of comments and last commas: every other character stays where it is."""
+    if _PLAIN.fullmatch(text):
+        return text
     plain = _COMMENT.sub(lambda found: found[0] if found[0][0] == '"' else _NO_BREAK.sub(" ", found[0]), text)
     return _LAST_COMMA.sub(lambda found: found[0] if found[0][0] == '"' else " ", plain)
 

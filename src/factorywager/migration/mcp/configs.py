@@ -5,14 +5,15 @@ from __future__ import annotations
 import os
 import re
 from codecs import BOM_UTF8
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from functools import partial, reduce
 from typing import Any, Final, NamedTuple
 
 from ...errors import CorruptError
 from ...formats import json_text, toml
 from ...formats.document import Document, Path
 from ...formats.found import ends_with
-from ...formats.json_editing import load_json
+from ...formats.json_editing import edit_values, load_json
 from ...formats.names import shown_alone
 from ...model.home import user_home
 from ...project.value_files import LONGEST
@@ -88,22 +89,18 @@ class McpConfig(NamedTuple):
 
     Attributes:
         given: its path as the user named it.
+        agent: the one that reads it.
         text: its content, without a byte order mark.
     """
 
     given: str
+    agent: str
     text: str
     is_toml: bool
     root: Mapping[str, Any]
 
     def __repr__(self) -> str:
         return f"McpConfig({self.given!r})"
-
-    @property
-    def agent(self) -> str:
-        if self.is_toml:
-            return "codex"
-        return _match_name(self.given)[1] or _match_name(os.path.realpath(self.given))[1] or OTHER_AGENT
 
     @property
     def project(self) -> str | None:
@@ -135,7 +132,19 @@ class McpConfig(NamedTuple):
 
     def reparse(self, text: str) -> McpConfig:
         """The same file with other content."""
-        return parse_config(text.encode(), self.given, is_toml=self.is_toml)
+        if self.is_toml:
+            return parse_config(text.encode(), self.given, is_toml=True)
+        return self._replace(text=text, root=load_json(text))
+
+    def edit_servers(self, edits: Mapping[Path, Callable[[McpConfig], McpConfig]]) -> McpConfig:
+        """Apply to each server's entry its function.  The rest of a JSON file, which can be large, is parsed once."""
+        if self.is_toml or not edits:
+            return reduce(lambda config, edit: edit(config), edits.values(), self)
+
+        def edit_entry(path: Path, text: str) -> str:
+            return edits[path](self.reparse(text)).text
+
+        return self.reparse(edit_values(self.text, {path: partial(edit_entry, path) for path in edits}))
 
 
 def is_mcp_file(path: str) -> bool:
@@ -160,11 +169,12 @@ def parse_config(raw: bytes, given: str, *, is_toml: bool | None = None) -> McpC
     """
     document = Document(raw, given)
     is_toml = toml.recognizes(given) if is_toml is None else is_toml
+    agent = "codex" if is_toml else _match_name(given)[1] or _match_name(os.path.realpath(given))[1] or OTHER_AGENT
     if is_toml or not document.text.strip():
-        return McpConfig(given, document.text, is_toml, toml.parse_document(document))
+        return McpConfig(given, agent, document.text, is_toml, toml.parse_document(document))
     if not isinstance(json_text.parsed(document)[0], dict):  # also explains a syntax error
         raise CorruptError(f"{given}: expected a JSON object", hint="fix the file, then try again")
-    return McpConfig(given, document.text, False, load_json(document.text))
+    return McpConfig(given, agent, document.text, False, load_json(document.text))
 
 
 def list_project_configs(folder: str) -> list[str]:

@@ -5,10 +5,12 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Sequence
+from functools import partial
 from typing import Final, NamedTuple
 
 from ...errors import ConflictError, FactoryWagerError
 from ...formats import registry
+from ...formats.document import Path
 from ...formats.found import Found
 from ...model import Ref
 from ...model.reference import written
@@ -19,7 +21,7 @@ from ..plan import Edit, Treatment
 from ..project import ProjectServices
 from ..selection import ChosenValue
 from .configs import McpConfig
-from .tokens import McpToken
+from .tokens import McpToken, find_server_path
 from .wrapping import Launcher, list_references, replace_ending, restore_values, wrap_server
 
 USER_SERVICE: Final = "user.mcp"
@@ -79,7 +81,9 @@ def plan_import(
     form = registry.by_name("toml" if config.is_toml else "json")
     source = ValueFile(config.given, os.path.realpath(config.given), form, raw, ())
     taken |= {each.text for each in list_references(config)}
-    chosen, values, new = [], {}, config
+    chosen, values = [], {}
+    changes: dict[Path, list[tuple[McpToken, str]]] = {}  # by server
+    servers = {server.path for server in config.servers}
     for token in moved:
         parts = (config.agent, token.server, token.name)
         name = first = ".".join(_spell_name(part) for part in parts)
@@ -89,15 +93,22 @@ def plan_import(
         taken.add(reference)
         values[reference] = token.value
         chosen.append(ChosenValue(source, Found(token.label + name[len(first) :], token.value), name))
-        new = replace_ending(new, token.path, token.value, reference)
-    for server in config.servers:
-        if changed := [token.path for token in moved if token.path[: len(server.path)] == server.path]:
-            new = wrap_server(new, server.path, changed, launcher)
+        changes.setdefault(find_server_path(servers, token.path), []).append((token, reference))
+    new = config.edit_servers({path: partial(_wrap_tokens, path, own, launcher) for path, own in changes.items()})
     _check_servers(config, new, values)
     advice = "overwrite the stored value (force=True), or use a separate service for this file (service=NAME)"
     edit = Edit(batch, {source.path or "": new.encode(raw)})
     job = Job(service, chosen, Treatment.REPLACE, advice=advice, edit=edit)
     return McpPlan(config, service, moved, [*left, *_find_copies(new, moved, left)], job)
+
+
+def _wrap_tokens(
+    server: Path, changes: Sequence[tuple[McpToken, str]], launcher: Launcher, config: McpConfig
+) -> McpConfig:
+    """Put references in place of one server's tokens, and start it through `fw run`."""
+    for token, reference in changes:
+        config = replace_ending(config, token.path, token.value, reference)
+    return wrap_server(config, server, [token.path for token, _ in changes], launcher)
 
 
 def _spell_name(text: str) -> str:

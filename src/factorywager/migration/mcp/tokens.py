@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import re
 import shutil
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Container, Iterable, Iterator
 from typing import Final, NamedTuple
 
 from ...detection.names import named
@@ -114,9 +114,14 @@ def find_tokens(config: McpConfig, settings: Collection[str] | None = ()) -> lis
     names = {server.path: server.name for server in servers}
     for path, value in _list_scalars(config.root, ()):
         if path not in seen and _NAMES_OF_VARIABLES.isdisjoint(path):
-            owner = next((path[:size] for size in (2, 3, 4) if path[:size] in names), ())
+            owner = find_server_path(names, path)
             tokens += _judge_other(config, names.get(owner, ""), path, path[len(owner) :], value)
     return [*tokens, *_find_in_comments(config)]
+
+
+def find_server_path(servers: Container[Path], path: Path) -> Path:
+    """The path of the server that a value belongs to; empty if there is none."""
+    return next((path[:size] for size in range(2, len(path) + 1) if path[:size] in servers), ())
 
 
 def _find_in_command(config: McpConfig, server: McpServer, settings: Collection[str] | None) -> Iterator[McpToken]:
@@ -209,6 +214,8 @@ def _judge_other(config: McpConfig, server: str, path: Path, inner: Path, value:
 
 def _find_in_comments(config: McpConfig) -> Iterator[McpToken]:
     plain = config.text if config.is_toml else without_comments(config.text)
+    if plain == config.text and not config.is_toml:
+        return
     for number, (line, code) in enumerate(zip(config.text.split("\n"), plain.split("\n"), strict=True), 1):
         if config.is_toml:
             comment = re.sub(r"""\A(?:"(?:[^"\\]|\\.)*+"|'[^']*+'|[^#])*+""", "", line)

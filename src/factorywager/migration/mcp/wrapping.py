@@ -6,6 +6,7 @@ import json
 import os
 import re
 from collections.abc import Iterator, Mapping, Sequence
+from functools import partial
 from typing import Final, NamedTuple
 
 from ...formats import json_editing, toml_editing
@@ -109,21 +110,26 @@ def wrap_server(config: McpConfig, path: Path, changed: Sequence[Path], launcher
 
 def restore_values(config: McpConfig, values: Mapping[str, str]) -> McpConfig:
     """Put values in place of these references, and unwrap each server that then has no reference left."""
-    restored = [each for each in list_references(config) if each.text in values]
-    for each in restored:
-        config = replace_ending(config, each.path, each.text, values[each.text])
-    for path in {each.server.path for each in restored} - {each.server.path for each in list_references(config)}:
-        server = _get_server(config, path)
-        count = len(read_wrapper(server) or ())
-        if not server.has_command_array:
-            config = _set_string(config, server.locate_word(0), server.words[count])
-        array, text = server.locate_word(1)[:-1], config.text
-        if config.is_toml:
-            text = toml_editing.delete_strings(text, array, count)
-        for _ in range(0 if config.is_toml else count):
-            text = json_editing.delete_value(text, (*array, 0))
-        config = config.reparse(text)
-    return config
+    paths = {each.server.path for each in list_references(config) if each.text in values}
+    return config.edit_servers({path: partial(_restore_server, path, values) for path in paths})
+
+
+def _restore_server(path: Path, values: Mapping[str, str], config: McpConfig) -> McpConfig:
+    for each in list(list_references(config)):
+        if each.server.path == path and each.text in values:
+            config = replace_ending(config, each.path, each.text, values[each.text])
+    if any(each.server.path == path for each in list_references(config)):
+        return config
+    server = _get_server(config, path)
+    count = len(read_wrapper(server) or ())
+    if not server.has_command_array:
+        config = _set_string(config, server.locate_word(0), server.words[count])
+    array, text = server.locate_word(1)[:-1], config.text
+    if config.is_toml:
+        text = toml_editing.delete_strings(text, array, count)
+    for _ in range(0 if config.is_toml else count):
+        text = json_editing.delete_value(text, (*array, 0))
+    return config.reparse(text)
 
 
 def _get_server(config: McpConfig, path: Path) -> McpServer:
