@@ -32,6 +32,7 @@ class Ledger(Generic[Item]):
     Attributes:
         fingerprints: under the records' key.  Before the first `begin` there is none: a new key is used, which
             `ensure` keeps.
+        changed: the identities of the runs that were written or dropped; a caller that caches journals empties it.
 
     .. versionadded:: 1.4
     """
@@ -39,6 +40,7 @@ class Ledger(Generic[Item]):
     def __init__(self, records: Records[Item], lock: FileLock, fingerprints: Fingerprints | None) -> None:
         self.records = records
         self.fingerprints = fingerprints or Fingerprints()
+        self.changed: set[str] = set()
         self._has_key = fingerprints is not None
         self._vault = records.vault
         self._admin = records.vault.admin
@@ -67,6 +69,7 @@ class Ledger(Generic[Item]):
         if self.records.room.moved is not None:
             values[kept_name(journal, HOME_NAME)] = present_home()
         values[journal_name(journal)] = Secret(encoded(journal, self.records.room.codec))
+        self.changed.add(journal.identity)
         yield from self._vault.set_many(SERVICE, values, self.records.terms(), Options())
         return journal
 
@@ -84,13 +87,13 @@ class Ledger(Generic[Item]):
             number: the item's index in `Journal.items`.
             item: replaces it.
         """
-        yield from self._put(item_name(journal, number), encoded_item(item, self.records.room.codec))
+        yield from self._put(journal, item_name(journal, number), encoded_item(item, self.records.room.codec))
         return journal._replace(items=(*journal.items[:number], item, *journal.items[number + 1 :]))
 
     def reach(self, journal: Journal[Item], stage: Stage) -> Flow[Journal[Item]]:
         """Write down the progress of the run."""
         journal = journal._replace(stage=stage)
-        yield from self._put(journal_name(journal), encoded(journal, self.records.room.codec))
+        yield from self._put(journal, journal_name(journal), encoded(journal, self.records.room.codec))
         return journal
 
     def kept(self, journal: Journal[Item], name: str) -> Flow[Secret | None]:
@@ -102,16 +105,17 @@ class Ledger(Generic[Item]):
         if is_secret and (protected := (yield from self.records.read_protected(journal))):
             value = yield from self._encrypt(get_owner(protected, name), value)
         with value.lease() as view:
-            yield from self._put(kept_name(journal, name), bytes(view))
+            yield from self._put(journal, kept_name(journal, name), bytes(view))
 
     def drop(self, *journals: Journal[Item]) -> Flow[None]:
         """Forget these runs, as one change."""
         if not journals:
             return
-        terms = self.records.terms()
-        own = tuple(f"{journal.identity}/" for journal in journals)
-        names = [info.name for info in (yield from self._vault.list(SERVICE, terms)) if info.name.startswith(own)]
-        yield from self._vault.delete_many(SERVICE, [*names, *map(journal_name, journals)], terms)
+        names = []
+        for journal in journals:
+            self.changed.add(journal.identity)
+            names += yield from self.records.list_names(journal.identity)
+        yield from self._vault.delete_many(SERVICE, names, self.records.terms())
 
     # --- all of them --------------------------------------------------------------------------
 
@@ -119,7 +123,7 @@ class Ledger(Generic[Item]):
         """See `Records.journals`; under the lock no other process changes them."""
         return self.records.journals()
 
-    def sweep(self, now: int) -> Flow[list[Journal[Item]]]:
+    def sweep(self, now: int, journals: list[Journal[Item]] | None = None) -> Flow[list[Journal[Item]]]:
         """Forget the runs that are done and can no longer be undone; returns the journals that are left.
 
         A clock that is far ahead makes all of them seem old.  So none is forgotten by the first run after a long time,
@@ -127,8 +131,10 @@ class Ledger(Generic[Item]):
 
         Args:
             now: seconds since 1970.
+            journals: all of them, if the caller has read them already.
         """
-        journals = yield from self.journals()
+        if journals is None:
+            journals = yield from self.journals()
         if journals and now - max(journal.begun for journal in journals) > _IDLE:
             return journals
         over = [journal for journal in journals if not journal.unfinished and journal.undo_until <= now]
@@ -150,5 +156,6 @@ class Ledger(Generic[Item]):
         assert self.records.operations is not None
         return self.records.operations.encrypt(ref, value)
 
-    def _put(self, name: str, raw: bytes) -> Flow[Any]:
+    def _put(self, journal: Journal[Item], name: str, raw: bytes) -> Flow[Any]:
+        self.changed.add(journal.identity)
         return self._vault.set(Ref(SERVICE, name), Secret(raw), self.records.terms(), Options())

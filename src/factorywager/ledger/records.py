@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple, Protocol
 
@@ -145,7 +145,20 @@ class Records(Generic[Item]):
         yield from self.find()
         with self._explained():
             infos = yield from self._read.list(SERVICE, self.terms())
-            names = [info.name for info in infos if info.name.startswith(_JOURNAL) or _is_read(info.name)]
+        return (yield from self.read_journals(info.name for info in infos))
+
+    def list_names(self, identity: str) -> Flow[list[str]]:
+        """The names of one run's records, for the holder of the ledger."""
+        prefix, none = f"{identity}/", list[str]()
+        names = yield from self.vault.access.read(
+            lambda entries: entries.list_names(SERVICE, prefix), self.terms(), none
+        )
+        return [*names, _JOURNAL + identity]
+
+    def read_journals(self, names: Iterable[str]) -> Flow[list[Journal[Item]]]:
+        """The journals among these records, the earliest first."""
+        names = [name for name in names if name.startswith(_JOURNAL) or _is_read(name)]
+        with self._explained():
             # without one, a run would seem to have come less far, or never to have been
             held = _whole((yield from self._read.get_many(SERVICE, [*names, _FORMAT.name], self.terms())))
         FORMAT.checked_record(held.pop(_FORMAT.name, None))

@@ -29,21 +29,14 @@ class Checkout(NamedTuple):
     Attributes:
         folder: that of the nearest project or app; without one, the folder itself.
         projects: by folder, that project, those above it, and their apps; ``None`` if a manifest cannot be loaded.
+        own: `folder`, and those of its apps.
         profiles: those that the user has chosen.
     """
 
     folder: str
     projects: Mapping[str, Project | None]
+    own: Sequence[str]
     profiles: Sequence[str] = ()
-
-    @property
-    def own(self) -> list[str]:
-        """`folder`, and those of its apps."""
-        found = [self.folder]
-        for folder in found:
-            members = _list_members(self.projects.get(folder))  # an app's manifest has those of the root too
-            found += [each for each in members if each not in found and is_below(each, folder)]
-        return found
 
     def find_home(self, service: str) -> str | None:
         """The folder whose project has this service, in any profile."""
@@ -56,11 +49,17 @@ def find_checkout(start: str) -> Checkout:
     """The projects around a folder.  An invalid manifest is no error: it must not stand in the way of undoing."""
     above = list_search_path(start)
     projects: dict[str, Project | None] = {}
+    members: dict[str, str] = {}  # the real path of each; every app's manifest repeats those of the root
     waiting = [folder for folder in above if _has_manifest(folder)]
     for folder in waiting:
-        projects[folder] = load_project(folder) if _has_manifest(folder) else None
-        waiting += [each for each in _list_members(projects[folder]) if each not in waiting]
-    return Checkout(next((folder for folder in above if folder in projects), start), projects)
+        if folder not in projects:
+            project = projects[folder] = load_project(folder) if _has_manifest(folder) else None
+            listed = () if project is None else project.manifest.members
+            new = {each: os.path.realpath(each) for each in listed if each not in members}
+            members |= new
+            waiting += new.values()
+    home = next((folder for folder in above if folder in projects), start)
+    return Checkout(home, projects, [*dict.fromkeys([home, *(one for one in members.values() if is_below(one, home))])])
 
 
 def load_project(folder: str, profiles: Sequence[str] = ()) -> Project | None:
@@ -126,10 +125,6 @@ def _list_worktrees(top: str) -> Iterator[str]:
         worktree = os.path.realpath(os.path.dirname(each))
         if worktree != top and os.path.lexists(os.path.join(worktree, ".git")):
             yield worktree
-
-
-def _list_members(project: Project | None) -> list[str]:
-    return [] if project is None else [os.path.realpath(each) for each in project.manifest.members]
 
 
 def _has_manifest(folder: str) -> bool:

@@ -82,19 +82,34 @@ class Migrations:
         self._fresh: Operations | None = None
         self._records: Records[FileNote] | None = None
         self._ledger: Ledger[FileNote] | None = None
+        self._journals: dict[str, Journal[FileNote]] | None = None  # by identity
+        self._prints: Fingerprints | None = None
 
     # --- looking: nothing is written ------------------------------------------------------------
 
     def plan(self, job: Job) -> Flow[MigrationPlan]:
         """The plan that `migrate` would carry out.  See `plan.make` for its errors."""
-        records = yield from self._look()
-        prints = None if records is None else (yield from records.fingerprints())
-        return (yield from self._make(job, prints or Fingerprints()))
+        return (yield from self._make(job, (yield from self._read_fingerprints())))
 
     def journals(self) -> Flow[list[Journal[FileNote]]]:
-        """The migrations that can be undone or are interrupted, the earliest first."""
+        """The migrations that can be undone or are interrupted, the earliest first.
+
+        An import has a migration for each app, so they are read only once, and once more when the lock is taken.  From
+        then on only this object changes them, and reads again those that it has changed.
+        """
         records = yield from self._look()
-        return [] if records is None else (yield from complete_journals(records, (yield from records.journals())))
+        if records is None:
+            return []
+        if self._journals is None:
+            found = yield from complete_journals(records, (yield from records.journals()))
+            self._journals = {one.identity: one for one in found}
+        changed = set[str]() if self._ledger is None else self._ledger.changed
+        for identity in list(changed):
+            found = yield from records.read_journals((yield from records.list_names(identity)))
+            self._journals.pop(identity, None)
+            self._journals |= {one.identity: one for one in (yield from complete_journals(records, found))}
+            changed.remove(identity)
+        return [self._journals[identity] for identity in sorted(self._journals)]
 
     def rehearse(self, job: Job, tally: Tally, *, planned: OnPlan | None = None) -> Flow[None]:
         """Plan the job, and raise the errors that `migrate` would raise.
@@ -132,9 +147,7 @@ class Migrations:
         journal = _interrupted(journals, which)
         if journal.stage is Stage.UNDOING:
             return journal, (yield from self._rehearse_undo(journal, journals, Prospect(), force=False))
-        assert self._records is not None  # it has a journal
-        prints = yield from self._records.fingerprints()
-        yield from resuming.rehearse(self._context(ignore, Tally()), prints or Fingerprints(), journal)
+        yield from resuming.rehearse(self._context(ignore, Tally()), (yield from self._read_fingerprints()), journal)
         return journal, []
 
     def rehearse_forget(self, which: Which = ANY, *, force: bool = False) -> Flow[list[Journal[FileNote]]]:
@@ -245,7 +258,9 @@ class Migrations:
             return []
         if self._ledger is None:
             self._ledger = yield from records.hold()
-        return (yield from complete_journals(records, (yield from self._ledger.sweep(self._now))))
+            self._journals, self._prints = None, self._ledger.fingerprints
+            yield from self._ledger.sweep(self._now)  # first, so that damage in an expired record is no obstacle
+        return (yield from self._ledger.sweep(self._now, (yield from self.journals())))
 
     def close(self) -> None:
         """Let other processes migrate."""
@@ -255,7 +270,7 @@ class Migrations:
             self._records.close()
         if self._ledger is not None:
             self._ledger.close()
-            self._ledger = None
+        self._ledger = self._journals = self._prints = None
 
     # --- within ---------------------------------------------------------------------------------
 
@@ -269,6 +284,12 @@ class Migrations:
             else:
                 self._fresh = self._operations
         return self._records
+
+    def _read_fingerprints(self) -> Flow[Fingerprints]:
+        records = yield from self._look()
+        if self._prints is None and records is not None:
+            self._prints = yield from records.fingerprints()
+        return self._prints or Fingerprints()
 
     def _make(self, job: Job, prints: Fingerprints) -> Flow[MigrationPlan]:
         if self._records is None and job.treatment is not Treatment.KEEP:
@@ -330,7 +351,7 @@ class Migrations:
         self, journal: Journal[FileNote], journals: Sequence[Journal[FileNote]], prospect: Prospect, *, force: bool
     ) -> Flow[list[UndoneItem]]:
         assert self._records is not None  # it has a journal
-        prints = (yield from self._records.fingerprints()) or Fingerprints()
+        prints = yield from self._read_fingerprints()
         context = self._context(ignore, Tally())
         return (yield from rehearse(context, self._records, prints, journal, journals, prospect, force=force))
 

@@ -25,8 +25,8 @@ def find_moves(journals: Sequence[Journal[FileNote]], checkout: Checkout) -> dic
     """The migrations whose files have moved into this checkout: by identity, the new path of each old one."""
     found: dict[str, Mapping[str, str]] = {}
     for journal in journals:
-        home, paths = checkout.find_home(journal.items[0].service), notes.paths(journal)
-        if home is None or not paths or all(map(os.path.lexists, paths)):
+        paths = notes.paths(journal)
+        if all(map(os.path.lexists, paths)) or (home := checkout.find_home(journal.items[0].service)) is None:
             continue
         for old in _list_origins(journal):
             if old == home:
@@ -50,7 +50,8 @@ def select_own(journals: Sequence[Journal[FileNote]], checkout: Checkout, start:
 
     def is_own(journal: Journal[FileNote]) -> bool:
         first = journal.items[0]
-        if any(is_of(journal, folder) for folder in folders):
+        is_here = any(os.path.dirname(path) in folders for path in notes.paths(journal))  # the quick way
+        if is_here or any(is_of(journal, folder) for folder in folders):
             return True
         declared = any(os.path.dirname(path) in folders for path in first.manifests)
         return is_inside(journal) and (declared or checkout.find_home(first.service) in folders)

@@ -102,6 +102,14 @@ class Entries:
         )
         return [Info(owner, name, STORE, *map(moment_or_none, times)) for owner, name, *times in rows]
 
+    def list_names(self, service: str, prefix: str) -> Sequence[str]:
+        """The names that begin with a prefix; only those rows are read."""
+        rows = self._engine.execute(
+            "select name from entries where service = ? and name >= ? and name < ?",
+            (service, prefix, prefix[:-1] + chr(ord(prefix[-1]) + 1)),
+        )
+        return [name for (name,) in rows]
+
     def count(self) -> int:
         return int(self._engine.value("select count(*) from entries"))
 
