@@ -1,4 +1,4 @@
-"""Put comments and references in place of the secrets of a dotenv file, and leave every other byte."""
+"""Put comments and references in place of the secrets of a dotenv file, and add the comment that explains them."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from codecs import BOM_UTF8
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Final
 
+from ...project.dotenv.header import add_header
 from ...project.dotenv.lines import index_lines
 
 if TYPE_CHECKING:
@@ -33,7 +34,7 @@ def replace_values(raw: bytes, changes: Iterable[tuple[Found, str]]) -> bytes:
     for begin, end, new in sorted(edits):
         parts += [raw[at:begin], new]
         at = end
-    return b"".join([*parts, raw[at:]])
+    return add_header(b"".join([*parts, raw[at:]])) if edits else raw
 
 
 def replace_lines(raw: bytes, texts: Mapping[str, str]) -> bytes:
@@ -49,7 +50,7 @@ def replace_lines(raw: bytes, texts: Mapping[str, str]) -> bytes:
     added = [_format_line(name, new, exported=False) + newline for name, new in texts.items() if name not in lines]
     if added and made and not made.endswith(("\n", "\r")):
         made += newline
-    return BOM_UTF8 * raw.startswith(BOM_UTF8) + "".join([made, *added]).encode()
+    return add_header(BOM_UTF8 * raw.startswith(BOM_UTF8) + "".join([made, *added]).encode())
 
 
 def _format_line(name: str, text: str, *, exported: bool) -> str:

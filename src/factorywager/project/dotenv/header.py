@@ -10,8 +10,8 @@ from .lines import index_lines
 # Only letters and plain punctuation: xargs, make and PHP's parse_ini_file also read the text of a comment.
 # `remove_header` looks for these exact lines, so it must keep recognizing them if they are ever reworded.
 HEADER: Final = (
-    "# The secrets in this file are stored by FactoryWager. Start the app with: fw run -- COMMAND",
-    "# Do not upload this file to a server or hosting service, because it lacks their values.",
+    "# The secrets are stored by FactoryWager. Start the app with: fw run -- COMMAND",
+    "# Do not upload this file to a server or hosting service: it lacks the secrets.",
 )
 
 _BOM: Final = "\ufeff"
