@@ -240,7 +240,7 @@ def test_setup_starts_from_the_example_and_asks_only_for_secrets(clone: CommandL
     assert not (clone.directory / ".env").exists()
     assert clone("setup", "API_KEY", stdin=SECRET.encode()).status == 0
     assert clone("setup", "DATABASE_URL", stdin=_URL.encode()).status == 0
-    head, key, _, port = read(clone, ".env").splitlines()
+    head, key, _, port = read(clone, ".env").splitlines()[2:]
     assert (head, key.startswith("# API_KEY=fw://"), port) == ("# ours", True, "PORT=3000")
     assert run_env(clone) == {"API_KEY": SECRET, find_reference(clone, ".env", "DATABASE_URL"): _URL, "PORT": "3000"}
 

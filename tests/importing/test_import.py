@@ -16,6 +16,7 @@ from importing.workshop import (
     find_reference,
     import_files,
     read,
+    read_lines,
     read_manifest,
     run_env,
     write,
@@ -28,7 +29,7 @@ def test_only_secrets_move_and_each_gets_one_line(command: CommandLine) -> None:
     files = {**NEXT, ".env": f"{_SETTINGS}AUTH_SECRET={SECRET}\n", ".env.test": "OAUTH_CLIENT_SECRET=123\n"}
     said = import_files(command, files)
     service = read_manifest(command)["project"]["service"]
-    assert read(command, ".env") == f"{_SETTINGS}# AUTH_SECRET=fw://{service}/auth-secret\n"
+    assert read_lines(command, ".env") == f"{_SETTINGS}# AUTH_SECRET=fw://{service}/auth-secret\n"
     assert read(command, "factorywager.toml").endswith("[secrets]\nAUTH_SECRET = {}\n")
     assert run_env(command) == {"AUTH_SECRET": SECRET, "DATABASE_HOST": "localhost", "PORT": "3000"}
     assert "fw run -- npm run dev\n" in said
@@ -38,7 +39,7 @@ def test_only_secrets_move_and_each_gets_one_line(command: CommandLine) -> None:
 def test_get_db_finds_the_settings_that_stayed(command: CommandLine) -> None:
     settings = "DATABASE_HOST=db\nDATABASE_PORT=5432\nDATABASE_USER=me\nDATABASE_NAME=shop\n"
     import_files(command, {".env": f"{settings}DATABASE_PASSWORD={SECRET}\n"})
-    assert read(command, ".env").startswith(settings)
+    assert read_lines(command, ".env").startswith(settings)
     assert command("get-db", "--url").out.decode() == f"postgresql://me:{SECRET}@db:5432/shop\n"
 
 
@@ -65,7 +66,7 @@ def test_a_dry_run_changes_nothing(command: CommandLine) -> None:
 def test_a_file_saved_on_windows_keeps_its_bytes(start: str, newline: str, command: CommandLine) -> None:
     text = f"{start}API_KEY={SECRET}{newline}export DB_PASSWORD='{OTHER}' # ours{newline}PORT=1"
     import_files(command, {**NEXT, ".env": text, ".env.test": "DB_PASSWORD=test\n"})
-    first, second, third = read(command, ".env").split(newline)
+    first, second, third = read_lines(command, ".env").split(newline)
     assert (first.startswith(f"{start}# API_KEY=fw://"), third) == (True, "PORT=1")
     variable = second.removeprefix("export DB_PASSWORD=${").removesuffix("} # ours")
     assert run_env(command) == {"API_KEY": SECRET, variable: OTHER, "PORT": "1"}
@@ -103,7 +104,7 @@ def test_a_committed_default_stays(command: CommandLine) -> None:
 def test_a_tracked_file_is_named(command: CommandLine) -> None:
     write(command, {".env": f"API_KEY={SECRET}\n"})
     commit(command, ".env")
-    said = import_files(command, {})
+    said = import_files(command, {}, ".env")
     assert ".env is tracked by git" in said
     assert "rotate them" in said
 

@@ -43,7 +43,7 @@ def test_a_team_s_secret_gets_a_reference_and_no_personal_copy(clone: CommandLin
     assert run_env(clone)[find_reference(clone, ".env", "API_TOKEN")] == SECRET
     assert "local.shop" not in _succeed(clone, "list", "--all", "--store", "vault")
     _succeed(clone, "import", "--undo")
-    assert read(clone, ".env").startswith("# API_TOKEN=fw://")
+    assert "\n# API_TOKEN=fw://" in read(clone, ".env")
 
 
 @pytest.mark.parametrize("has_reference", [True, False])

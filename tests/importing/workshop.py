@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from factorywager.model.settings import DELIVERED
+from factorywager.project.dotenv.header import remove_header
 from harness.command_line import CommandLine
 from harness.parts import require
 
@@ -28,6 +29,11 @@ def write(command: CommandLine, files: Mapping[str, str]) -> None:
 
 def read(command: CommandLine, name: str) -> str:
     return (command.directory / name).read_bytes().decode()
+
+
+def read_lines(command: CommandLine, name: str) -> str:
+    """An imported file without the comment that explains it."""
+    return remove_header(read(command, name).encode()).decode()
 
 
 def read_manifest(command: CommandLine, folder: str = ".") -> dict[str, Any]:

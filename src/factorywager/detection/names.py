@@ -68,6 +68,13 @@ _HARMLESS_WORDS: Final = _words(
     "attempts retries cost rounds iterations bytes chars characters placeholder example environment target ref refs "
     "manager hasher hashers encoder validator validators verifier accessor duration within alphabet"
 )
+# What these name is often random, and yet no secret.
+_RANDOM_BY_NATURE: Final = _words(
+    "id ids uuid guid arn commit sha digest checksum integrity revision rev ref refs etag fingerprint version public "
+    "publishable anon site cert certificate cacert aud audience iss issuer user username login name names bucket "
+    "path file filename dir directory folder prefix suffix alphabet characters chars charset pattern regex example "
+    "placeholder idempotency pagination continuation next csrf xsrf authenticity request dedup dedupe cache object"
+)
 # Members in which docker compose and Helm name secrets that are elsewhere.
 _NAMES_OF_SECRETS: Final = MarkedPattern(
     r"(?i)(?:\A|\.)secrets\[[0-9]+\]\Z|existing_?-?secret\Z", "secret", ("]", "existing")
@@ -117,6 +124,14 @@ def named(key: str, text: str) -> bool | None:
             return verdict
         passed.append(words[at])
     return False if "public" in words[-2:] else None
+
+
+def explains_random_value(key: str) -> bool:
+    """Whether a setting's name leads one to expect a random value, as CLIENT_ID does and PRIMARY_KEY does not."""
+    words = [part for word in _WORD.findall(key[-512:]) for part in _parts(word.lower())]
+    kinds = (_RANDOM_BY_NATURE, _HARMLESS_WORDS, _KEYS_OF_OTHER_KINDS, _TOKENS_OF_OTHER_KINDS)
+    telling = next((word for word in reversed(words) if any(word in each for each in kinds)), None)
+    return telling is None or telling in _RANDOM_BY_NATURE
 
 
 def _verdict(words: Sequence[str], text: str, *, last: bool, alone: bool) -> bool | None:

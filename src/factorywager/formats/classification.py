@@ -7,6 +7,7 @@ The signs of a secret, the most reliable first: what the file's format knows, th
 
 from __future__ import annotations
 
+import re
 import string
 from collections.abc import Iterator
 from itertools import islice
@@ -14,13 +15,14 @@ from typing import TYPE_CHECKING, Final
 
 from ..detection.indirect_values import instruction, without_substitutions
 from ..detection.marked_pattern import MarkedPattern
-from ..detection.names import is_plain, is_setting, named
+from ..detection.names import explains_random_value, is_plain, is_setting, named
 from ..detection.placeholders import is_placeholder
 from ..detection.tokens import Token, known
 from ..model.named_tuple import NamedTuple
 from ..model.reference import is_reference
 
 if TYPE_CHECKING:
+    from ..detection.heuristics import Look
     from .found import Found
 
 # Variables that a builder copies into web pages, so that they are public whatever their names are.
@@ -30,6 +32,7 @@ _PUBLIC_PREFIX: Final = MarkedPattern(
     ("PUBLIC_", "_APP_", "REACT_NATIVE_", "VITE_", "GATSBY_", "STORYBOOK_", "PARCEL_", "FARM_"),
 )
 _PUBLIC_SHAPES: Final = frozenset({"Google API key", "JSON Web Token"})  # that their issuers mean to be published
+_PUBLIC_URLS: Final = ("URL with a token", "URL with a key", "signed URL")  # such as a Sentry DSN
 _PUBLIC_VALUE: Final = MarkedPattern(
     r"(?s)-----BEGIN (?:[A-Z0-9]{2,10} ){0,2}(?:PUBLIC KEY(?: BLOCK)?|CERTIFICATE(?: REQUEST)?|X509 CRL)-----.*"
     r"|(?:ssh-(?:rsa|dss|ed25519)|ecdsa-sha2-[a-z0-9-]+|sk-[a-z0-9-]+@openssh\.com) AAAA[A-Za-z0-9+/=]+.*"
@@ -58,6 +61,19 @@ _INSIDE: Final = (
             "=",
             _INSIDE_MARKS,
         ),
+    ),
+    (  # without a scheme: Go's drivers for MySQL and Snowflake, and Oracle's clients
+        "connection string",
+        MarkedPattern(
+            r"\A(?:[\w.-]{1,64}:(?!//)(\S{1,256})@(?!v?[0-9]+(?:\.[0-9]+){0,2}/)"  # not a package's version
+            r"(?:[a-z][\w-]{1,30}\([^\s()]{0,300}\)|[\w.-]{0,253}(?::[0-9]{1,5})?)/"
+            r"|(?:jdbc:oracle:[a-z]{3,4}:)?\w{1,64}/([^\s/@]{1,256})@(?://)?[\w.-]{1,253}:[0-9]{2,5}[:/])",
+            "@",
+        ),
+    ),
+    (  # IFTTT; the word says what follows, so the key need not look random
+        "URL with a key",
+        MarkedPattern(r"\Ahttps?://[^\s?#]{1,300}/(?:api[_-]?)?key/([A-Za-z0-9]{16,200})(?![^/?#])", "://", "key/"),
     ),
     (
         "signed URL",
@@ -136,6 +152,9 @@ _HOOK_URL: Final = MarkedPattern(
     ("hook", "trigger", "ping", "push", "heartbeat", "/key/", "/token/"),
 )
 _PATH_KEY: Final = MarkedPattern(r"[A-Za-z0-9_=-]{16,200}")
+_ONE_PIECE: Final = MarkedPattern(r"[A-Za-z0-9+/=_-]{20,4096}")
+_UNBROKEN: Final = MarkedPattern(r"[A-Za-z0-9]{32}|(?=[A-Za-z]*[0-9])(?=[0-9]*[A-Za-z])[A-Za-z0-9]{20}")
+_HOST: Final = r"(?<=://)(?:([^\s/]*)@)?[^\s/?#]*|[A-Za-z0-9.-]{1,200}\.(?:com|org|net|io|co|dev|app|cloud)\b"
 _COMMIT: Final = MarkedPattern(r"[0-9a-f]{40}")
 _OPAQUE: Final = MarkedPattern(r"[A-Za-z0-9+/=_.~!@#$%^&*-]{16,4096}")
 
@@ -159,6 +178,7 @@ _MOST_FIELDS: Final = 2000  # that are judged in one JSON value
 _SPACE: Final = string.whitespace  # ASCII's, as in the patterns of `detection.tokens`
 _SWITCHES: Final = ("true", "false", "yes", "no", "on", "off")
 PLACEHOLDER: Final = "a placeholder"  # `Judgement.why_not` of one
+CONFIGURATION: Final = "configuration"  # and of a setting
 
 
 class Suspicion(NamedTuple):
@@ -240,9 +260,9 @@ def judge(key: str, value: str, *, secret: bool | None = None, example: bool = F
         return Judgement(Suspicion("the file's format" if token is None else token.name, token))
     if _stands_for_another(text, token, example=example):
         is_switch = text.lower() in _SWITCHES and not named(key, text)
-        return Judgement(None, "configuration" if is_switch else PLACEHOLDER)
+        return Judgement(None, CONFIGURATION if is_switch else PLACEHOLDER)
     if secret is not None:
-        return Judgement(Suspicion("the file's format")) if secret else Judgement(None, "configuration")
+        return Judgement(Suspicion("the file's format")) if secret else Judgement(None, CONFIGURATION)
     return _judged(key, text, token)
 
 
@@ -255,6 +275,20 @@ def is_value(key: str, value: str) -> bool:
     return not judgement.stays and judgement.why_not not in ("empty", PLACEHOLDER)
 
 
+def rate_randomness(value: str) -> Look:
+    """The look of a value's most random part, whatever its name; a long unbroken part counts as random.
+
+    A host does not count, because cloud providers generate those.
+
+    .. versionadded:: 1.5
+    """
+    from ..detection.heuristics import Look, look
+
+    text = re.sub(_HOST, lambda host: f" {host[1] or ''} ", value[:20_000])
+    parts = [part for part in re.split(r"[\s,;:'\"]+|[/?&=]" if "://" in value else r"[\s,;:'\"]+", text) if part]
+    return max((Look.RANDOM if _UNBROKEN.search(part) else look(part) for part in parts), default=Look.NOTHING)
+
+
 def _judged(key: str, text: str, token: Token | None) -> Judgement:
     suspicion = _suspicion(key, text, token)
     if suspicion is not None:
@@ -263,7 +297,7 @@ def _judged(key: str, text: str, token: Token | None) -> Judgement:
         return Judgement(None, "public: it becomes part of web pages")
     if _PUBLIC_VALUE.fullmatch(text):
         return Judgement(None, "public")
-    return Judgement(None, "made of a variable", stays=True) if _refers(text) else Judgement(None, "configuration")
+    return Judgement(None, "made of a variable", stays=True) if _refers(text) else Judgement(None, CONFIGURATION)
 
 
 def _suspicion(key: str, text: str, token: Token | None) -> Suspicion | None:
@@ -274,6 +308,8 @@ def _suspicion(key: str, text: str, token: Token | None) -> Suspicion | None:
     if _PUBLIC_VALUE.fullmatch(text):
         return None
     reason = _inside(text)
+    if public and reason in _PUBLIC_URLS:
+        return None
     if reason is None and not public:
         reason = _by_name_or_look(key, text) or _find_in_json(key, text)
     return None if reason is None else Suspicion(reason)
@@ -285,7 +321,10 @@ def _by_name_or_look(key: str, text: str) -> str | None:
         is_named = named(container[1], text)
     if is_named:
         return None if is_setting(text) else "name"
-    return "random" if is_named is None and _is_random(text) else None
+    if not _is_random(text):
+        return None
+    # PRIMARY_KEY may name a column, but not with such a value
+    return "random" if is_named is None or (_ONE_PIECE.fullmatch(text) and not explains_random_value(key)) else None
 
 
 def _find_in_json(key: str, text: str) -> str | None:

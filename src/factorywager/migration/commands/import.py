@@ -1,11 +1,11 @@
 """Move a project's secrets from .env files to the store.
 
 Reads `.env` and `.env.local`, or FILES, and declares the secrets in `factorywager.toml`. Settings stay in the files.
-At the root of a monorepo, it imports every app.
+So do values that are committed to git, unless you specify their file. At the root of a monorepo, it imports every app.
 
-Afterwards, start your app with `fw run -- COMMAND`. `import` checks that the app gets the same values as before, in
-every mode (such as development, test and production). If a secret cannot be moved safely, it stays in its file, and
-the command explains why and exits with status 20.
+Afterwards, start your app with `fw run -- COMMAND`. `import` checks that the dotenv loaders that it finds get the same
+values as before, in every mode (such as development, test and production). If a secret cannot be moved safely, it stays
+in its file, and the command explains why and exits with status 20.
 
 A file that is encrypted with sops is decrypted with `sops`, and stays unchanged. 1Password references (`op://…`) are
 read with `op`, after you confirm them.
@@ -41,6 +41,7 @@ from ..importing.batch import Batch, carry_out, plan_batch
 from ..importing.choosing import Wishes
 from ..importing.gathering import Gathered, gather
 from ..importing.onepassword import OpValue, find_op_values, read_op_values
+from ..importing.plaintext import describe_alternatives
 from ..importing.planning import Context
 from ..importing.targets import Services
 from ..mcp.configs import is_mcp_file
@@ -120,7 +121,12 @@ def _import(session: Session, options: Options, named: Sequence[ValueFile], migr
     services = Services(session.settings.service, session.has_named_service, journals)
     if any(source.is_encrypted for source in named):
         return _import_encrypted(session, options, named, migrations, services)
-    gathered = session.run(gather(named, services, Deadline(options.timeout)))
+    try:
+        gathered = session.run(gather(named, services, Deadline(options.timeout)))
+    except NotFoundError:
+        for text in describe_alternatives(os.curdir):
+            session.output.warning(text)
+        raise
     if all(file.source.is_encrypted for file in gathered.files):
         return _import_encrypted(session, options, [file.source for file in gathered.files], migrations, services)
     migrate.heed_interrupted(session, {file.source.path or "" for file in gathered.files}, journals)
@@ -138,7 +144,7 @@ def _import(session: Session, options: Options, named: Sequence[ValueFile], migr
         context = context._replace(wishes=context.wishes._replace(only=chosen))
         report = ImportReport(session, options, gathered, plan(context), is_answered=True)
         report.warn()
-    force = options.force or ask_to_replace(session, migrations, report.batch, may_ask=may_ask)
+    force = ask_to_replace(session, migrations, report.batch, may_ask=may_ask and not options.force) or options.force
     batch = report.batch._replace(jobs=[job._replace(force=force) for job in report.batch.jobs])
     try:
         if options.dry_run or len(batch.jobs) > 1:  # no app is changed if another one cannot be
@@ -197,7 +203,8 @@ def _resolve_op(session: Session, options: Options, gathered: Gathered, *, may_a
 
 
 def _read_wishes(options: Options) -> Wishes:
-    return Wishes(options.all, frozenset(options.only) or None, frozenset(options.without))
+    is_explicit = bool(options.files or options.only or options.all)
+    return Wishes(options.all, frozenset(options.only) or None, frozenset(options.without), committed=is_explicit)
 
 
 def _get_profile(session: Session) -> str | None:

@@ -64,7 +64,7 @@ def import_encrypted(
         and not confirm_step(session, f"Copy them to {name_store(session)}?")
     ):
         return Result(text="Nothing was imported.")
-    force = force or confirm_overwriting(session, migrations, list(plan.jobs.values()), may_ask=may_ask)
+    force = confirm_overwriting(session, migrations, list(plan.jobs.values()), may_ask=may_ask and not force) or force
     jobs = [job._replace(force=force) for job in plan.jobs.values()]
     tallies = [Tally() for _ in jobs]
     failure = None

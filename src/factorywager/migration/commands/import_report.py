@@ -19,10 +19,13 @@ from ...model.op_references import OP_UNRESOLVED
 from ...model.plurals import format_count
 from ...model.ref import describe_store
 from ...model.shell import join_arguments, quote_argument
+from ...project.dotenv.layout import Layout
+from ...transports.git import committed_at
 from ..checkout import load_project
 from ..importing.cautions import join_names, list_cautions
-from ..importing.choosing import Candidate
+from ..importing.choosing import COMMITTED, Candidate
 from ..importing.gathering import find_other_files
+from ..importing.plaintext import describe_leftovers
 from ..importing.reading import Reading
 from ..selection import STRAY, looks_like
 from ..starts import find_start_command
@@ -82,13 +85,15 @@ class ImportReport:
         self._stuck = [each for each in self._left if self._is_stuck(each)]
 
     def announce(self) -> None:
-        """Name the secrets, and what will not work as before."""
+        """Name the secrets, what stays in plaintext, and what will not work as before."""
         if self._moved:
             files = join_names(move.file.shown for move in self._moved)
-            settings = sum(each.reason is None for each in self._left)
+            settings = sum(each.reason is None or each.why == COMMITTED for each in self._left)
             staying = f" ({format_count(settings, 'setting')} will stay)" if settings else ""
             self._session.output.note(f"Found {format_count(len(self._moved), 'secret')} in {files}{staying}:")
             self._session.output.note(f"  {join_names(move.found.key for move in self._moved)}")
+        for text in dict.fromkeys([*self._describe_leftovers(), *self._describe_new_tables()]):
+            self._session.output.warning(text)
         self.warn()
 
     def warn(self) -> None:
@@ -121,8 +126,31 @@ class ImportReport:
         text = name_program("\n".join(map(shown, lines)))
         return Result(self._document, text=text or None, failure=failure, status=status)
 
+    def _describe_leftovers(self) -> Iterator[str]:
+        for plan in self.batch.plans:
+            undecided = [
+                each
+                for each in plan.left
+                if not self._only and each.name not in self._without and not self._is_stuck(each)
+            ]
+            yield from describe_leftovers(undecided, Layout(plan.table, self._gathered.survey.top))
+
+    def _describe_new_tables(self) -> Iterator[str]:
+        """Releases before 1.4.0 reject ``[dotenv]``, and teammates may already use a committed manifest with one."""
+        for plan in self.batch.plans:
+            target, deadline = plan.target, Deadline(self._session.options.timeout)
+            is_new = plan.moves and target.file is not None and "dotenv" not in target.written
+            change = self.batch.manifests.get(target.folder) if is_new else None
+            if change is not None and self._session.run(committed_at(change.path, deadline)) is not None:
+                yield (
+                    f"{os.path.relpath(change.path)} gets a [dotenv] table, which fw rejects before release 1.4.0; "
+                    f"ask your teammates to upgrade before you commit it"
+                )
+
     def _is_stuck(self, candidate: Candidate) -> bool:
         """Whether a value stays that the user expects to move."""
+        if candidate.why == COMMITTED:
+            return False
         if self._only:
             return candidate.is_fixed and candidate.name in self._only
         is_secret = candidate.reason is not None or candidate.is_wanted
@@ -137,6 +165,11 @@ class ImportReport:
                 f"Would move {secrets} to {store}."
                 if dry_run
                 else f"Moved {secrets} to {store}. Checked that your app gets the same values."
+            )
+        if replaced := self._list_replaced():
+            yield (
+                f"{'Would replace' if dry_run else 'Replaced'} the stored value of {join_names(replaced)}, for every "
+                f"checkout of this project."
             )
         if updated:
             yield (
@@ -181,6 +214,15 @@ class ImportReport:
             run = format_run(self._session, apps)
             yield f"Start your app:      {where and f'cd {where} && '}{run} -- {start or 'COMMAND'}"
             yield f"Undo (for 30 days):  fw import --undo{option}"
+
+    def _list_replaced(self) -> list[str]:
+        """The variables whose stored value is lost, and not just moved to another entry."""
+        return [
+            step.found.key
+            for job, tally in zip(self.batch.jobs, self.tallies, strict=True)
+            for step in (() if tally.plan is None else tally.plan.steps)
+            if step.state == "conflict" and (job.edit is None or step.name not in job.edit.replaces)
+        ]
 
     def _document(self) -> Migrated:
         files = self._gathered.files

@@ -3,13 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
+from ...detection.heuristics import Look
 from ...formats import sops
-from ...formats.classification import PLACEHOLDER
+from ...formats.classification import PLACEHOLDER, rate_randomness
 from ...model.op_references import OP_UNRESOLVED
 from ...model.reference import is_reference
+from ...project.dotenv.file_names import LOCAL_SUFFIX
+from ...project.dotenv.lines import index_lines
 from ...project.dotenv.values import is_sample
+from ...transports.files.reading import text_of
 from ..selection import ChosenValue, judgement_of, propose
 from .onepassword import REASON, OpValue
 from .reading import ImportFile, Reading, has_own_secret, read_line
@@ -20,6 +24,8 @@ if TYPE_CHECKING:
     from ...project.dotenv.lines import Line
     from .targets import Target
 
+COMMITTED: Final = "a committed default"  # `Candidate.why` of one
+
 
 class Wishes(NamedTuple):
     """The user's choice.
@@ -28,11 +34,13 @@ class Wishes(NamedTuple):
         every: take settings too.
         only: just these variables; ``None`` for no such limit.
         without: these stay.
+        committed: take lines that git's last commit has too.
     """
 
     every: bool = False
     only: Collection[str] | None = None
     without: Collection[str] = ()
+    committed: bool = True
 
 
 class Candidate(NamedTuple):
@@ -44,6 +52,7 @@ class Candidate(NamedTuple):
         why: why it stays unless the user asks for it, for ``--json``.
         is_fixed: whether it stays even then.
         is_wanted: whether it is to move.
+        is_committed: whether git's last commit has the same line.
     """
 
     file: ImportFile
@@ -53,6 +62,7 @@ class Candidate(NamedTuple):
     why: str
     is_fixed: bool
     is_wanted: bool = False
+    is_committed: bool = False
 
     @property
     def name(self) -> str:
@@ -63,27 +73,54 @@ class Candidate(NamedTuple):
         """Whether its loaders build it from other variables."""
         return self.reading.value is None and bool(self.reading.parts)
 
+    @property
+    def looks_real(self) -> bool:
+        """Whether it has more than the words of a default or a dummy, such as ``postgres`` or ``sk_test_dummy``."""
+        return rate_randomness(self.found.value) >= Look.PASSWORD
+
 
 def list_candidates(
     target: Target, files: Sequence[ImportFile], layout: Layout, wishes: Wishes, op_values: Sequence[OpValue] = ()
 ) -> list[Candidate]:
-    """Every value that these files still have, in their order."""
+    """Every value that these files still have, in their order, with the user's choice."""
+    lines = {file.path: file.lines for file in layout.imported}
+    made = []
+    for each in judge_files(files, layout, op_values, target):
+        is_overridden = each.name in lines.get(each.file.path + LOCAL_SUFFIX, ())
+        is_default = each.is_committed and (
+            (each.reason is not None and not wishes.committed) or (is_overridden and not each.looks_real)
+        )
+        candidate = each._replace(why=COMMITTED, is_fixed=True) if is_default else each
+        made.append(candidate._replace(is_wanted=_is_wanted(candidate, wishes)))
+    return made
+
+
+def judge_files(
+    files: Sequence[ImportFile], layout: Layout, op_values: Sequence[OpValue] = (), target: Target | None = None
+) -> list[Candidate]:
+    """Every value that these files still have, in their order.
+
+    Args:
+        target: whose declared secrets count whatever they look like.
+    """
     variables = {name for file in layout.imported for name in file.lines}
-    indexed = {file.path: file.lines for file in layout.imported}
     referring = {(each.file.path, each.name): each for each in op_values}
     made = []
     for file in files:
         loaders = file.loaders or layout.loaders
+        lines, committed = (index_lines(text_of(raw or b"")) for raw in (file.source.raw, file.committed))
         for found in file.source.found:
-            line = indexed.get(file.path, {}).get(found.key)
+            line, before = lines.get(found.key), committed.get(found.key)
             if (op_value := referring.get((file.path, found.key))) is not None:
                 made.append(_judge_op(file, found, op_value))
             elif line is None or line.form != "reference":
                 judge = _pin if found.origin is not None and found.origin.what == sops.ENCRYPTED else _judge
                 candidate = judge(file, found, read_line(file, found, loaders, variables))
-                made.append(_heed_manifest(candidate, target, layout, line))
-    made = _add_containers(made)
-    return [each._replace(is_wanted=_is_wanted(each, wishes)) for each in made]
+                if target is not None:
+                    candidate = _heed_manifest(candidate, target, layout, line)
+                is_committed = line is not None and before is not None and line.text == before.text
+                made.append(candidate._replace(is_committed=is_committed))
+    return _add_containers(made)
 
 
 def _pin(file: ImportFile, found: Found, reading: Reading) -> Candidate:

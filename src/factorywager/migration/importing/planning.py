@@ -216,11 +216,6 @@ class _Planner:
             template = unquote_template(candidate.reading.written)
             value = template and Expander(self._original, {}, self._plain.get).read(name)
             found = found._replace(value=template or "")
-        if stronger is not None and file.committed is not None and candidate.reading.written.encode() in file.committed:
-            self._left.append(
-                candidate._replace(reason=None, why="a committed default", is_fixed=True, is_wanted=False)
-            )
-            return
         entry, is_shadowed = self._entries.get_name(name), stronger is not None and stronger.delivered != value
         why = find_reason_to_stay(
             candidate, self._target, self._layout, self._files, is_part=name in self._parts, is_shadowed=is_shadowed

@@ -106,6 +106,8 @@ def find_target(folder: str, sources: Sequence[ValueFile], services: Services, t
         ConflictError: the user named a service, and the manifest has another one.
     """
     project, file = load_project(folder), manifest_in(folder)
+    if project is not None:
+        project.require_checked_out()
     if file is None or project is None:
         return Target(folder, _choose_service(folder, sources, project, services, taken), project, None, {})
     import tomllib

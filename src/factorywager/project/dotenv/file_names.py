@@ -8,7 +8,8 @@ from typing import Final
 LOCAL_SUFFIX: Final = ".local"
 
 _USUAL: Final = (".env", ".env.local")
-_EXAMPLE: Final = frozenset({"example", "sample", "template", "dist", "tmpl", "tpl", "defaults", "schema"})
+_SAMPLE: Final = frozenset({"example", "sample", "template"})
+_EXAMPLE: Final = _SAMPLE | {"dist", "tmpl", "tpl", "defaults", "schema"}  # only as a whole part: schema-registry.env
 _OTHER_FORMATS: Final = (
     ".json", ".yaml", ".yml", ".toml", ".ini", ".cfg", ".csv", ".tsv", ".sh", ".js", ".cjs", ".mjs", ".ts", ".mts",
     ".py", ".php", ".rb", ".go", ".md", ".txt", ".enc", ".age", ".gpg", ".vault", ".keys", ".me",
@@ -16,9 +17,10 @@ _OTHER_FORMATS: Final = (
 
 # Compiled when they are first used: most runs see only the usual names.
 _OF_PROFILE: Final = r"(?:.*[/\\])?\.env\.(?!local\Z)([a-z][a-z0-9_-]*)(?:\.local)?"
-# the copy that an editor or a person has left, such as .env.bak, .env.local~ and .env.production.old
+# the copy that an editor or a person has left, such as .env.bak, .env.local~, .env.production.old and .env copy
 _COPY: Final = (
-    r"(?i).*(?:~|[._-](?:bak|backup|old|orig|save|saved|copy|tmp|temp|sw[a-p]|rej|dpkg-\w+|\d+))(?:[._-]?\d+)*"
+    r"(?i).*(?:~|#|[ ._-](?:bak|bk|bkp|backup|old|orig|save|saved|copy|tmp|temp|sw[a-p]|rej|dpkg-\w+|\d+|\(\d+\)))"
+    r"(?:[ ._-]?\d+)*+|.* (?:copy|\(\d+\))\.\w+"
 )
 
 
@@ -33,6 +35,9 @@ def is_dotenv_name(name: str) -> bool:
 def is_example(file: str) -> bool:
     """Whether a file of this name is an example of another one."""
     name = file.replace("\\", "/").rpartition("/")[2].lower()
+    words = name.replace("-", ".").replace("_", ".").split(".")
+    if "env" in words[:2] and not _SAMPLE.isdisjoint(words[1:]):  # .env.dev-sample, env_example
+        return True
     return not _EXAMPLE.isdisjoint(name.replace(".env-", ".").replace(".env_", ".").split("."))
 
 

@@ -1,0 +1,168 @@
+"""Name what stays in plaintext in and beside a project's dotenv files.  `import`, `check` and `status` print it."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from typing import TYPE_CHECKING, Final
+
+from ...detection.heuristics import Look
+from ...detection.names import explains_random_value, named
+from ...errors import FactoryWagerError
+from ...flow import Deadline, blocking
+from ...formats.classification import CONFIGURATION, rate_randomness, suspect
+from ...model.reference import is_reference
+from ...model.shell import join_arguments
+from ...project import value_files
+from ...project.dotenv.file_names import is_copy
+from ...project.dotenv.values import is_sample
+from ...transports.git import committed_at
+from ..selection import looks_like
+from ..unparsed import unparsed_secrets
+from .cautions import join_names
+from .choosing import Candidate, judge_files
+from .reading import ImportFile
+
+if TYPE_CHECKING:
+    from ...project.dotenv.layout import Layout
+    from ...project.value_files import ValueFile
+
+_SECONDS: Final = 10  # for reading one file, and its committed version
+_ENV_IN_NAME: Final = r"(?i)(?<![a-z])(?:env|dev\.vars)(?![a-z]|\.(?:py|[cm]?[jt]s|rb|php|go)\b)"
+# Files that projects use in place of .env, with their formats and the way out.
+_ALTERNATIVES: Final = (
+    (".envrc", "shell", "move those lines to .env, and run `fw import`"),
+    (".streamlit/secrets.toml", "toml", "`fw import` leaves it, because st.secrets reads only that file"),
+)
+
+
+def list_plaintext_warnings(layout: Layout) -> list[str]:
+    """One warning for each group of values that may be secrets.  It judges lines as `import` does."""
+    folders, imported = _list_folders(layout), {file.path for file in layout.imported}
+    paths = [file.path for file in layout.files if os.path.dirname(file.path) in folders]
+    files = [file for path in paths if (file := _read_file(path, takes=path in imported)) is not None]
+    candidates = judge_files(files, layout)
+    secrets = [each for each in candidates if not each.is_committed and _is_movable_secret(each, layout)]
+    warnings = [
+        f"{file.shown} has {join_names(names)} in plaintext; run `{_format_import(file, names)}`"
+        for file, names in _group_names(secrets)
+    ]
+    for file in files:
+        if file.takes and (lines := [str(each.line) for each in unparsed_secrets(file.source)]):
+            where = f"line{'s' if len(lines) > 1 else ''} {join_names(lines)}"
+            warnings.append(f"{file.shown} seems to have a secret in a comment or command ({where}); remove it by hand")
+    # `import` has listed identifiers such as CLIENT_ID once; nothing would end a warning about them here
+    rest = [each for each in candidates if each.reason or not _is_identifier(each)]
+    return [*warnings, *describe_leftovers(rest, layout)]
+
+
+def describe_leftovers(candidates: Sequence[Candidate], layout: Layout) -> Iterator[str]:
+    """Warnings for what a bare `import` does not move: committed secrets, random settings, and other files.
+
+    Args:
+        candidates: the values that stay.
+    """
+    committed = [each for each in candidates if each.is_committed and _is_movable_secret(each, layout)]
+    for file, names in _group_names(committed):
+        yield (
+            f"{file.shown} is committed with {join_names(names)}; if that is not a public default, run "
+            f"`{_format_import(file, names)}` and rotate it"
+        )
+    for file, names in _group_names(each for each in candidates if _is_random_setting(each, layout)):
+        subject = "has a long or random value" if len(names) == 1 else "have long or random values"
+        yield (
+            f"{join_names(names)} in {file.shown} {subject}; to move a secret that was missed, run "
+            f"`{_format_import(file, names if len(names) == 1 else ['NAME'], is_setting=True)}`"
+        )
+    for folder in _list_folders(layout):
+        yield from _describe_copies(folder, layout)
+        yield from describe_alternatives(folder)
+
+
+def describe_alternatives(folder: str) -> Iterator[str]:
+    """Warnings for the files of a folder that have secrets in place of a dotenv file."""
+    for name, format_name, advice in _ALTERNATIVES:
+        source = _read_source(os.path.join(folder, name), format_name)
+        if source is not None and (names := [each.key for each in source.found if looks_like(source, each)]):
+            yield f"{source.given} has {join_names(names)} in plaintext; {advice}"
+
+
+def _is_movable_secret(candidate: Candidate, layout: Layout) -> bool:
+    """Whether a value is a secret, and not a dummy that a test file, a commit or an override is expected to have."""
+    if candidate.reason is None or is_reference(candidate.found.value) or _is_sample(candidate, layout):
+        return False
+    file, value = candidate.file, candidate.found.value
+    if candidate.is_committed and not file.takes:  # test keys are often random, so only an issuer's shape counts
+        suspicion = suspect(candidate.name, value)
+        if suspicion is None or suspicion.token is None:
+            return False
+    is_pasted = file.takes and not candidate.is_committed and candidate.name not in layout.table.variables
+    return is_pasted or candidate.looks_real
+
+
+def _is_random_setting(candidate: Candidate, layout: Layout) -> bool:
+    is_own = candidate.file.takes and not candidate.is_committed and candidate.why == CONFIGURATION
+    if not is_own or candidate.reason is not None:
+        return False
+    return rate_randomness(candidate.found.value) is Look.RANDOM and not _is_sample(candidate, layout)
+
+
+def _is_identifier(candidate: Candidate) -> bool:
+    return named(candidate.name, candidate.found.value) is False and explains_random_value(candidate.name)
+
+
+def _is_sample(candidate: Candidate, layout: Layout) -> bool:
+    """Whether the example file has the value too."""
+    lines = (file.lines.get(candidate.name) for file in layout.examples)
+    return any(line is not None and line.text == candidate.reading.written for line in lines)
+
+
+def _describe_copies(folder: str, layout: Layout) -> Iterator[str]:
+    """A copy may be cut off or in no loader's syntax, so it is not parsed strictly."""
+    with suppress(OSError):
+        for name in sorted(os.listdir(folder)):
+            path = os.path.join(folder, name)
+            if not re.search(_ENV_IN_NAME, name) or not is_copy(name) or path in map(layout.locate, layout.table.files):
+                continue
+            file = layout.read_file(path)
+            lines = [] if file is None else [line for line in file.lines.values() if line.form == "value"]
+            secrets = [line for line in lines if suspect(line.name, line.text.strip("'\"`"))]
+            if names := [line.name for line in secrets if not is_sample(layout, line)]:
+                shown = os.path.relpath(path)
+                yield f"{shown} is a copy with {join_names(names)} in plaintext; delete it if you no longer need it"
+
+
+def _list_folders(layout: Layout) -> list[str]:
+    paths = map(layout.locate, layout.table.files)
+    return list(dict.fromkeys([layout.table.directory, *map(os.path.dirname, paths)]))
+
+
+def _read_file(path: str, *, takes: bool) -> ImportFile | None:
+    with suppress(FactoryWagerError):
+        if (source := _read_source(path, "dotenv")) is not None:
+            return ImportFile(path, source, (), blocking.run(committed_at(path, Deadline(_SECONDS))), takes)
+    return None
+
+
+def _read_source(path: str, format_name: str) -> ValueFile | None:
+    """``None`` for an encrypted file, a pipe, and a file that `import` would reject with its own message."""
+    with suppress(FactoryWagerError):
+        if os.path.isfile(path):
+            source = blocking.run(value_files.read(os.path.relpath(path), format_name, Deadline(_SECONDS)))
+            return None if source.is_encrypted else source
+    return None
+
+
+def _group_names(candidates: Iterable[Candidate]) -> list[tuple[ImportFile, list[str]]]:
+    groups: dict[str, tuple[ImportFile, list[str]]] = {}
+    for each in candidates:
+        groups.setdefault(each.file.path, (each.file, []))[1].append(each.name)
+    return list(groups.values())
+
+
+def _format_import(file: ImportFile, names: Sequence[str], *, is_setting: bool = False) -> str:
+    """The command that moves these variables, and no committed default beside them."""
+    only = [word for name in names for word in ("--only", name)] if is_setting or file.committed is not None else []
+    return f"fw import {join_arguments([file.shown, *only])}"
