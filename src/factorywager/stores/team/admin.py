@@ -13,7 +13,7 @@ from ...model.named_tuple import NamedTuple
 from ...model.suggestions import suggest_name
 from ..store import Terms
 from .access import TeamAccess
-from .file import FILE, STORE, Book, Names, TeamLine, name_of, new_key, seal
+from .file import FILE, STORE, Book, Names, TeamLine, join_keys, name_of, new_key, seal
 from .identity import check_public_keys, new
 from .opened import OpenTeam, enveloped, value_of
 
@@ -118,7 +118,7 @@ class TeamAdmin:
             ArgumentValueError: it is not a public key.
             ConflictError: a member has this name, or this key.
         """
-        public = check_public_keys(public)
+        publics = check_public_keys(public).splitlines()
 
         def change(opened: OpenTeam) -> tuple[Book, None]:
             members = opened.members()
@@ -128,12 +128,12 @@ class TeamAdmin:
                     hint="to change a member's key, remove the member and add them again",
                     store=STORE,
                 )
-            other = next((each for each, line in members.items() if {*line.publics} & {*public.splitlines()}), None)
+            other = next((each for each, line in members.items() if {*line.publics} & {*publics}), None)
             if other is not None:
                 raise ConflictError(
                     f"this key already belongs to {other}", hint="run `fw team list` to see the members", store=STORE
                 )
-            line = opened.replacing(TeamLine((name,), public=public))
+            line = opened.replacing(TeamLine((name,), public=join_keys(publics)))
             return enveloped(_recorded(opened.book, line), opened.keys.values(), [*members.values(), line]), None
 
         yield from self._change(change, terms)

@@ -51,6 +51,10 @@ _REMEMBERED: Final = 12  # earlier lines that one names: as often may a branch c
 _TEXT: Final = rb'("(?:[^"\\\\]|\\\\.)*")'
 _NAMED: Final = re.compile(rb'\{"(?:member":%b|service":%b,"name":%b),' % (_TEXT, _TEXT, _TEXT))
 
+# Releases before 1.4.0 encrypt to just the first key of a list that starts with an SSH key, and reject any other list.
+# So such a list starts with this line.  1.4.0 takes it for a key; as it was made from words, nobody has a private one.
+_SEVERAL: Final = "age1severalkeysqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqyd4cc6\n"
+
 Names: TypeAlias = tuple[str, ...]  # a member's name alone, or service and name of an entry
 
 
@@ -63,7 +67,7 @@ class TeamLine(NamedTuple):
         at: when; in UTC, as ISO 8601 has it.
         made: when it was first written.
         expires: after when reading the value warns; ``None`` if never.
-        public: the public keys of a member, one on each line.
+        public: the public keys of a member; see `join_keys`.
         gone: whether it records that the member, or the entry, was removed.
         identity: random, and the same when the line is sealed anew.
         replaces: the identities of lines before it, the latest first.
@@ -86,7 +90,7 @@ class TeamLine(NamedTuple):
     @property
     def publics(self) -> list[str]:
         """The public keys of a member."""
-        return (self.public or "").splitlines()
+        return (self.public or "").removeprefix(_SEVERAL).splitlines()
 
 
 class Book(NamedTuple):
@@ -126,6 +130,11 @@ class Book(NamedTuple):
     def replacing(self, lines: Sequence[TeamLine]) -> Book:
         """The same with these lines in the place of all others about the same; itself if there are none."""
         return self if not lines else self._replace(lines={**self.lines, **{line.names: (line,) for line in lines}})
+
+
+def join_keys(publics: Sequence[str]) -> str:
+    """A member's public keys as `TeamLine.public`, in a form of which no release uses only a part."""
+    return (_SEVERAL if len(publics) > 1 and publics[0].startswith("ssh-") else "") + "\n".join(publics)
 
 
 def following(before: Iterable[TeamLine], line: TeamLine) -> TeamLine:

@@ -44,7 +44,7 @@ def _document(session: Session, team: Team) -> TeamShown:
         "path": team.path,
         "me": team.me,
         "members": [
-            {"name": line.names[0], "key": str(line.public), "added_by": line.by, "since": line.at}
+            {"name": line.names[0], "key": "\n".join(line.publics), "added_by": line.by, "since": line.at}
             for line in team.members
         ],
         "former": [{"name": line.names[0], "left": line.at} for line in team.former],
