@@ -18,7 +18,7 @@ def quote_argument(word: str) -> str:
         return _quote_for_windows(word)
     from shlex import quote
 
-    return quote(word)
+    return re.sub(r"\\(?=[\\'])", r"'\\\\'", quote(word))  # fish has these two escapes within single quotes
 
 
 def join_arguments(words: Iterable[str]) -> str:

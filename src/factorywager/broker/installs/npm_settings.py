@@ -60,7 +60,7 @@ def load_npm_settings(registries: Registries) -> str | None:
         if key in of_variables and not key.startswith("//"):
             registries.variables |= {name: concealed for each, name in named.items() if _spell_setting(each) == key}
         else:
-            lines.append(f"{key}={json.dumps(concealed) if re.search('[;#]', concealed) else concealed}\n")
+            lines.append(_format_line(key, concealed))
         if key.endswith("_authToken") and (variable := _VARIABLE.fullmatch(raw.get(key, ""))):
             registries.variables[variable[1]] = concealed
     registries.home_files[".npmrc"] = "".join(lines)
@@ -100,6 +100,12 @@ def _parse_lines(text: str) -> Iterator[tuple[str, str]]:
         key, equals, value = line.strip().partition("=")
         if key and key[0] not in ";#[":
             yield _unquote(key), _unquote(value) if equals else "true"
+
+
+def _format_line(key: str, value: str) -> str:
+    """Return the line from which `_parse_lines`, and npm, read this key and value."""
+    spelled = (text if text.isprintable() and _unquote(text) == text else json.dumps(text) for text in (key, value))
+    return "=".join(spelled) + "\n"
 
 
 def _unquote(text: str) -> str:
@@ -185,7 +191,7 @@ def conceal_project_npmrc(registries: Registries, text: str, directory: str) -> 
             lines.append("" if re.search(r"(?i)_auth|_password|://\S*@", line) else line)
         elif login := _LOGIN.fullmatch(key):
             concealed = _conceal_project_login(registries, login[1] or _HUB, login[2], value)
-            lines.append(line if concealed == value else f"{key}={concealed}\n" if concealed else "")
+            lines.append(line if concealed == value else _format_line(key, concealed) if concealed else "")
         elif key.rpartition(":")[2] not in ("key", *_PROXIES):  # a proxy would take precedence over the broker
             if key.rpartition(":")[2] == "cafile":
                 registries.add_authority(value, directory, is_for_npm=True)

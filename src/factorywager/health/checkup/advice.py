@@ -7,6 +7,7 @@ afterwards.  Every other row gets manual steps.  No command depends on the curre
 from __future__ import annotations
 
 import os
+import re
 import sys
 import warnings
 from collections.abc import Collection, Sequence
@@ -113,7 +114,8 @@ class _Adviser:
             return self._split_project(exposure, folder, prospect.clashing)
         files = [os.path.relpath(file, folder) for file in exposure.files]
         named = [] if set(files) <= set(USUAL) else map(quote_path, files)
-        command = " ".join([f"cd {quote_path(folder)} && fw import", *named]) + self._format_options(prospect)
+        target = f"{folder}/." if folder.endswith("\n") else folder  # a command substitution drops final newlines
+        command = " ".join([f"cd {quote_path(target)} && fw import", *named]) + self._format_options(prospect)
         if prospect.moves and prospect.protected:  # not automatic, because the stored value may be the newer one
             return _make_manual(
                 f"A protected value is already stored for {', '.join(prospect.protected)}, and cannot be compared. "
@@ -231,5 +233,5 @@ def _quote_word(word: str) -> str:
     """Control characters and undecodable bytes are written as escapes, so that the command can be shown and pasted."""
     if word.isprintable():
         return quote_argument(word)
-    escaped = (chr(byte) if 32 <= byte < 127 and byte not in b"'\\" else f"\\{byte:03o}" for byte in os.fsencode(word))
-    return f"$'{''.join(escaped)}'"
+    escaped = re.sub(rb"[^\w ./]", lambda byte: b"\\%03o" % byte[0][0], os.fsencode(word)).decode()
+    return f"\"$(printf '{escaped}')\""  # fish and dash have no $'…'

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ...errors import ArgumentValueError
 from ...model.home import config_directory
-from ...transports.files.reading import read_owned
+from ...transports.files.reading import FileKind, read_owned
 from ..provider import NAMES
 from .lines import StoreCommands, parsed
 
@@ -41,12 +41,14 @@ def providers() -> dict[str, CommandProvider]:
     Raises:
         AccessDeniedError: others may write the file, and so would decide what is run.
         ArgumentValueError: it is not TOML, or a table is not usable.
+        TooLongError: it is over the limit.
     """
     directory = config_directory()
     path = f"{directory}{os.sep}{FILE}"
-    raw = None if directory is None else read_owned(path, _LONGEST)
+    raw = None if directory is None else read_owned(path, _LONGEST + 1)
     if raw is None:
         return {}
+    FileKind(FILE, _LONGEST).check_size(path, len(raw))
     import tomllib
 
     try:

@@ -55,8 +55,9 @@ def read(path: str) -> bytes:
     Raises:
         UnavailableError: there is no such file.
         AccessDeniedError: another user may have planted it; see `read_owned`.
+        TooLongError: it is over the limit.
     """
-    raw = read_owned(path, LONGEST, _FAILURES, found_from=os.curdir)
+    raw = read_owned(path, LONGEST + 1, _FAILURES, found_from=os.curdir)
     if raw is None and (top := top_of(os.path.dirname(path))) is not None:  # a branch from before the team began
         from ...transports.branches import find_branch
 
@@ -69,6 +70,7 @@ def read(path: str) -> bytes:
             "specify its path (FACTORYWAGER_STORE=team://PATH)",
             store=STORE,
         )
+    _KIND.check_size(path, len(raw))
     return raw
 
 

@@ -46,6 +46,11 @@ class FileKind(NamedTuple):
     failures: Failures = PLAIN
     hint: str | None = None  # for a directory or a device
 
+    def check_size(self, path: str, size: int) -> None:
+        """Raise `TooLongError` if a file of this kind cannot have so many bytes."""
+        if size > self.longest:
+            raise TooLongError(f"{path} is too large: the limit for {self.noun} is {self.longest:,} bytes")
+
 
 def named(path: str) -> str:
     """A file in a message, as `read_named` understands its name.
@@ -81,8 +86,7 @@ def read_named(path: str, kind: FileKind, deadline: Deadline) -> Contents:
             if not size:
                 return Contents(bytes(raw), stat.S_ISREG(mode))
             raw += chunk[:size]
-            if len(raw) > kind.longest:
-                raise TooLongError(f"{path} is too large: the limit for {kind.noun} is {kind.longest:,} bytes")
+            kind.check_size(path, len(raw))
     except OSError as error:
         raise kind.failures.of(error, path, "read") from None
     finally:

@@ -1,0 +1,51 @@
+"""Files that are too large, or have odd names or contents, get exact messages and commands."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from factorywager.broker.installs.npm_settings import load_npm_settings
+from factorywager.broker.installs.registries import Registries, StoredLogins
+from factorywager.formats import npmrc
+from harness.command_line import CommandLine
+from harness.parts import require
+
+
+@pytest.mark.external
+@pytest.mark.parametrize(
+    ("name", "store", "limit"), [("factorywager.team", "team", 64 << 20), ("factorywager/stores.toml", "own", 1 << 20)]
+)
+def test_a_file_over_its_limit_is_called_too_large(command: CommandLine, name: str, store: str, limit: int) -> None:
+    path = command.directory / name
+    path.parent.mkdir(exist_ok=True)
+    with path.open("wb") as file:
+        file.truncate(limit + 1)
+    done = command("get", "token", "--store", store, env={"XDG_CONFIG_HOME": str(command.directory)})
+    assert (done.status != 0, "is too large" in done.err, f"{limit:,} bytes" in done.err) == (True,) * 3, done.err
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", ["ends\\", "it\\'s \\\\ %s", "two\nlines 100%\\", "last\n"])
+def test_the_cd_of_checkup_works_in_every_shell(command: CommandLine, name: str) -> None:
+    folder = command.directory / name
+    folder.mkdir()
+    (folder / ".env").write_text("API_TOKEN=k3Jd8sLq0Zx7Vb2Nm5Tg\n")
+    findings = json.loads(command("checkup", str(command.directory), "--json").out)["findings"]
+    (fix,) = [each["command"] for each in findings if (each["command"] or "").startswith("cd ")]
+    for shell in require("fish", "zsh", "bash", "dash"):
+        script = fix.replace("fw import", "pwd")
+        assert subprocess.check_output([shell, "-c", script], env=command.env, text=True) == f"{folder}\n", shell
+
+
+def test_each_npm_setting_stays_one_setting_in_the_sandbox(tmp_path: Path) -> None:
+    settings = {"message": "one\nignore-scripts=false", "tag": " a;b ", "init-license": "a\\\\b", "x\ny": '"1"'}
+    (tmp_path / ".npmrc").write_text("".join(f"{json.dumps(a)}={json.dumps(b)}\n" for a, b in settings.items()))
+    logins = StoredLogins(lambda _: None, lambda *_: None, lambda *_: None)
+    registries = Registries({"NPM_CONFIG_GLOBALCONFIG": str(tmp_path / "none")}, str(tmp_path), logins)
+    load_npm_settings(registries)
+    before, after = (tmp_path / ".npmrc").read_bytes(), registries.home_files[".npmrc"].encode()
+    assert npmrc.read_values(after, ".npmrc", {}) == npmrc.read_values(before, ".npmrc", {})
