@@ -22,7 +22,7 @@ from ...model.shell import join_arguments, quote_argument
 from ...project.dotenv.layout import Layout
 from ...transports.git import committed_at
 from ..checkout import load_project
-from ..importing.cautions import join_names, list_cautions
+from ..importing.cautions import join_names, list_cautions, list_checked_loaders
 from ..importing.choosing import COMMITTED, Candidate
 from ..importing.gathering import find_other_files
 from ..importing.plaintext import describe_leftovers
@@ -161,11 +161,7 @@ class ImportReport:
         updated = [move.found.key for plan in batch.plans for move in plan.moves if move.text and not move.is_new]
         if self._moved:
             secrets = format_count(len(self._moved), "secret")
-            yield (
-                f"Would move {secrets} to {store}."
-                if dry_run
-                else f"Moved {secrets} to {store}. Checked that your app gets the same values."
-            )
+            yield f"{'Would move' if dry_run else 'Moved'} {secrets} to {store}.{self._describe_check()}"
         if replaced := self._list_replaced():
             yield (
                 f"{'Would replace' if dry_run else 'Replaced'} the stored value of {join_names(replaced)}, for every "
@@ -214,6 +210,11 @@ class ImportReport:
             run = format_run(self._session, apps)
             yield f"Start your app:      {where and f'cd {where} && '}{run} -- {start or 'COMMAND'}"
             yield f"Undo (for 30 days):  fw import --undo{option}"
+
+    def _describe_check(self) -> str:
+        """The sentence about the loaders whose values were compared; empty if there are none."""
+        loaders = [] if self._dry_run else list_checked_loaders(self.batch.plans)
+        return f" Checked the values for {join_names(loaders)}." if loaders else ""
 
     def _list_replaced(self) -> list[str]:
         """The variables whose stored value is lost, and not just moved to another entry."""

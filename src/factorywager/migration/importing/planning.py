@@ -300,7 +300,7 @@ class _Planner:
 def _draft_table(context: Context, target: Target, files: Sequence[ImportFile]) -> DotenvTable:
     """The table with all these files and their loaders, and with every other dotenv file below the folder."""
     before, folder = target.table, target.folder
-    found = [reader.loader for file in files for reader in file.served_readers if reader.loader != DOCKER]
+    found = [reader.loader for file in files for reader in file.readers if reader.loader != DOCKER]
     paths = [os.path.relpath(file.path, folder).replace(os.sep, "/") for file in files]
     return before._replace(
         files=list(dict.fromkeys([*before.files, *paths])),

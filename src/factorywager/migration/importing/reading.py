@@ -50,15 +50,9 @@ class ImportFile(NamedTuple):
         return self.source.given or ""
 
     @property
-    def served_readers(self) -> list[Reader]:
-        """Its readers.  A script that parses it by hand beside a real loader only gets a warning."""
-        known = [each for each in self.readers if each.loader != UNKNOWN]
-        return known if any(each.loader in LOADERS for each in known) else list(self.readers)
-
-    @property
     def loaders(self) -> list[Loader]:
         """Those that load it, without Docker's if there are others."""
-        known = [LOADERS[each.loader] for each in self.served_readers if each.loader in LOADERS]
+        known = [LOADERS[each.loader] for each in self.readers if each.loader in LOADERS]
         return [each for each in known if each.name != DOCKER] or known
 
 
