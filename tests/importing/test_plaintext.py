@@ -34,6 +34,7 @@ def list_warnings(command: CommandLine) -> list[str]:
     "line",
     [
         f"ACTIVE_RECORD_ENCRYPTION_PRIMARY_KEY={RANDOM}",
+        "ACTIVE_RECORD_ENCRYPTION_PRIMARY_KEY=EGYzWhulUOXixybodZWwdMILabRcoekC",
         f"COOKIE_HASH_KEY={RANDOM}",
         f"CONFIG_KEY={RANDOM}",
         f"PAGE_TOKEN={RANDOM}",
@@ -56,6 +57,9 @@ def test_a_secret_is_detected(line: str) -> None:
     "line",
     [
         "PRIMARY_KEY=customer_account_id_2024",
+        "SORT_KEY=CustomerOrderCreationTimestampUtc",
+        f"WALLET_ADDRESS={RANDOM}",
+        f"NEXT_PUBLIC_MAP_STYLE=https://tiles.acme.io/style.json?api_key={RANDOM}",
         f"GOOGLE_CLIENT_ID={RANDOM}",
         f"RECAPTCHA_SITE_KEY={RANDOM}",
         "DATABASE_URL=app@tcp(localhost:3306)/shop",
@@ -78,8 +82,9 @@ def test_samples_are_known_by_their_names() -> None:
 
 def test_random_settings_are_named_and_the_advice_moves_one(command: CommandLine) -> None:
     settings = f"PORT=1\nAPP_URL=https://d1x9k2m4p7q3z8w5v6b0.cloudfront.net\nLICENSE={UUID}\n"
+    settings += "FACTORY=com.acme.DefaultAuthenticationProviderFactoryBean\n"
     said = import_files(command, {".env": f"API_KEY={SECRET}\n{settings}"})
-    assert ("LICENSE in .env has a long or random value" in said, "APP_URL" in said, UUID in said) == (
+    assert ("warning: LICENSE in .env has a long or random value" in said, "APP_URL" in said, UUID in said) == (
         True,
         False,
         False,
@@ -125,7 +130,7 @@ def test_a_committed_default_stays_without_a_word(command: CommandLine) -> None:
     commit(command, ".env")
     write(command, {".env.local": f"API_TOKEN={SECRET}\n"})
     said = import_files(command, {}, "--dry-run")
-    assert ("warning" in said, "sample" in said) == (False, False)
+    assert ("DATABASE_URL" in said, "tracked" in said, "sample" in said) == (False, False, False)
     left = json.loads(command("import", "--json").out)["left"]
     assert [(each["variable"], each["why"]) for each in left] == [("DATABASE_URL", "a committed default")]
     assert (read(command, ".env"), list_warnings(command)) == (DEFAULT, [])

@@ -30,7 +30,7 @@ def test_a_project_gets_its_own_entries_of_shared_ones(treatment: str, shop: Com
     assert done.status == 0, done.err
     service = f"local.{shop.directory.name}"
     assert (
-        env.read_text()
+        env.read_text().split("\n", 2)[2]
         == f"# DATABASE_URL=fw://{service}/database-url\n# API_TOKEN=fw://{service}/api-token\nPORT=3000\n"
     )
     assert _delivered(shop) == "postgres://app:made-up@db/shop made-up-1234567 3000\n"

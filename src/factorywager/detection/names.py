@@ -73,7 +73,8 @@ _RANDOM_BY_NATURE: Final = _words(
     "id ids uuid guid arn commit sha digest checksum integrity revision rev ref refs etag fingerprint version public "
     "publishable anon site cert certificate cacert aud audience iss issuer user username login name names bucket "
     "path file filename dir directory folder prefix suffix alphabet characters chars charset pattern regex example "
-    "placeholder idempotency pagination continuation next csrf xsrf authenticity request dedup dedupe cache object"
+    "placeholder idempotency pagination continuation next csrf xsrf authenticity request dedup dedupe cache object "
+    "address"
 )
 # Members in which docker compose and Helm name secrets that are elsewhere.
 _NAMES_OF_SECRETS: Final = MarkedPattern(

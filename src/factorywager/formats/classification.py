@@ -32,7 +32,6 @@ _PUBLIC_PREFIX: Final = MarkedPattern(
     ("PUBLIC_", "_APP_", "REACT_NATIVE_", "VITE_", "GATSBY_", "STORYBOOK_", "PARCEL_", "FARM_"),
 )
 _PUBLIC_SHAPES: Final = frozenset({"Google API key", "JSON Web Token"})  # that their issuers mean to be published
-_PUBLIC_URLS: Final = ("URL with a token", "URL with a key", "signed URL")  # such as a Sentry DSN
 _PUBLIC_VALUE: Final = MarkedPattern(
     r"(?s)-----BEGIN (?:[A-Z0-9]{2,10} ){0,2}(?:PUBLIC KEY(?: BLOCK)?|CERTIFICATE(?: REQUEST)?|X509 CRL)-----.*"
     r"|(?:ssh-(?:rsa|dss|ed25519)|ecdsa-sha2-[a-z0-9-]+|sk-[a-z0-9-]+@openssh\.com) AAAA[A-Za-z0-9+/=]+.*"
@@ -153,7 +152,7 @@ _HOOK_URL: Final = MarkedPattern(
 )
 _PATH_KEY: Final = MarkedPattern(r"[A-Za-z0-9_=-]{16,200}")
 _ONE_PIECE: Final = MarkedPattern(r"[A-Za-z0-9+/=_-]{20,4096}")
-_UNBROKEN: Final = MarkedPattern(r"[A-Za-z0-9]{32}|(?=[A-Za-z]*[0-9])(?=[0-9]*[A-Za-z])[A-Za-z0-9]{20}")
+_UNBROKEN: Final = MarkedPattern(r"(?=[A-Za-z]{0,19}[0-9])(?=[0-9]{0,19}[A-Za-z])[A-Za-z0-9]{20}")
 _HOST: Final = r"(?<=://)(?:([^\s/]*)@)?[^\s/?#]*|[A-Za-z0-9.-]{1,200}\.(?:com|org|net|io|co|dev|app|cloud)\b"
 _COMMIT: Final = MarkedPattern(r"[0-9a-f]{40}")
 _OPAQUE: Final = MarkedPattern(r"[A-Za-z0-9+/=_.~!@#$%^&*-]{16,4096}")
@@ -307,9 +306,9 @@ def _suspicion(key: str, text: str, token: Token | None) -> Suspicion | None:
         return Suspicion(token.name, token)
     if _PUBLIC_VALUE.fullmatch(text):
         return None
+    if public and text.startswith(("http://", "https://", "ws://", "wss://")) and not _URL_PASSWORD.match(text):
+        return None  # a browser requests it, as it does a Sentry DSN
     reason = _inside(text)
-    if public and reason in _PUBLIC_URLS:
-        return None
     if reason is None and not public:
         reason = _by_name_or_look(key, text) or _find_in_json(key, text)
     return None if reason is None else Suspicion(reason)
@@ -321,10 +320,14 @@ def _by_name_or_look(key: str, text: str) -> str | None:
         is_named = named(container[1], text)
     if is_named:
         return None if is_setting(text) else "name"
-    if not _is_random(text):
+    if is_named is None:
+        return "random" if _is_random(text) else None
+    if not _ONE_PIECE.fullmatch(text) or explains_random_value(key):
         return None
+    from ..detection.heuristics import Look, look
+
     # PRIMARY_KEY may name a column, but not with such a value
-    return "random" if is_named is None or (_ONE_PIECE.fullmatch(text) and not explains_random_value(key)) else None
+    return "random" if _is_random(text) or (text.isalnum() and look(text) is Look.RANDOM) else None
 
 
 def _find_in_json(key: str, text: str) -> str | None:
