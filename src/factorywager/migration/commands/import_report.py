@@ -43,6 +43,7 @@ if TYPE_CHECKING:
     from .documents import Migrated
 
 _MOST: Final = 8  # files in a hint
+_WIDTH: Final = 80  # columns of a usual terminal
 _DONE: Final = {"new": "migrated", "conflict": "replaced"}
 _PLAIN: Final = {
     OTHERS_STAY: "its value is overridden and was not stored; delete that line",
@@ -161,7 +162,10 @@ class ImportReport:
         updated = [move.found.key for plan in batch.plans for move in plan.moves if move.text and not move.is_new]
         if self._moved:
             secrets = format_count(len(self._moved), "secret")
-            yield f"{'Would move' if dry_run else 'Moved'} {secrets} to {store}.{self._describe_check()}"
+            sentences = [f"{'Would move' if dry_run else 'Moved'} {secrets} to {store}."]
+            if not dry_run and (loaders := list_checked_loaders(batch.plans)):
+                sentences.append(f"Checked the values for {join_names(loaders)}.")
+            yield from [line] if len(line := " ".join(sentences)) <= _WIDTH else sentences
         if replaced := self._list_replaced():
             yield (
                 f"{'Would replace' if dry_run else 'Replaced'} the stored value of {join_names(replaced)}, for every "
@@ -210,11 +214,6 @@ class ImportReport:
             run = format_run(self._session, apps)
             yield f"Start your app:      {where and f'cd {where} && '}{run} -- {start or 'COMMAND'}"
             yield f"Undo (for 30 days):  fw import --undo{option}"
-
-    def _describe_check(self) -> str:
-        """The sentence about the loaders whose values were compared; empty if there are none."""
-        loaders = [] if self._dry_run else list_checked_loaders(self.batch.plans)
-        return f" Checked the values for {join_names(loaders)}." if loaders else ""
 
     def _list_replaced(self) -> list[str]:
         """The variables whose stored value is lost, and not just moved to another entry."""
