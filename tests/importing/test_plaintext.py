@@ -137,6 +137,17 @@ def test_a_committed_default_stays_without_a_word(command: CommandLine) -> None:
 
 
 @pytest.mark.external
+def test_a_committed_comment_is_no_stray_secret(command: CommandLine) -> None:
+    write(command, {".env": f"# DATABASE_URL=mysql://app:{OTHER}@127.0.0.1/app\n{DEFAULT}"})
+    commit(command, ".env")
+    assert "stay as defaults: DATABASE_URL\n" in import_files(command, {})
+    assert "line 1 stays" in import_files(command, {}, ".env", "--dry-run", status=20)
+    import_files(command, {".env.local": f"API_KEY={SECRET}\n"})
+    write(command, {".env": f"{read(command, '.env')}# OLD_TOKEN={RANDOM}\n"})
+    assert [each[-28:] for each in list_warnings(command)] == [" (line 3); remove it by hand"]
+
+
+@pytest.mark.external
 def test_only_the_changed_line_of_a_committed_file_moves(command: CommandLine) -> None:
     write(command, {".env": f"{DEFAULT}API_KEY=\n"})
     commit(command, ".env")

@@ -22,7 +22,7 @@ from ..importing.finding import find_owner, is_app, locate_file
 from ..importing.targets import find_target, load_project
 from ..transaction import Tally
 from .import_prompts import confirm_overwriting, confirm_step
-from .import_report import describe_step, format_run, name_store
+from .import_report import describe_replaced, describe_step, format_run, name_store
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -136,6 +136,7 @@ def _summarize(
         return
     what = f"{format_count(len(plan.chosen), 'variable')} to {name_store(session)}"
     yield f"Would copy {what}." if dry_run else f"Copied {what}, and left {files} unchanged."
+    yield from describe_replaced(plan.jobs.values(), tallies, dry_run=dry_run)
     if plan.manifest is not None:
         path = os.path.relpath(plan.manifest.path)
         yield f"Would write {path}." if dry_run else f"Wrote {path}. It contains no secrets, so commit it."

@@ -39,6 +39,7 @@ if TYPE_CHECKING:
     from ..importing.batch import Batch
     from ..importing.gathering import Gathered
     from ..importing.planning import FolderPlan
+    from ..migrations import Job
     from ..plan import MigrationStep
     from .documents import Migrated
 
@@ -81,7 +82,8 @@ class ImportReport:
         self._gathered = gathered
         self._is_answered = is_answered
         self._moved = [move for plan in batch.plans for move in plan.moves if move.is_new]
-        left = [each for plan in batch.plans for each in (*plan.left, *_find_strays(plan))]
+        is_explicit = bool(getattr(options, "files", ()))
+        left = [each for plan in batch.plans for each in (*plan.left, *_find_strays(plan, is_explicit=is_explicit))]
         self._left = [each for each in left if each.file.takes and each.found.value]
         self._stuck = [each for each in self._left if self._is_stuck(each)]
 
@@ -89,7 +91,7 @@ class ImportReport:
         """Name the secrets, what stays in plaintext, and what will not work as before."""
         if self._moved:
             files = join_names(move.file.shown for move in self._moved)
-            settings = sum(each.reason is None or each.why == COMMITTED for each in self._left)
+            settings = sum(each.reason is None or (each.is_committed and each.why == COMMITTED) for each in self._left)
             staying = f" ({format_count(settings, 'setting')} will stay)" if settings else ""
             self._session.output.note(f"Found {format_count(len(self._moved), 'secret')} in {files}{staying}:")
             self._session.output.note(f"  {join_names(move.found.key for move in self._moved)}")
@@ -116,7 +118,7 @@ class ImportReport:
         """The result, after a success or a failure."""
         done = sum(tally.journal is not None for tally in self.tallies)
         if failure is None:
-            lines = list(self._summarize())
+            lines = [*self._summarize(), *self._list_next_steps()]
         else:
             lines = (
                 [f"Only {done} of {len(self.tallies)} parts of the import finished. To undo them: fw import --undo"]
@@ -166,11 +168,7 @@ class ImportReport:
             if not dry_run and (loaders := list_checked_loaders(batch.plans)):
                 sentences.append(f"Checked the values for {join_names(loaders)}.")
             yield from [line] if len(line := " ".join(sentences)) <= _WIDTH else sentences
-        if replaced := self._list_replaced():
-            yield (
-                f"{'Would replace' if dry_run else 'Replaced'} the stored value of {join_names(replaced)}, for every "
-                f"checkout of this project."
-            )
+        yield from describe_replaced(batch.jobs, self.tallies, dry_run=dry_run)
         if updated:
             yield (
                 f"{'Would update' if dry_run else 'Updated'} the lines for {join_names(updated)} to suit your "
@@ -181,6 +179,8 @@ class ImportReport:
             is_left = self._is_answered or any(each.reason for each in self._left)
             secrets = "secrets" if batch.root.file is None else "new secrets"
             yield "Nothing was moved." if is_left else f"No {secrets} to move in {files}. Nothing was changed."
+            if defaults := [each.name for each in self._left if each.is_committed and each.why == COMMITTED]:
+                yield f"Values that are committed to git stay as defaults: {join_names(defaults)}"
         elif batch.manifests:
             paths = [os.path.relpath(change.path) for change in batch.manifests.values()]
             what = paths[0] if len(paths) == 1 else f"{len(paths)} factorywager.toml files"
@@ -190,6 +190,9 @@ class ImportReport:
                 else "They contain no secrets, so commit them."
             )
             yield f"Would write {what}." if dry_run else f"Wrote {what}. {rest}"
+
+    def _list_next_steps(self) -> Iterator[str]:
+        batch, dry_run = self.batch, self._dry_run
         others = self._session.run(find_other_files(self._gathered, Deadline(self._session.options.timeout)))
         encrypted = [file.shown for file in self._gathered.files if file.source.is_encrypted]
         if batch.jobs and not dry_run:
@@ -214,15 +217,6 @@ class ImportReport:
             run = format_run(self._session, apps)
             yield f"Start your app:      {where and f'cd {where} && '}{run} -- {start or 'COMMAND'}"
             yield f"Undo (for 30 days):  fw import --undo{option}"
-
-    def _list_replaced(self) -> list[str]:
-        """The variables whose stored value is lost, and not just moved to another entry."""
-        return [
-            step.found.key
-            for job, tally in zip(self.batch.jobs, self.tallies, strict=True)
-            for step in (() if tally.plan is None else tally.plan.steps)
-            if step.state == "conflict" and (job.edit is None or step.name not in job.edit.replaces)
-        ]
 
     def _document(self) -> Migrated:
         files = self._gathered.files
@@ -260,6 +254,19 @@ class ImportReport:
         return cast("Migrated", document)
 
 
+def describe_replaced(jobs: Iterable[Job], tallies: Iterable[Tally], *, dry_run: bool) -> Iterator[str]:
+    """The sentence about stored values that were overwritten, and not just moved to another entry."""
+    names = [
+        step.found.key
+        for job, tally in zip(jobs, tallies, strict=True)
+        for step in (() if tally.plan is None else tally.plan.steps)
+        if step.state == "conflict" and (job.edit is None or step.name not in job.edit.replaces)
+    ]
+    if names:
+        verb = "Would replace" if dry_run else "Replaced"
+        yield f"{verb} the stored value of {join_names(names)}, for every checkout of this project."
+
+
 def describe_step(tally: Tally, step: MigrationStep, reason: str | None, *, dry_run: bool) -> dict[str, Any]:
     """One of the ``entries`` of the document."""
     outcome: str = step.state if step.state != "new" or dry_run else "not-written"
@@ -274,8 +281,12 @@ def describe_step(tally: Tally, step: MigrationStep, reason: str | None, *, dry_
     }
 
 
-def _find_strays(plan: FolderPlan) -> Iterator[Candidate]:
-    """Secrets in comments, and in lines that a later one overrides."""
+def _find_strays(plan: FolderPlan, *, is_explicit: bool) -> Iterator[Candidate]:
+    """Secrets in comments, and in lines that a later one overrides.
+
+    Args:
+        is_explicit: whether the user has named the files, so that committed comments count too.
+    """
     for file in plan.files:
         source, reading = file.source, Reading("", None)
         for found in source.found:
@@ -283,7 +294,8 @@ def _find_strays(plan: FolderPlan) -> Iterator[Candidate]:
                 yield Candidate(file, found, reading, reason, OTHERS_STAY, is_fixed=True)
         if file.takes and not os.path.basename(file.path).endswith(".example"):
             for line, reason in unparsed_secrets(source):
-                yield Candidate(file, Found(f"line {line}", "?", line), reading, reason, STRAY, is_fixed=True)
+                why = COMMITTED if not is_explicit and file.is_line_committed(line) else STRAY
+                yield Candidate(file, Found(f"line {line}", "?", line), reading, reason, why, is_fixed=True)
 
 
 def format_run(session: Session, folders: Iterable[str]) -> str:

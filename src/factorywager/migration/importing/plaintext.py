@@ -23,6 +23,7 @@ from ..selection import looks_like
 from ..unparsed import unparsed_secrets
 from .cautions import join_names
 from .choosing import Candidate, judge_files
+from .finding import USUAL
 from .reading import ImportFile
 
 if TYPE_CHECKING:
@@ -42,6 +43,7 @@ def list_plaintext_warnings(layout: Layout) -> list[str]:
     """One warning for each group of values that may be secrets.  It judges lines as `import` does."""
     folders, imported = _list_folders(layout), {file.path for file in layout.imported}
     paths = [file.path for file in layout.files if os.path.dirname(file.path) in folders]
+    imported.update(layout.locate(name) for name in USUAL)
     files = [file for path in paths if (file := _read_file(path, takes=path in imported)) is not None]
     candidates = judge_files(files, layout)
     secrets = [each for each in candidates if not each.is_committed and _is_movable_secret(each, layout)]
@@ -50,7 +52,8 @@ def list_plaintext_warnings(layout: Layout) -> list[str]:
         for file, names in _group_names(secrets)
     ]
     for file in files:
-        if file.takes and (lines := [str(each.line) for each in unparsed_secrets(file.source)]):
+        strays = unparsed_secrets(file.source) if file.takes else []
+        if lines := [str(each.line) for each in strays if not file.is_line_committed(each.line)]:
             where = f"line{'s' if len(lines) > 1 else ''} {join_names(lines)}"
             warnings.append(f"{file.shown} seems to have a secret in a comment or command ({where}); remove it by hand")
     # `import` has listed identifiers such as CLIENT_ID once; nothing would end a warning about them here

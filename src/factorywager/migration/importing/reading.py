@@ -55,6 +55,11 @@ class ImportFile(NamedTuple):
         known = [LOADERS[each.loader] for each in self.readers if each.loader in LOADERS]
         return [each for each in known if each.name != DOCKER] or known
 
+    def is_line_committed(self, number: int) -> bool:
+        """Whether git's last commit has this line too; the first is 1."""
+        line = self.source.raw.split(b"\n")[number - 1].strip()
+        return line in map(bytes.strip, (self.committed or b"").splitlines())
+
 
 class Reading(NamedTuple):
     """How the loaders read one line.
