@@ -28,7 +28,10 @@ _OTHER_SCRIPTS: Final = ("start", "serve")
 _COMPOSE_FILES: Final = ("compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml")
 _FASTAPI_FILES: Final = ("main.py", "app.py", "api.py", "app/main.py", "app/app.py", "app/api.py")
 _FLASK_FILES: Final = ("app.py", "wsgi.py", "app/__init__.py")
+_GRADLE_FILES: Final = ("build.gradle", "build.gradle.kts")
+_TASK_TOOLS: Final = {"make": MAKEFILES, "just": JUSTFILES, "task": ("Taskfile.yml", "Taskfile.yaml")}
 
+_LOADS_DOTENV: Final = r"\.env|dotenv"
 _GO_MAIN: Final = re.compile(r"(?m)^package main\b")
 
 
@@ -44,11 +47,15 @@ def _list_commands(folder: ProjectFolder) -> Iterator[str]:
     yield from _list_script_commands(folder, _DEV_SCRIPTS)
     yield from _list_task_commands(folder, "dev")
     yield from _list_script_commands(folder, _OTHER_SCRIPTS)
-    yield from _list_compiler_commands(folder)
-    for target in ("run", "start", "serve"):
+    # A task that loads the dotenv file gives the program its settings; the compiler's own command would not.
+    if not any(re.search(_LOADS_DOTENV, folder.read_text(name)) for names in _TASK_TOOLS.values() for name in names):
+        yield from _list_compiler_commands(folder)
+    for target in ("run", "start", "serve", "server", "run[/_-](?:api|app|dev|local|server)"):
         yield from _list_task_commands(folder, target)
+    yield from _list_compiler_commands(folder)
     if folder.has(*_COMPOSE_FILES):
         yield "docker compose up"
+    yield from _list_program_commands(folder)
 
 
 def _list_backend_commands(folder: ProjectFolder) -> Iterator[str]:
@@ -62,21 +69,22 @@ def _list_backend_commands(folder: ProjectFolder) -> Iterator[str]:
         yield "bin/dev"
     if folder.has("bin/rails"):
         yield "bin/rails server"
-    if any("FastAPI(" in folder.read_text(name) for name in _FASTAPI_FILES):
-        yield _find_fastapi_command(folder)
+    yield from _list_fastapi_commands(folder)
     if folder.has(".flaskenv") or any("Flask(" in folder.read_text(name) for name in _FLASK_FILES):
         yield f"{_find_python_runner(folder)}flask run"
 
 
-def _find_fastapi_command(folder: ProjectFolder) -> str:
-    """`fastapi dev` needs an extra; a project that lists uvicorn in its place starts that."""
-    runner = _find_python_runner(folder)
-    requirements = "\n".join(map(folder.read_text, _PYTHON_REQUIREMENTS)).lower()
-    if "uvicorn" in requirements and not re.search(r"fastapi-cli|fastapi\b.*\b(?:standard|all)\b", requirements):
-        for name in _FASTAPI_FILES:
-            if found := re.search(r"(?m)^(\w+)[^=\n]*= *(?:fastapi\.)?FastAPI\(", folder.read_text(name)):
-                return f"{runner}uvicorn {name.removesuffix('.py').replace('/', '.')}:{found[1]} --reload"
-    return f"{runner}fastapi dev"
+def _list_fastapi_commands(folder: ProjectFolder) -> Iterator[str]:
+    """`fastapi dev` needs an extra that old versions do not have; uvicorn starts any version."""
+    for name in _FASTAPI_FILES:
+        if "FastAPI(" not in (text := folder.read_text(name)):
+            continue
+        runner = _find_python_runner(folder)
+        requirements = "\n".join(map(folder.read_text, _PYTHON_REQUIREMENTS)).lower()
+        if re.search(r"fastapi-cli|fastapi\b.*\bstandard\b(?<!uvicorn\[standard)", requirements):
+            yield f"{runner}fastapi dev"
+        elif found := re.search(r"(?m)^(\w+)[^=\n]*= *(?:fastapi\.)?FastAPI\(|^(app)\b[^=\n]*=", text):
+            yield f"{runner}uvicorn {name.removesuffix('.py').replace('/', '.')}:{found[1] or found[2]} --reload"
 
 
 def _list_script_commands(folder: ProjectFolder, names: tuple[str, ...]) -> Iterator[str]:
@@ -91,9 +99,20 @@ def _list_script_commands(folder: ProjectFolder, names: tuple[str, ...]) -> Iter
 
 
 def _list_task_commands(folder: ProjectFolder, target: str) -> Iterator[str]:
-    for tool, names in (("make", MAKEFILES), ("just", JUSTFILES)):
-        if any(re.search(rf"(?m)^{target} *:(?!:?=)", folder.read_text(name)) for name in names):
-            yield f"{tool} {target}"
+    """The commands for the targets that match a pattern."""
+    for tool, names in _TASK_TOOLS.items():
+        indent = "  " if tool == "task" else ""
+        for found in re.findall(rf"(?m)^{indent}({target}) *:(?!:?=)", "\n".join(map(folder.read_text, names))):
+            yield f"{tool} {found}"
+
+
+def _list_program_commands(folder: ProjectFolder) -> Iterator[str]:
+    """The commands for a project that is started by the name of its main file."""
+    for name in ("streamlit_app.py", "main.py", "app.py", "bot.py"):
+        if folder.has(name):
+            program = "streamlit run" if "import streamlit" in folder.read_text(name) else "python"
+            yield f"{_find_python_runner(folder)}{program} {name}"
+    yield from (f"node {name}" for name in ("server.js", "app.js") if folder.has(name) and folder.has("package.json"))
 
 
 def _list_compiler_commands(folder: ProjectFolder) -> Iterator[str]:
@@ -107,6 +126,10 @@ def _list_compiler_commands(folder: ProjectFolder) -> Iterator[str]:
             yield f"go run ./{(servers or programs)[0]}"
     if folder.has("Cargo.toml") and folder.has("src/main.rs"):
         yield "cargo run"
+    if folder.has("mvnw") and "spring-boot" in folder.read_text("pom.xml"):
+        yield "./mvnw spring-boot:run"
+    if folder.has("gradlew") and "springframework.boot" in "".join(map(folder.read_text, _GRADLE_FILES)):
+        yield "./gradlew bootRun"
 
 
 def _find_package_manager(folder: ProjectFolder) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import time
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -140,3 +141,21 @@ def warn_of_readers(output: Output, sources: Sequence[ValueFile], treatment: Tre
                 tool = tool_of(source)
                 instead = f"; run `fw integrate {tool}` to use the store instead" if tool else ""
                 output.warning(f"{source.given}: {what}{instead}")
+            if source.format.name == "shell" and treatment is Treatment.REPLACE:
+                _warn_of_mentions(output, source.path, source.given or "")
+
+
+def _warn_of_mentions(output: Output, path: str, given: str) -> None:
+    """`fw run` cannot help a program that reads a project's script again, as make does with ``include .envrc``."""
+    from ...model.home import user_home
+    from ...transports.repositories import top_of
+    from ..importing.cautions import describe_mentions
+    from ..importing.readers import Survey
+
+    folder, name = os.path.split(path)
+    top = top_of(folder) or (folder if name == ".envrc" else None)
+    if top not in (None, user_home()) and (mentions := Survey(top or folder).find_mentions(path)):
+        output.warning(
+            f"{describe_mentions(mentions)} {given} directly, and will get the references even under `fw run`; "
+            f"take the secrets from the environment there instead"
+        )

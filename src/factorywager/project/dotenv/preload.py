@@ -10,6 +10,7 @@ if TYPE_CHECKING:
     from .loaders import Loader
 
 PRELOAD: Final = os.path.join(os.path.dirname(os.path.abspath(__file__)), "preload.cjs").replace(os.sep, "/")
+FOREMAN_PRELOAD: Final = f"{os.path.dirname(PRELOAD)}/preload_foreman.rb"
 
 
 def add_preloads(loaders: Iterable[Loader], environment: Mapping[str, str]) -> dict[str, str]:
@@ -17,10 +18,10 @@ def add_preloads(loaders: Iterable[Loader], environment: Mapping[str, str]) -> d
     names = {each.name for each in loaders if each.preloadable}
     variables = {"NODE_OPTIONS": add_preload(environment)} if names - {"foreman"} else {}
     if "foreman" in names:
-        folder, script = os.path.dirname(PRELOAD), "preload_foreman.rb"
+        folder, script = os.path.split(FOREMAN_PRELOAD)
         if " " in folder:  # RUBYOPT has no quotes
             variables["RUBYLIB"] = _prepend(folder, environment.get("RUBYLIB", ""), os.pathsep)
-        option = f"-r{script}" if " " in folder else f"-r{folder}/{script}"
+        option = f"-r{script}" if " " in folder else f"-r{FOREMAN_PRELOAD}"
         variables["RUBYOPT"] = _prepend(option, environment.get("RUBYOPT", ""), " ")
     return variables
 

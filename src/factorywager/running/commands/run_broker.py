@@ -248,11 +248,13 @@ class BrokeredRun:
         if self._containment is None:
             return program
         from ...broker.runtimes import DIRECTORY
-        from ...project.dotenv.preload import PRELOAD
+        from ...project.dotenv.preload import FOREMAN_PRELOAD, PRELOAD
 
         paths = [self._authorities, DIRECTORY, *map(os.fsdecode, files)]
         if os.fsencode(PRELOAD) in program.environment.get(b"NODE_OPTIONS", b""):
             paths.append(PRELOAD)
+        if os.fsencode(os.path.basename(FOREMAN_PRELOAD)) in program.environment.get(b"RUBYOPT", b""):
+            paths.append(FOREMAN_PRELOAD)
         return self._containment.around(program, paths)
 
     def finish(self) -> None:

@@ -44,7 +44,7 @@ LANGUAGES: Final[Mapping[str, str]] = {
 }
 
 _OPENS: Final = (
-    r"(?:read|write)(?:Text)?File(?:Sync)?"
+    r"(?:read|write)(?:Text)?File(?:Sync)?|\bset_key"
     r"|\b(?:f?open|file_(?:get|put)_contents|File\.(?:read\w*|write|foreach)|os\.\w*(?:Open|File))"
 )
 _IMPORTS_DOTENV: Final = r"(?im)^.{0,80}\b(?:import|require|use|using)\b.{0,80}dotenv"
@@ -77,8 +77,8 @@ def find_code_uses(language: str, source: Source) -> list[Use]:
         uses += [use._replace(caveat=_UNEXPANDED) for use in known if not LOADERS[use.loader].expands]
     if any(use.paths for use in uses):
         if not source.has(r"(?i)parse(?:Env)?\(|stream="):  # else it reads the file for the loader
-            opened = tuple(path for call in source.find_calls(_OPENS) for path in source.locate_named(call))
-            uses.append(Use(UNKNOWN, source.path, opened))
+            calls = [*source.find_calls(_OPENS), *re.findall(r"(?m)^(.{0,200})\.(?:read|write)_text\(", source.text)]
+            uses.append(Use(UNKNOWN, source.path, tuple(path for call in calls for path in source.locate_named(call))))
     elif language == "node" and source.has(r"""\bBun\.\w|from ["']bun[:"']"""):
         uses.append(Use("bun", source.path, join_paths(source.project, STANDARD_FILES), weak=True))
     elif not uses and not is_test_file(source.path) and source.has(_IMPORTS_DOTENV):
@@ -248,10 +248,8 @@ def _find_php(source: Source) -> _Found:
         folder = read_expression(arguments, 0, ",")
         if re.search(r"(?i)repo|Builder", folder) and "," in arguments[len(folder) :]:  # create($repository, $folder)
             folder = read_expression(arguments, len(folder) + 1, ",")
-        names = [os.path.basename(path) for path in source.locate_named(arguments.partition(folder or ",")[2])] or [
-            ".env"
-        ]
-        yield "phpdotenv", tuple(path for name in names for path in source.locate_in(folder, name))
+        names = [os.path.basename(path) for path in source.locate_named(arguments.partition(folder or ",")[2])]
+        yield "phpdotenv", tuple(path for name in names or [".env"] for path in source.locate_in(folder, name))
 
 
 def _find_ruby(source: Source) -> _Found:

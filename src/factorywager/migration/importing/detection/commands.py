@@ -73,7 +73,7 @@ def is_script(name: str) -> bool:
 def find_script_uses(tree: Tree, path: str, text: str) -> Iterator[Use]:
     """The loaders that a shell script, a Makefile or the like starts."""
     folder, name = os.path.split(path)
-    text = re.sub(r"(?m)^[ \t]*(?:#|//).*", "", text).replace("\\\n", " ")
+    text = re.sub(r"(?m)^[ \t]*(?:#|//).*| #+ .*", "", text).replace("\\\n", " ")
     folders = [folder]
     if name.endswith(("sh", "launch.json", "devcontainer.json")) or not is_script(name):
         folders = list(dict.fromkeys([folder, tree.find_project(folder), tree.top]))

@@ -28,12 +28,14 @@ _LONGEST_STATEMENT: Final = 40  # lines
 _WORD: Final = re.compile(r"[\w@.*/${}#%~-]+")
 _COMMENT: Final = re.compile(r"^[\s@]*(?:#|//|;|::|<!--|(?i:rem)\s).*|\s(?:#+|//)\s.*")
 _LIST_ITEM: Final = re.compile(r"[\s-]*+(?:(?:path|source): )?[^\s=(]++(?:(?<=,) \S++)*+\s*")
-_HANDLED: Final = re.compile(r"(?<![\w/.-])(?:fw|factorywager)(?![\w:/.-])")
-_RUNS: Final = re.compile(r"(?i)exec|spawn|system\(|subprocess|popen|\$`|\b(?:sh|cat|sed|grep|source) | --\w[\w-]+[ =]")
+_HANDLED: Final = re.compile(r"(?<![\w/.-])(?:fw|factorywager)(?![\w/.-]|://)")
+_RUNS: Final = re.compile(
+    r"(?i)exec\w*[(.]|spawn|system\(|subprocess|popen|\$`|\b(?:sh|cat|sed|grep|source) (?!=)| --\w[\w-]+[ =]"
+)
 
 # What precedes a file that is only talked about, created, tested for or excluded.
 _UNREAD: Final = re.compile(
-    r"\b(?:echo|printf?|touch|rm|chmod|chown|ls|git|log\w*|warn\w*|info|error|die|fail|success|Write-\w+) "
+    r"\b(?:echo|printf?|touch|rm|chmod|chown|ls|git(?! rev)|log\w*|warn\w*|info|error|die|fail|success|Write-\w+) "
     r"(?!.*(?:\$\(|[|<]))"
     r"|(?<!\bfor \w)\b(?i:your|the|an?|no|into|to|from|of|and|or|edit|check|update|create)d? `?$"
     r"|^(?!.*\bfor \w+ in ).*\bin `?$"
@@ -67,8 +69,6 @@ def find_mentions(tree: Tree, files: Collection[str], loading: Collection[str]) 
     mentions: dict[str, list[Mention]] = defaultdict(list)
     for path, text in _read_files(tree, [os.fsencode(each) for each in needles]):
         is_code = path.rpartition(".")[2] in LANGUAGES
-        if is_code and path in loading:
-            continue
         written = text.split("\n")
         lines = (strip_comments(text) if is_code else expand_variables(text)).split("\n")
         for index, line in enumerate(lines):
@@ -128,7 +128,7 @@ def _list_own_folders(tree: Tree) -> Iterator[str]:
 def _find_words(
     path: str, lines: Sequence[str], index: int, needles: Collection[str]
 ) -> Iterator[tuple[Sequence[str], str, str]]:
-    """The file names that one line may read or edit, each after the earlier lines of its statement and its command."""
+    """The file names that one line may read or edit, each after its statement's earlier lines and its command."""
     name = os.path.basename(path)
     has_strings = name.rpartition(".")[2] in (*LANGUAGES, "json") and name not in ("package.json", "composer.json")
     line, above = _COMMENT.sub("", lines[index]), _list_lines_above(lines, index)
@@ -137,7 +137,8 @@ def _find_words(
     head = above[0][:_LONGEST_LINE].rstrip("\\") if above and not SEPARATOR.search(" ".join(above)) else ""
     for command in SEPARATOR.split(re.sub(r"\$\{\w+:?-([^{}]*)\}", r"\1", line)):
         for found in _WORD.finditer(command):
-            if not any(each in found[0] for each in needles):
+            word = mask_variables(re.sub(r"\$\{?HOME\b\}?", "~", found[0]))
+            if found[0][0] == "*" or not any(each in word.rpartition("/")[2] for each in needles):
                 continue
             before, after = command[: found.start()], command[found.end() :]
             if found[0][0] == "." and before.endswith((")", "]", "?", "\\")):  # a property, or a regular expression
@@ -147,7 +148,7 @@ def _find_words(
                 continue
             is_copied_to = _COPIES.search(before) and not after.strip(" \"',)")
             if not (is_copied_to or _UNREAD.search(f"{head} {before}") or _UNREAD_AFTER.match(after)):
-                yield above, command, found[0]
+                yield above, command, word
 
 
 def _list_lines_above(lines: Sequence[str], index: int) -> Sequence[str]:
@@ -169,6 +170,8 @@ def _list_lines_above(lines: Sequence[str], index: int) -> Sequence[str]:
 
 
 def _is_loader(tree: Tree, path: str, statement: str) -> bool:
+    if path.rpartition(".")[2] in LANGUAGES:  # the loader may get the name through any variable
+        return not _RUNS.search(statement.rpartition("\n")[2])
     if path.endswith((".yml", ".yaml")) and re.match(r"\s*(?:env_file|volumes):", statement):
         return True  # `find_compose_uses` has judged it
     return any(use.loader and use.paths for use in find_script_uses(tree, path, statement))
@@ -188,10 +191,9 @@ class _Targets:
 
     def locate(self, path: str, word: str) -> list[str]:
         """The files that a word in a file means: the nearest ones above it, or for a bare name, those of its app."""
-        if word.startswith(("~", "$HOME", "${HOME}", "*")):
+        if word.startswith("~"):
             return []
-        masked = mask_variables(word + "*" if word.endswith(".") else word)
-        relative = re.sub(r".*\*[^/]*/", "", masked).lstrip("/@")
+        relative = re.sub(r".*\*[^/]*/", "", word + "*" if word.endswith(".") else word).lstrip("/@")
         folder = os.path.dirname(path)
         for parent in self._tree.list_parents(folder):
             pattern = os.path.normpath(os.path.join(parent, relative))

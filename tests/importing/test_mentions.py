@@ -1,0 +1,191 @@
+"""What `import` names because it may miss the moved secrets, or publish them."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Mapping
+from pathlib import Path
+
+import pytest
+
+from factorywager.migration.importing.detection import tree
+from factorywager.migration.importing.readers import Survey
+from factorywager.migration.starts import find_start_command
+from harness.command_line import CommandLine
+
+from .test_readers import CONFIG, DOTENV, find_loaders, list_caveats, package, write_files
+from .workshop import SECRET, import_files, read, read_manifest, run_env
+
+PYTHON = {"requirements.txt": "python-dotenv\n", "app.py": f"{DOTENV}load_dotenv()\n"}
+ENV_FILE = {"compose.yaml": "services:\n  app:\n    image: app\n    env_file: .env\n"}
+TOKEN = {".env": f"API_TOKEN={SECRET}\nPORT=3000\n"}
+
+
+def list_mentions(top: Path, files: Mapping[str, str], file: str = ".env") -> list[str]:
+    write_files(top, {file: "API_TOKEN=made-up\n", **files})
+    found = Survey(str(top)).find_mentions(str(top / file))
+    return [f"{os.path.relpath(each.path, top)}:{each.line}" for each in found]
+
+
+def write_notebook(*cells: str) -> str:
+    prose = {"cell_type": "markdown", "source": ["Run `cat .env`"]}
+    return json.dumps({"cells": [prose, *({"cell_type": "code", "source": [each]} for each in cells)]})
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "line"),
+    [
+        ("Makefile", "deploy:\n\tkubectl create secret generic app --from-env-file=.env", 2),
+        ("Makefile", "include .env\ndeploy:\n\tfly secrets import < .env", 3),
+        ("Makefile", "FILE ?= .env\r\npush:\r\n\tscp $(FILE) host:app/", 3),
+        ("rotate.sh", 'source .env\nsed -i "s#DB_PASSWORD=.*#DB_PASSWORD=$new#" .env', 2),
+        ("bin/token", '#!/bin/sh\ngrep TOKEN "$(git rev-parse --show-toplevel)/.env"', 2),
+        ("key.js", "const file = '.env'\nif (!fs.readFileSync(file).includes('KEY')) fs.appendFileSync(file, key)", 1),
+        ("push.py", f"{DOTENV}load_dotenv()\nos.system('gh secret set -f .env')", 3),
+        ("push.py", f"{DOTENV}load_dotenv()\ntext = Path('.env').read_text()", 0),
+        ("start.ps1", "Get-Content .env | ForEach-Object { }", 1),
+        (".vscode/launch.json", '{"configurations": [{\n"envFile": "${workspaceFolder}/.env"}]}', 2),
+        ("langgraph.json", '{"env": ".env"}', 1),
+        ("k8s/kustomization.yaml", "secretGenerator:\n  - name: app\n    envs:\n      - ../.env", 4),
+        ("src/main/resources/application.properties", "spring.config.import=optional:file:.env[.properties]", 1),
+        ("app.service", "[Service]\nEnvironmentFile=.env", 2),
+        ("main.tf", 'locals { lines = file("${path.module}/.env") }', 1),
+        ("package.json", package(push="vercel-env push .env"), 1),
+        ("study.ipynb", write_notebook("open('.env').read()"), 0),
+    ],
+)
+def test_what_no_loader_explains_is_named(tmp_path: Path, name: str, text: str, line: int) -> None:
+    assert list_mentions(tmp_path, {**PYTHON, name: text}) == [f"{name}:{line}"]
+
+
+@pytest.mark.parametrize(
+    ("name", "text"),
+    [
+        ("README.md", "cat .env"),
+        (".gitignore", ".env"),
+        (".github/workflows/ci.yml", "run: cat .env"),
+        ("setup.sh", '[ -f .env ] || cp .env.example .env\necho "Edit your .env"\n# cat .env\nchmod 600 .env'),
+        ("other.sh", "cat ~/.env $HOME/.env .env.example"),
+        ("deploy.sh", "rsync --exclude .env . host:"),
+        ("deploy.sh", "scp .env host:  # fw: only the settings"),
+        ("Makefile", "-include .env\nrun: .env\n\tgo run .\nlint: ## with dotenv linter\n\tdotenv-linter"),
+        ("a.ts", "fetch(`${process.env.URL}/${row.envelopeId}`, import.meta.env, this.env, 'Add a key to your .env')"),
+        ("a.js", f"const path = '.env'\n{CONFIG}({{ path }})"),
+        ("config/a.php", "<?php return 'tls://'.env('HOST');"),
+        ("compose.yaml", "services:\n  a:\n    env_file:\n      - path: .env\n        required: false"),
+        ("package.json", package(dev="node --env-file=.env a.js")),
+        ("turbo.json", '{"globalDependencies": [\n  ".env"\n]}'),
+    ],
+)
+def test_talk_and_known_loaders_are_not_named(tmp_path: Path, name: str, text: str) -> None:
+    assert list_mentions(tmp_path, {**PYTHON, name: text}) == []
+
+
+def test_a_mention_belongs_to_the_nearest_file(tmp_path: Path) -> None:
+    files = {".env": "", "web/.env": "", "web/a.sh": "cat .env", "api/b.sh": "cat .env", "c.sh": "cat api/.env"}
+    assert list_mentions(tmp_path, files, "api/.env") == ["api/b.sh:1", "c.sh:1"]
+
+
+def test_the_files_are_read_once_for_all_apps(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    apps = {f"app{index}/{name}": "cat .env" for index in range(30) for name in (".env", "a.sh")}
+    write_files(tmp_path, apps)
+    reads, read_found = [], tree.read_found
+    monkeypatch.setattr(tree, "read_found", lambda path, limit: reads.append(path) or read_found(path, limit))
+    survey = Survey(str(tmp_path))
+    assert [len(survey.find_mentions(path)) for path in survey.files] == [1] * 30
+    assert len(reads) <= 2 * 30
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "is_copied"),
+    [
+        ("vite.config.js", 'export default { define: { "process.env": process.env } }', True),
+        ("vite.config.js", "const all = { ...process.env }\nexport default { define: { env: all } }", True),
+        ("webpack.config.js", "new webpack.DefinePlugin({ 'process.env': JSON.stringify(process.env) })", True),
+        ("webpack.config.js", "new webpack.EnvironmentPlugin(Object.keys(process.env))", True),
+        ("build.mjs", "for (const k in process.env) define[`process.env.${k}`] = process.env[k]", True),
+        ("next.config.js", "module.exports = { env: { ...process.env } }", True),
+        ("vite.config.js", 'export default { define: { "process.env": {}, MODE: process.env.MODE } }', False),
+        ("run.js", "spawn('vite', { env: { ...process.env } })", False),
+    ],
+)
+def test_a_bundler_that_copies_the_environment_is_named(tmp_path: Path, name: str, text: str, is_copied: bool) -> None:
+    assert "vite" in find_loaders(tmp_path, {"package.json": package("vite"), name: text})
+    assert [each.startswith(f"{name} copies the whole") for each in list_caveats(tmp_path)] == [True] * is_copied
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "loader"),
+    [
+        ("a.ipynb", write_notebook(DOTENV, "load_dotenv(override=True)"), "python-dotenv-override"),
+        ("a.ipynb", write_notebook("%load_ext dotenv\n%dotenv"), "python-dotenv"),
+        ("a.ipynb", '{"cells": "dotenv"}', ""),
+        ("src/a.php", "Dotenv::create($repository, dirname(__DIR__), '.env')->load();", "phpdotenv"),
+    ],
+)
+def test_more_loaders_are_found(tmp_path: Path, name: str, text: str, loader: str) -> None:
+    assert find_loaders(tmp_path, {name: text}) == loader
+
+
+@pytest.mark.parametrize(
+    ("files", "expected"),
+    [
+        ({"go.mod": "", "cmd/app/main.go": "", "Makefile": "include .env\nrun: deps\n"}, "make run"),
+        ({"go.mod": "", "cmd/app/main.go": "", "Makefile": "include .envrc\nrun/api:\n"}, "make run/api"),
+        ({"go.mod": "", "cmd/app/main.go": "", "Makefile": "run: deps\n"}, "go run ./cmd/app"),
+        ({"go.mod": "", "cmd/app/main.go": "", "Taskfile.yml": "dotenv: [.env]\ntasks:\n  run:\n"}, "task run"),
+        ({"main.py": "app = FastAPI()", "requirements.txt": "fastapi[all]==0.79.0"}, "uvicorn main:app --reload"),
+        ({"main.py": "def make():\n    return FastAPI()\napp = make()"}, "uvicorn main:app --reload"),
+        ({"app.py": "import streamlit as st"}, "streamlit run app.py"),
+        ({"main.py": "", "uv.lock": ""}, "uv run python main.py"),
+        ({"mvnw": "", "pom.xml": "spring-boot-starter"}, "./mvnw spring-boot:run"),
+    ],
+)
+def test_the_start_command_fits_the_project(tmp_path: Path, files: dict[str, str], expected: str) -> None:
+    write_files(tmp_path, files)
+    assert find_start_command(str(tmp_path)) == expected
+
+
+# --- through the command ------------------------------------------------------------------------
+
+
+def test_import_names_all_such_files_in_one_warning(command: CommandLine) -> None:
+    files = {"Makefile": "up:\n\tfly secrets import < .env", ".vscode/launch.json": '{"envFile": ".env"}'}
+    said = import_files(command, {**PYTHON, **TOKEN, **files})
+    assert ".vscode/launch.json:1, Makefile:2 use .env without a known dotenv loader" in said
+    assert said.count("warning") == 1
+
+
+def test_import_warns_of_a_secret_that_is_empty_without_run(command: CommandLine) -> None:
+    assert "python-dotenv sets API_TOKEN to an empty value" in import_files(command, {**PYTHON, **ENV_FILE, **TOKEN})
+
+
+def test_a_project_without_bun_hears_nothing_of_it(command: CommandLine) -> None:
+    text = f"A_TOKEN='a${SECRET}'\nB_TOKEN='b${SECRET}'\n"
+    said = import_files(command, {".env": text, "App.java": "import io.github.cdimascio.dotenv.Dotenv;"})
+    assert ("Bun" in said, said.count("A_TOKEN, B_TOKEN: dotenv loaders read")) == (False, 1)
+
+
+TASK = {"Taskfile.yml": "dotenv: ['.env']\ntasks:\n  db:\n    cmds: ['login {{.API_TOKEN}}']\n"}
+ADONIS = {"package.json": package("@adonisjs/core"), ".env.test": "API_TOKEN=test\n"}
+
+
+@pytest.mark.parametrize(
+    ("files", "why"),
+    [
+        ({".env": f"API_TOKEN={SECRET * 7000}\n"}, "too large for an environment variable"),
+        ({**TOKEN, **TASK, **ENV_FILE}, "Task does not expand"),
+        ({**ADONIS, ".env": f"API_TOKEN=pa\\${SECRET}\n"}, "AdonisJS"),
+        ({**TOKEN, **ENV_FILE, "requirements.txt": "honcho\n"}, "does not expand references"),
+    ],
+    ids=["large", "task", "adonis", "honcho"],
+)
+def test_a_secret_that_would_not_arrive_stays(command: CommandLine, files: dict[str, str], why: str) -> None:
+    assert why in import_files(command, files, status=20)
+    assert read(command, ".env") == files[".env"]
+
+
+def test_make_is_named_if_it_includes_an_imported_envrc(command: CommandLine) -> None:
+    said = import_files(command, {".envrc": f"export API_TOKEN={SECRET}\n", "Makefile": "include .envrc\n"}, ".envrc")
+    assert "Makefile:1 uses .envrc" in said
