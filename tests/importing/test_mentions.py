@@ -15,7 +15,7 @@ from factorywager.migration.starts import find_start_command
 from harness.command_line import CommandLine
 
 from .test_readers import CONFIG, DOTENV, find_loaders, list_caveats, package, write_files
-from .workshop import SECRET, import_files, read, read_manifest, run_env
+from .workshop import SECRET, import_files, read
 
 PYTHON = {"requirements.txt": "python-dotenv\n", "app.py": f"{DOTENV}load_dotenv()\n"}
 ENV_FILE = {"compose.yaml": "services:\n  app:\n    image: app\n    env_file: .env\n"}
