@@ -19,7 +19,7 @@ CONSTANTS = {
     "generated value": "project.manifest.effective:_LONGEST_MADE",
     "reference": "model.reference:LONGEST",
     "vault passphrase": "stores.vault.passphrase_file:_LONGEST_PASSPHRASE",
-    "environment variable or argument": "transports.launch:_LONGEST_TEXT",
+    "environment variable or argument": "transports.launch:LONGEST_TEXT",
     "`--timeout`": "cli.options:LONGEST_TIMEOUT",
     "value in the vault": "stores.vault.entries:LONGEST_VALUE",
     "output of a store": "stores.programs:_LONGEST",

@@ -149,7 +149,8 @@ class Records(Generic[Item]):
 
     def list_names(self, identity: str) -> Flow[list[str]]:
         """The names of one run's records, for the holder of the ledger."""
-        prefix, none = f"{identity}/", list[str]()
+        prefix = f"{identity}/"
+        none: Sequence[str] = ()
         names = yield from self.vault.access.read(
             lambda entries: entries.list_names(SERVICE, prefix), self.terms(), none
         )

@@ -7,6 +7,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
+from ..project.dotenv.header import remove_header
 from ..project.dotenv.lines import Line, index_lines
 
 BOM: Final = "\ufeff"
@@ -16,6 +17,7 @@ _STATEMENT: Final = re.compile(
     r"(?:'[^']*'|\"(?:\\.|[^\"\\])*+\"|`[^`]*`))?[^\r\n]*)(\r\n?|\n|\Z)",
     re.DOTALL,
 )
+_COMMENTED: Final = re.compile(r"#[ \t]+(?:export[ \t]+)?([A-Za-z_][A-Za-z0-9_]*)[ \t]*[=:]")
 
 
 class Statement(NamedTuple):
@@ -54,19 +56,33 @@ def join_statements(statements: Sequence[Statement], like: bytes) -> bytes:
     return "".join(parts).encode("utf-8", "surrogateescape")
 
 
+def has_stand_ins(statements: Sequence[Statement]) -> bool:
+    """Whether a variable's line is still a comment or reference for a stored value."""
+    assigned = {_name(one) for one in statements if one.has_value}
+    return any(one.line is not None and one.line.name not in assigned for one in statements)
+
+
+def list_commented(now: bytes, reverted: bytes) -> list[str]:
+    """The variables whose values `revert_edit` has put back as comments."""
+    added = _subtract(split_statements(reverted), split_statements(now))
+    return [found[1] for one in added if one.line is None and (found := _COMMENTED.match(one.text))]
+
+
 def revert_edit(before: bytes, after: bytes, now: bytes) -> bytes:
     """The file's present bytes with each line that an import changed as it was before.
 
     No value is lost: a line that the user has deleted comes back.  If the user has assigned the variable again, that
-    line still counts, and the old one comes back as a comment.
+    line still counts, and the old one comes back as a comment.  So does a line that the user has commented out.
     """
-    old, new, present = split_statements(before), split_statements(after), split_statements(now)
+    old, new, present = map(split_statements, (remove_header(before), remove_header(after), now))
     removed, added = _group(_subtract(old, new)), _group(_subtract(new, old))
     names = removed.keys() - {None}
     untouched = {one.text for one in new if one.has_value}
     assigned = {_name(one) for one in present if one.has_value and one.text not in untouched}
     texts = {one.text for one in present}
-    for name in names & assigned:
+    comments = (one.text for one in _subtract(present, new) if one.line is None)
+    disabled = {text: name for text in comments for name in _list_disabled(text) if name in names}
+    for name in (names & assigned) | (set(disabled.values()) - set(map(_name, present))):
         removed[name] = [_comment_out(one) for one in removed[name] if one.text not in texts]
     left = Counter(_name(one) for one in present if one.line is not None and not one.has_value)
     kept = Counter(one.text for one in old if one.line is not None and not one.has_value)
@@ -78,6 +94,9 @@ def revert_edit(before: bytes, after: bytes, now: bytes) -> bytes:
         name = _name(one)
         if extra[one.text] > 0:
             extra[one.text] -= 1
+        elif one.text in disabled:
+            name = disabled[one.text]
+            made.append([])
         elif name in names and not one.has_value and (left[name] == 1 or not kept[one.text]):
             count = len(removed[name]) if left[name] == 1 else 1
             back, removed[name] = removed[name][:count], removed[name][count:]
@@ -93,7 +112,15 @@ def revert_edit(before: bytes, after: bytes, now: bytes) -> bytes:
             at = places.get(name, at)
         if removed.get(name) and (name is not None or one == removed[name][0]):
             made[at].append(removed[name].pop(0))
-    return join_statements([one for group in made for one in group], now)
+    statements = [one for group in made for one in group]
+    reverted = join_statements(statements, now)
+    return reverted if has_stand_ins(statements) else remove_header(reverted)
+
+
+def _list_disabled(text: str) -> list[str]:
+    """The variable of a stand-in that the user has commented out."""
+    before, _, rest = text.partition("#")
+    return [] if before.strip() else [name for name, line in index_lines(rest).items() if line.form != "value"]
 
 
 def _name(statement: Statement) -> str | None:

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import cache
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 from zlib import crc32
 
 from ..errors import CorruptError, FactoryWagerError
@@ -14,18 +14,21 @@ from ..formats import dotenv
 from ..model import Ref, Secret
 from ..model.reference import SCHEME, parse
 from ..project.dotenv.file_names import is_copy, is_dotenv_name, is_example, parse_mode
+from ..project.dotenv.header import remove_header
 from ..project.dotenv.lines import Line, index_lines, name_shadowed_entry
-from ..project.dotenv.loaders import Loader
+from ..project.dotenv.loaders import LOADERS, Loader
 from ..project.dotenv.values import is_unresolved, list_parts, unquote_template
 from ..project.trust import Trust
 from . import drafts
 from .checkout import Checkout, load_project
 from .importing.spelling import read_spelling
-from .merging_edits import Statement, join_statements, split_statements
+from .merging_edits import Statement, has_stand_ins, join_statements, split_statements
 
 if TYPE_CHECKING:
     from ..project.project import Project
     from ..transports.files.exchange import FileDraft
+
+_BY_SYNTAX: Final = {each.syntax: each for each in LOADERS.values()}
 
 
 class Place(NamedTuple):
@@ -81,12 +84,14 @@ class WriteBack(NamedTuple):
     Attributes:
         written: the variables that get their values.
         problems: by variable, why the others do not.
+        unsourceable: those of `written` whose quoting suits the project's loaders, but not a shell.
     """
 
     file: DotenvFile
     after: bytes
     written: Sequence[str]
     problems: Mapping[str, str]
+    unsourceable: Sequence[str] = ()
 
     def __repr__(self) -> str:
         return f"WriteBack({self.file.path!r})"
@@ -134,29 +139,39 @@ def read_dotenvs(
 
 
 def mark_outdated(
-    file: DotenvFile, before: DotenvFile, delivered: Mapping[str, Secret | str], loaders: Sequence[Loader]
+    file: DotenvFile,
+    before: DotenvFile,
+    delivered: Mapping[str, Secret | str],
+    loaders: Sequence[Loader],
+    changed: Container[Ref],
 ) -> list[Mark]:
     """Marks for the lines that undoing gives another value than the one that `run` delivers now.
 
     Args:
         file, before: the same file, after and before undoing.
+        changed: the entries that no longer have the imported value.
     """
     lines = {one.line.name: (number, one) for number, one in enumerate(file.statements) if one.line and one.has_value}
     by_hand = {one.line.name for one in before.statements if one.line and one.has_value}
+
+    def is_outdated(mark: Mark, statement: Statement) -> bool:
+        is_built = not (mark.is_template or lines.keys().isdisjoint(list_parts(statement.text)))
+        if is_built or is_unresolved(statement.text):  # only `op` knows this line's value
+            return any(place.ref in changed for place in mark.places)
+        return not _has_value(statement, delivered[mark.variable], loaders)
+
     return [
         mark._replace(number=lines[name][0])
         for name, mark in {mark.variable: mark for mark in before.marks if mark.is_declared}.items()
-        if name in lines and name in delivered and name not in by_hand
-        if mark.is_template or lines.keys().isdisjoint(list_parts(lines[name][1].text))  # else `op` has built it
-        if not _has_value(lines[name][1], delivered[name], loaders)
+        if name in lines and name in delivered and name not in by_hand and is_outdated(mark, lines[name][1])
     ]
 
 
 def plan_write_back(
     file: DotenvFile, delivered: Mapping[str, Secret | str], referred: Mapping[Place, Secret], loaders: Sequence[Loader]
 ) -> WriteBack:
-    """The file with the values of `MarkValues` in place of its marks, and every other byte unchanged."""
-    statements, written, problems = list(file.statements), [], {}
+    """The file with the values of `MarkValues` in place of its marks, and without the comment that explains those."""
+    statements, written, problems, unsourceable = list(file.statements), [], {}, []
     for mark in file.marks:
         value = delivered.get(mark.variable) if mark.is_declared else None
         if value is None and mark.is_foreign:
@@ -170,17 +185,22 @@ def plan_write_back(
         elif (text := _spell_value(value, loaders, is_template=mark.is_template)) is not None:
             statements[mark.number] = _assign_value(statements[mark.number], text)
             written.append(mark.variable)
+            if not mark.is_template and not _suits_shell(text, value):
+                unsourceable.append(mark.variable)
         else:
             titles = " and ".join(each.title for each in loaders)
             problems[mark.variable] = f"the value cannot be quoted so that {titles} will read it exactly"
-    return WriteBack(file, join_statements(statements, file.raw), [*dict.fromkeys(written)], problems)
+    after = join_statements(statements, file.raw)
+    if not has_stand_ins(statements):
+        after = remove_header(after)
+    return WriteBack(file, after, [*dict.fromkeys(written)], problems, unsourceable)
 
 
 def _has_value(statement: Statement, value: Secret | str, loaders: Sequence[Loader]) -> bool:
     """Whether a restored line has this value, or refers to a value that is kept elsewhere."""
     assert statement.line is not None  # it has a value
     name, written = statement.line.name, statement.line.text
-    if SCHEME in written or is_unresolved(written):
+    if SCHEME in written:
         return True
     readings = {unquote_template(written), *(read_spelling(each, written) for each in loaders)}
     with suppress(FactoryWagerError):
@@ -195,7 +215,7 @@ def _list_files(folder: str, project: Project | None) -> Iterator[tuple[str, Seq
             yield from ((os.path.join(folder, name), table.loaders) for name in table.files)
     with suppress(OSError):
         for name in sorted(os.listdir(folder)):
-            if is_dotenv_name(name) and not is_example(name.replace("-", ".")) and not is_copy(name):
+            if is_dotenv_name(name) and not is_example(name) and not is_copy(name):
                 yield os.path.join(folder, name), None
 
 
@@ -247,7 +267,11 @@ def _list_declared(line: Line, project: Project | None) -> list[Place]:
 
 
 def _spell_value(value: Secret, loaders: Sequence[Loader], *, is_template: bool) -> str | None:
-    """The text after ``NAME=`` from which each loader reads exactly this value; ``None`` if there is none."""
+    """The text after ``NAME=`` from which each loader reads exactly this value; ``None`` if there is none.
+
+    No search can tell who types ``source .env``, or which loader comes later.  So of several such texts, it is one
+    that a shell reads alike, and then the one on which most other loaders agree.
+    """
     try:
         text = bytes(value.bytes).decode()
     except (UnicodeDecodeError, FactoryWagerError):
@@ -256,15 +280,21 @@ def _spell_value(value: Secret, loaders: Sequence[Loader], *, is_template: bool)
         return f'"{text}"' if unquote_template(f'"{text}"') == text and '"' not in text else None
     escaped = text.replace("\\", "\\\\").replace('"', '\\"')
     one_line = escaped.replace("\n", "\\n").replace("\r", "\\r")
-    inner = [text, one_line, escaped, text.replace("\n", "\\n")]
+    inner = [text, one_line, escaped, text.replace("\n", "\\n"), escaped.replace("`", "\\`")]
     inner += [each.replace("$", dollar) for dollar in ("\\$", "$$") for each in inner]
     spellings = [text, f"'{text}'", *(f'"{each}"' for each in inner), f"`{text}`"]
     spellings += [text.replace("$", "\\$"), "'" + text.replace("\\", "\\\\").replace("'", "\\'") + "'"]
+    agreement = {}
     for written in dict.fromkeys(spellings):
         line = index_lines(f"A={written}").get("A")
         if line is not None and line.text == written and all(read_spelling(each, written) == text for each in loaders):
-            return written
-    return None
+            readings = [read_spelling(each, written) for each in _BY_SYNTAX.values()]
+            agreement[written] = (_suits_shell(written, value), readings.count(text))
+    return max(agreement, key=agreement.__getitem__, default=None)
+
+
+def _suits_shell(written: str, value: Secret) -> bool:
+    return read_spelling(_BY_SYNTAX["shell"], written) == bytes(value.bytes).decode()
 
 
 def _assign_value(statement: Statement, written: str) -> Statement:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Container, Mapping, Sequence
 from contextlib import closing
 from functools import cache
 from typing import TYPE_CHECKING, Protocol
@@ -89,27 +89,28 @@ def _undo(
     known = [path for journal in (*own, *chosen) for path in notes.paths(journal)]
     files = _read_files(checkout, (), prospect.files, known)
     named = _read_files(checkout, options.files, prospect.files) if options.files else files
-    if options.service is not None:
-        named = [_limit_marks(file, options.service) for file in named]
-    named = [_distrust_marks(file, chosen) for file in named]
-    present = (file for file in _read_files(checkout, (), {}, known) if file.path in prospect.files)
-    before = {file.path: _distrust_marks(file, chosen) for file in present}
-    wanted = named if options.all else files
+    named = [_distrust_marks(_limit_marks(file, options.service), chosen) for file in named]
+    present = [file for file in _read_files(checkout, options.files, {}, known) if file.path in prospect.files]
+    changed = report.list_changed()
+    before = {file.path: _distrust_marks(file, chosen) for file in present if file.statements}
+    # --force may restore an MCP file whose arguments are in other places than they are now
+    updated = [_select_marks(file, changed) for file in present if not (file.statements or options.force)]
+    wanted = [*named, *updated] if options.all else files
     session.run(values.resolve([*before.values(), *wanted]))
     session.run(values.follow(wanted))
-    writes = _plan_writes(session, named, before, values, prospect)
+    report.add_commented(present, prospect.files)
+    writes = _plan_writes(session, named, before | {file.path: file for file in updated}, values, prospect, changed)
     if not options.all:
         report.add_outdated(writes)
         writes = []
     absent = {place for place in values.absent if place.ref not in prospect.entries}
     removed = {ref for ref, value in prospect.entries.items() if value is None}
-    earlier = [one for one in own if one.identity not in prospect.undone]
-    report.add_remaining(files, writes, removed, absent, earlier)
+    report.add_remaining(files, writes, removed, absent, [one for one in own if one.identity not in prospect.undone])
     report.add_unlisted(_find_unlisted(session, checkout, chosen, files, prospect))
     for store, refs in _find_unlisted_elsewhere(session, checkout, files).items():
         report.add_unlisted(refs, store)
     report.manifests = [folder for folder in checkout.own if checkout.projects.get(folder) is not None]
-    writes = [write for write in writes if write.written]
+    writes = [write for write in writes if write.after != write.file.raw or write.written]
     for write in writes:
         write.rehearse()
     if options.dry_run:
@@ -142,9 +143,9 @@ def _read_files(
 ) -> list[DotenvFile]:
     """The dotenv and MCP configuration files with their references; see `read_dotenvs`."""
     others = [path for path in named if not is_mcp_file(path)]
-    known = [path for path in known if is_dotenv_name(os.path.basename(path))]
-    dotenvs = read_dotenvs(checkout, others, contents, known) if others or not named else []
-    return [*dotenvs, *read_mcp_files(checkout, named, contents)]
+    imported = [path for path in known if is_dotenv_name(os.path.basename(path))]
+    dotenvs = read_dotenvs(checkout, others, contents, imported) if others or not named else []
+    return [*dotenvs, *read_mcp_files(checkout, named, contents, known)]
 
 
 def _choose_journals(
@@ -199,11 +200,13 @@ def _plan_writes(
     before: Mapping[str, DotenvFile],
     values: MarkValues,
     prospect: Prospect,
+    changed: Container[Ref],
 ) -> list[WriteBack]:
     """The files after the rehearsed undoings, with the values that `run` delivers now.
 
     Args:
         before: those of them that the undoings restore, as they are now.
+        changed: the entries that no longer have the imported value.
     """
     restored = {
         Place(store, ref): value for ref, value in prospect.entries.items() for store in (None, session.store) if value
@@ -223,12 +226,13 @@ def _plan_writes(
         return [LOADERS[name] for name in names if name in LOADERS] or [LOADERS[UNKNOWN]]
 
     for file in files:
-        delivered = values.delivered.get(file.path, {})
-        if file.marks and not file.statements:
-            writes.append(plan_mcp_write_back(file, referred))
-        elif file.marks or delivered:
-            loaders = find_loaders(file)
-            outdated = mark_outdated(file, before[file.path], delivered, loaders) if file.path in before else []
+        delivered, old = values.delivered.get(file.path, {}), before.get(file.path)
+        if not file.statements:
+            if file.marks or (old and old.marks and not old.statements):
+                writes.append(plan_mcp_write_back(file, old, referred))
+        else:
+            loaders = find_loaders(file) if file.marks or delivered else []
+            outdated = [] if old is None else mark_outdated(file, old, delivered, loaders, changed)
             writes.append(plan_write_back(file._replace(marks=[*file.marks, *outdated]), delivered, referred, loaders))
     return writes
 
@@ -244,8 +248,15 @@ def _distrust_marks(file: DotenvFile, journals: Sequence[Journal[FileNote]]) -> 
     return file._replace(marks=marks)
 
 
-def _limit_marks(file: DotenvFile, service: str) -> DotenvFile:
-    """The file with only the marks of a service that the user has named."""
+def _select_marks(file: DotenvFile, refs: Container[Ref]) -> DotenvFile:
+    """The file with only the marks of these entries, which its own import has stored."""
+    return file._replace(marks=[mark._replace(is_foreign=False) for mark in file.marks if mark.places[0].ref in refs])
+
+
+def _limit_marks(file: DotenvFile, service: str | None) -> DotenvFile:
+    """The file with only the marks of a service, if the user has named one."""
+    if service is None:
+        return file
     marks = [mark for mark in file.marks if any(one.ref.service == service for one in mark.places)]
     return file._replace(
         marks=[mark._replace(is_foreign=False, is_declared=False) if mark.is_foreign else mark for mark in marks]

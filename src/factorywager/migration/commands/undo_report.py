@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Container, Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING, Final, cast
 
@@ -13,6 +13,7 @@ from ...model import Ref
 from ...model.plurals import format_count
 from ...model.shell import quote_argument
 from ...project.location import NAME
+from ..merging_edits import list_commented
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -46,11 +47,29 @@ class UndoReport:
         self._dangling: dict[str, list[str]] = {}  # by file, the variables whose entries are removed
         self._absent: dict[str, list[str]] = {}  # by file, the variables whose entries were gone already
         self._outdated: list[str] = []  # the variables whose lines get an older value than `run` delivers
+        self._commented: dict[str, list[str]] = {}  # by file, the variables whose values come back as comments
         self._stores: dict[Ref, str] = {}
         self._earlier = 0
 
     def add_undone(self, journal: Journal[FileNote], items: Sequence[UndoneItem]) -> None:
         self.undone.append((journal, items))
+
+    def list_changed(self) -> dict[Ref, str]:
+        """The entries that were changed after their import, with the names that the user knows."""
+        changed: dict[Ref, str] = {}
+        for journal, items in self.undone:
+            variables = {each.name: each.key for file in journal.items for each in file.entries}
+            names = [item.name for item in items if item.what == "entry" and item.reason == "changed"]
+            changed |= {Ref(journal.items[0].service, name): variables[name] for name in names}
+        return changed
+
+    def add_commented(self, files: Sequence[DotenvFile], restored: Mapping[str, bytes | None]) -> None:
+        """Note the values that come back into these files as comments."""
+        imported = {(file.path, each.key) for one, _ in self.undone for file in one.items for each in file.entries}
+        for file in (each for each in files if each.statements):
+            names = list_commented(file.raw, restored[file.path] or b"")
+            if names := [name for name in names if (file.path, name) in imported]:
+                self._commented[os.path.relpath(file.path)] = names
 
     def add_outdated(self, writes: Sequence[WriteBack]) -> None:
         """Note the restored lines that ``--all`` would change with these writes."""
@@ -162,9 +181,19 @@ class UndoReport:
         if restored := [name for name, item in entries if item.outcome == "restored"]:
             yield f"{self._choose('Restored', 'Would restore')} the previous stored value of {_join(restored)}."
         if written := sum(len(write.written) for write in self.writes):
-            paths = _join([os.path.relpath(write.file.path) for write in self.writes])
+            paths = _join([os.path.relpath(write.file.path) for write in self.writes if write.written])
             wrote = self._choose("Wrote", "Would write")
             yield f"{wrote} {format_count(written, 'secret')} back into {paths}. The store keeps its copy."
+        for write in (each for each in self.writes if each.unsourceable):
+            yield (
+                f"Do not load {os.path.relpath(write.file.path)} with `source`: a shell would misread "
+                f"{_join(write.unsourceable)}, and no quoting suits both it and your dotenv loader."
+            )
+        for file, names in self._commented.items():
+            yield (
+                f"You have replaced or commented out {_join(names)} in {file}, so the imported value "
+                f"{self._choose('is now', 'would be')} a comment there. Delete it if you no longer need it."
+            )
 
     def _say_kept(self) -> Iterator[str]:
         files, entries = self._list_items("file"), self._list_items("entry")
@@ -178,23 +207,26 @@ class UndoReport:
             )
         reported = {name for name, _ in files}
         left = [os.path.relpath(os.path.join(folder, NAME)) for folder in self.manifests]
-        if self.writes and (left := [path for path in left if path not in reported and os.path.exists(path)]):
+        left = [path for path in left if path not in reported and os.path.exists(path)]
+        if left and any(write.written for write in self.writes):
             yield f"{kept} {_join(left)}. Delete it once nobody uses `fw run` in this project."
-        updated = {name for write in self.writes for name in write.written}
-        last = {item.name: name for name, item in entries if item.reason == "changed" and name not in updated}
-        if outdated := [name for name in self._outdated if name not in last.values()]:
+        changed = self.list_changed()
+        if outdated := [name for name in self._outdated if name not in changed.values()]:
             yield (
                 f"{_join(outdated)} changed after the import: the file {self._choose('got', 'would get')} the OLD "
                 "value. The new value is still in the team file or the manifest's other source."
             )
-        for journal, items in self.undone:
-            changed = [item.name for item in items if item.what == "entry" and item.reason == "changed"]
-            if changed := [name for name in changed if name in last]:
-                yield (
-                    f"{_join([last[name] for name in changed])} changed after the import: the file "
-                    f"{self._choose('got', 'would get')} the OLD value. The new value is still in the store: "
-                    f"{self._make_get(changed, journal.items[0].service)}"
-                )
+        marks = (mark for write in self.writes for mark in write.file.marks if mark.variable in write.written)
+        updated = {place.ref for mark in marks for place in mark.places}
+        by_service: dict[str, list[Ref]] = {}
+        for ref in (each for each in changed if each not in updated):
+            by_service.setdefault(ref.service, []).append(ref)
+        for service, refs in by_service.items():
+            yield (
+                f"{_join([changed[ref] for ref in refs])} changed after the import: the file "
+                f"{self._choose('got', 'would get')} the OLD value. The new value is still in the store: "
+                f"{self._make_get([ref.name for ref in refs], service)}"
+            )
         if needed := [name for name, item in entries if item.reason == "needed"]:
             users = [item.needed_by for _, item in entries if item.needed_by] or ["another file or checkout"]
             yield f"{kept} {_join(needed)} in the store: still needed by {_join(users)}."

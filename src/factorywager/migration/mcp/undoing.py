@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -11,11 +11,12 @@ from ...errors import ConflictError, CorruptError, FactoryWagerError
 from ...model.reference import parse
 from .. import drafts
 from ..write_back import DotenvFile, Mark, Place, WriteBack
-from .configs import is_mcp_file, list_project_configs, parse_config
+from .configs import McpConfig, is_mcp_file, list_project_configs, parse_config
 from .planning import name_service
-from .wrapping import get_value, list_references, read_wrapper, restore_values
+from .wrapping import WrappedReference, get_value, list_references, read_wrapper, replace_ending, restore_values
 
 if TYPE_CHECKING:
+    from ...formats.document import Path
     from ...model import Secret
     from ..checkout import Checkout
     from ..notes import FileNote
@@ -29,14 +30,7 @@ def revert_import(file: FileNote, before: bytes, after: bytes, now: bytes) -> by
         CorruptError: the file is no longer valid.
     """
     old, new, present = (parse_config(raw, file.title, is_toml=file.format == "toml") for raw in (before, after, now))
-    servers, values = {server.path: server for server in old.servers}, {}
-    for each in list_references(new):
-        server, path = servers[each.server.path], each.path
-        if isinstance(path[-1], int):
-            path = (*path[:-1], path[-1] - len(read_wrapper(each.server) or ()) + len(read_wrapper(server) or ()))
-        was, written = str(get_value(old, path)), str(get_value(new, each.path))
-        if was != written:
-            values[each.text] = was[len(written) - len(each.text) :]
+    values = {each.text: value for each, _, value in _find_originals(new, old) if value != each.text}
     if values.keys() - {each.text for each in list_references(present)}:
         raise ConflictError(
             f"{file.title} no longer refers to every imported secret; nothing was undone",
@@ -45,33 +39,48 @@ def revert_import(file: FileNote, before: bytes, after: bytes, now: bytes) -> by
     return restore_values(present, values).encode(now)
 
 
-def read_mcp_files(checkout: Checkout, named: Sequence[str], contents: Mapping[str, bytes | None]) -> list[DotenvFile]:
+def _find_originals(imported: McpConfig, original: McpConfig) -> Iterator[tuple[WrappedReference, Path, str]]:
+    """Each reference of a file, with the path and the text that it has without the import."""
+    servers = {server.path: server for server in original.servers}
+    for each in list_references(imported):
+        server, path = servers[each.server.path], each.path
+        if isinstance(path[-1], int):
+            path = (*path[:-1], path[-1] - len(read_wrapper(each.server) or ()) + len(read_wrapper(server) or ()))
+        yield each, path, str(get_value(original, path))[len(str(get_value(imported, each.path))) - len(each.text) :]
+
+
+def read_mcp_files(
+    checkout: Checkout, named: Sequence[str], contents: Mapping[str, bytes | None], known: Sequence[str] = ()
+) -> list[DotenvFile]:
     """The named MCP configuration files, or else the project's, with a mark for each reference and no statements.
 
     Args:
-        contents: by path, the bytes to assume instead of a file's own.
+        contents, known: see `read_dotenvs`.
     """
     files = []
-    paths = (
-        filter(is_mcp_file, named) if named else (path for each in checkout.own for path in list_project_configs(each))
-    )
+    paths = [] if named else [path for each in checkout.own for path in list_project_configs(each)]
+    paths[:0] = filter(is_mcp_file, named or known)
     for path, given in {os.path.realpath(path): path for path in paths}.items():
         with suppress(CorruptError):  # it must not stand in the way of undoing other files
             raw = contents.get(path) or drafts.read(path) or b""
             config, marks = parse_config(raw, given), []
             for number, each in enumerate(list_references(config)):
-                ref, store, _, _ = parse(each.text)
+                place = _locate_entry(each)
                 # A cloned file can refer to any secret.
-                is_foreign = config.project is not None and ref.service != name_service(config.project)
-                marks.append(Mark(number, f"{each.name} ({each.server.name})", [Place(store, ref)], is_foreign))
+                is_foreign = config.project is not None and place.ref.service != name_service(config.project)
+                marks.append(Mark(number, f"{each.name} ({each.server.name})", [place], is_foreign))
             files.append(DotenvFile(path, raw, (), marks, None))
     return files
 
 
-def plan_mcp_write_back(file: DotenvFile, stored: Mapping[Place, Secret]) -> WriteBack:
-    """A file from `read_mcp_files`, with the stored values in place of its references."""
-    config = parse_config(file.raw, file.path)
-    references, values, problems = list(list_references(config)), {}, {}
+def plan_mcp_write_back(file: DotenvFile, before: DotenvFile | None, stored: Mapping[Place, Secret]) -> WriteBack:
+    """A file from `read_mcp_files`, with the stored values in place of its references.
+
+    Args:
+        before: the same file before undoing, with the marks whose restored values are to be replaced too.
+    """
+    config, values, problems = parse_config(file.raw, file.path), {}, {}
+    file = file._replace(marks=[*file.marks, *(() if before is None else before.marks)])
     for mark in file.marks:
         place = mark.places[0]
         if mark.is_foreign:
@@ -80,10 +89,20 @@ def plan_mcp_write_back(file: DotenvFile, stored: Mapping[Place, Secret]) -> Wri
             )
             continue
         try:
-            values[references[mark.number].text] = bytes(stored[place].bytes).decode()
+            values[place] = bytes(stored[place].bytes).decode()
         except KeyError:
             problems[mark.variable] = "not found in the store"
         except (UnicodeDecodeError, FactoryWagerError):
             problems[mark.variable] = "the value is not text"
-    written = [mark.variable for mark in file.marks if mark.variable not in problems]
-    return WriteBack(file, restore_values(config, values).encode(file.raw), written, problems)
+    if before is not None and before.marks:
+        for each, path, old in _find_originals(parse_config(before.raw, file.path), config):
+            if old != each.text and (place := _locate_entry(each)) in values:
+                config = replace_ending(config, path, old, values[place])
+    texts = {each.text: values[place] for each in list_references(config) if (place := _locate_entry(each)) in values}
+    written = dict.fromkeys(mark.variable for mark in file.marks if mark.variable not in problems)
+    return WriteBack(file, restore_values(config, texts).encode(file.raw), [*written], problems)
+
+
+def _locate_entry(reference: WrappedReference) -> Place:
+    ref, store, _, _ = parse(reference.text)
+    return Place(store, ref)
