@@ -109,7 +109,8 @@ class Rehearsals:
         """Plan `fw import` of an MCP file.  The servers that it cannot fix have a row of their own."""
         raw = yield from value_files.raw(path, deadline)
         config = parse_config(raw, path)
-        plan = plan_import(config, raw, find_tokens(config), name_service(config.project), Launcher("fw"), "", set())
+        tokens = find_tokens(config, only_servers=True)
+        plan = plan_import(config, raw, tokens, name_service(config.project), Launcher("fw"), "", set())
         options = self._choose_service(_list_entries([plan.job] if plan.job else []), plan.service, path)
         others = {token.server for token in plan.left} - {"", *(token.server for token in plan.moved)}
         return Prospect(bool(plan.moved), options=(*options, *_exclude_names(others)))

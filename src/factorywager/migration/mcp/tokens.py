@@ -83,7 +83,8 @@ def find_movable_tokens(path: str) -> list[McpToken]:
     """The tokens that `fw import PATH` would move.  Empty for any other file, and for one that cannot be read."""
     try:
         raw = drafts.read(os.path.realpath(path)) if is_mcp_file(path) else None
-        return [token for token in find_tokens(parse_config(raw or b"", path)) if token.problem is None]
+        tokens = find_tokens(parse_config(raw or b"", path), only_servers=True)
+        return [token for token in tokens if token.problem is None]
     except FactoryWagerError:
         return []
 
@@ -98,11 +99,14 @@ def list_files_with_tokens(paths: Iterable[str]) -> list[str]:
     return [file for file in {os.path.realpath(file): file for file in files}.values() if find_movable_tokens(file)]
 
 
-def find_tokens(config: McpConfig, settings: Collection[str] | None = ()) -> list[McpToken]:
+def find_tokens(
+    config: McpConfig, settings: Collection[str] | None = (), *, only_servers: bool = False
+) -> list[McpToken]:
     """Every secret in the file.
 
     Args:
         settings: variables to include even if they do not look like secrets; `None` for all.
+        only_servers: skip the agent's other state, such as its history, which can have megabytes.
     """
     tokens: list[McpToken] = []
     servers, seen = config.servers, set[Path]()
@@ -115,7 +119,8 @@ def find_tokens(config: McpConfig, settings: Collection[str] | None = ()) -> lis
     for path, value in _list_scalars(config.root, ()):
         if path not in seen and _NAMES_OF_VARIABLES.isdisjoint(path):
             owner = find_server_path(names, path)
-            tokens += _judge_other(config, names.get(owner, ""), path, path[len(owner) :], value)
+            if owner or not only_servers:
+                tokens += _judge_other(config, names.get(owner, ""), path, path[len(owner) :], value)
     return [*tokens, *_find_in_comments(config)]
 
 
@@ -253,9 +258,8 @@ def _judge(config: McpConfig, name: str, value: str) -> str | None:
         return None if found is None or found.reason == "random" else found.reason
     if found := suspect("api-key" if name == "--key" else name.lstrip("-"), text):
         return found.reason
-    if not is_value(name, text):
-        return None
-    return "header" if _BEARER.fullmatch(text) else "URL with a key" if _URL_KEY.match(text) else None
+    reason = "header" if _BEARER.fullmatch(text) else "URL with a key" if _URL_KEY.match(text) else None
+    return reason if reason and is_value(name, text) else None
 
 
 def _list_scalars(value: object, path: Path) -> Iterator[tuple[Path, str]]:
