@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shutil
 import sys
 
 import pytest
@@ -145,12 +146,11 @@ def test_a_value_follows_its_parts(command: CommandLine) -> None:
     assert read(command, ".env").endswith(f'CACHE="redis://:{OTHER}@cache:${{PORT}}"\n')
 
 
-def test_a_later_conflict_stops_run_until_the_next_import(command: CommandLine) -> None:
+def test_a_later_conflict_turns_the_comment_into_a_reference(command: CommandLine) -> None:
     import_files(command, {**NEXT, ".env": f"API_KEY={SECRET}\n"})
     write(command, {"test/.env.ci": "API_KEY=of-ci\n"})
-    stopped = command("run", "--", "echo", "started")
-    assert (stopped.status, stopped.out, "API_KEY is also set in test/.env.ci" in stopped.err) == (12, b"", True)
-    assert "Updated the lines for API_KEY" in import_files(command, {})
+    done = command("run", "--", "echo", "started")
+    assert (done.status, done.out, "now sets API_KEY, so .env was updated" in done.err) == (0, b"started\n", True)
     assert run_env(command) == {find_reference(command, ".env", "API_KEY"): SECRET}
 
 
@@ -210,7 +210,7 @@ def test_a_value_that_is_back_in_the_file_is_left_to_the_loader(command: Command
     import_files(command, {**NEXT, ".env": f"API_KEY={SECRET}\n"})
     write(command, {".env": f"API_KEY={OTHER}\n"})
     done = command("run", "--", "printenv", "API_KEY")
-    assert (done.out, "`fw import --force .env`" in done.err, OTHER in done.err) == (b"", True, False)
+    assert (done.out, "`fw import .env`" in done.err, OTHER in done.err) == (b"", True, False)
 
 
 def test_a_link_out_of_the_project_gives_no_value(
@@ -226,11 +226,13 @@ def test_a_link_out_of_the_project_gives_no_value(
 
 
 @pytest.fixture
-def clone(both: str, command: CommandLine) -> CommandLine:
+def clone(both: str, command: CommandLine, tmp_path_factory: pytest.TempPathFactory) -> CommandLine:
     """The same project as a colleague has it: no .env, and no entries."""
     for name in ("API_KEY", "DATABASE_URL"):
         assert command("delete", name).status == 0
     (command.directory / ".env").unlink()
+    shutil.copytree(command.directory, clone := tmp_path_factory.mktemp("colleague") / "clone")
+    command.directory = clone  # a folder in which nobody has run `import`
     write(command, {".env.example": "# ours\nAPI_KEY=sample\nDATABASE_URL=\nPORT=3000\n"})
     return command
 

@@ -88,7 +88,7 @@ class ProjectReader:
             settings=self._settings,
         )
         known = [name for name in names if name in declared]
-        outcomes = run(resolver.resolve_all(known, callers_first=self._callers_first))
+        outcomes = run(resolver.resolve_all(known, callers_first=self._callers_first, files_first=True))
         try:
             found: dict[str, bytes | None] = {}
             for name, outcome in outcomes.items():

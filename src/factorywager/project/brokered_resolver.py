@@ -33,12 +33,15 @@ class BrokeredResolver(Resolver):
         ask: bool = False,
         callers_first: bool = False,
         unlock: bool = True,
+        files_first: bool = False,
     ) -> Flow[dict[str, ValueOutcome]]:
         declared = self.manifest.declarations
         names = list(declared if names is None else names)
         self.check_names(names)
         settings = [name for name in names if not self.is_inherited(name)]
-        found = yield from super().resolve_all(settings, mint=mint, ask=ask, callers_first=callers_first, unlock=unlock)
+        found = yield from super().resolve_all(
+            settings, mint=mint, ask=ask, callers_first=callers_first, unlock=unlock, files_first=files_first
+        )
         listed = set(names)
         return {name: found.get(name) or self._inherit(declared[name]) for name in declared if name in listed}
 
@@ -46,7 +49,7 @@ class BrokeredResolver(Resolver):
         name = declaration.variable
         if (inherited := read_inherited(declaration, self._environment)) is not None:
             return inherited
-        if not self.manifest.requires(declaration):
+        if not self.manifest.requires(declaration) or self.dotenv.explain_absence(name):
             return ValueOutcome(declaration, ValueStatus.MISSING_OPTIONAL)
         error = AccessDeniedError(
             f"`fw run --broker` did not pass {name} to this program",

@@ -94,7 +94,7 @@ class Inheritance:
         origins = {name: origin for name in names if (origin := self.reusable.get(_name_variable(declared[name])))}
         if not origins:
             return {}
-        found = yield from quiet.resolve_all(list(origins), callers_first=callers_first)
+        found = yield from quiet.resolve_all(list(origins), callers_first=callers_first, files_first=True)
         listed: dict[tuple[str, str], Mapping[str, Info]] = {}
         for name, outcome in list(found.items()):
             if _may_reuse(quiet, outcome, origins[name]):

@@ -298,7 +298,7 @@ def _find_lines(resolver: Resolver, declaration: Declaration) -> Iterator[Place]
     if (layout := resolver.dotenv.by_name.get(name)) is not None:
         home = layout.find_home(name)
         for file in filter(None, (home, *layout.find_rivals(name, home))):
-            if file.lines[name].form == "value" and not is_sample(layout, file.lines[name]):
+            if not file.lines[name].is_moved and not is_sample(layout, file.lines[name]):
                 yield Place(declaration, "dotenv", file.path, resolver)
 
 
@@ -317,7 +317,10 @@ def _choose_used(resolver: Resolver, places: Sequence[Place]) -> Flow[Place | No
         if each.kind != "dotenv" and not (each.ref and _is_shadowed(each.ref.name))
         if not (each.error and each.source and each.source.name in optional)
     ]
-    if not usable or (line and layout and layout.loaders and usable[0].source is not None):
+    is_decided = resolver.dotenv.find_decider(declaration.variable) or resolver.dotenv.find_disabled(
+        declaration.variable
+    )
+    if not usable or (is_decided and resolver.dotenv.read_caller(declaration.variable) is None):
         return line
     own = usable[0]
     team = next((each for each in usable[1:] if each.operations and each.operations.name == "team"), None)

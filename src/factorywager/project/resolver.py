@@ -5,7 +5,7 @@ For each declaration the sources of its chain are asked in order, and the first 
 not.  Then the stored form becomes the delivered one (`project.manifest.delivered`).  Without a value there is the
 default, then a generated value.  Composed values come last, in the order in which they need each other.
 
-Under a ``[dotenv]`` table, a variable that no source has gets the value on its line in the dotenv file.
+Under a ``[dotenv]`` table, a variable's line gives the value if no source has one, and for a program in any case.
 
 Each source is asked at most once for everything that it may have, and sources that wait are asked side by side, under
 one deadline.  Only a store is asked again, for the missing values under their variables' names.
@@ -18,7 +18,7 @@ import re
 from collections import ChainMap
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from functools import cached_property
+from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
 from ..errors import (
@@ -185,6 +185,7 @@ class Resolver:
         ask: bool = False,
         callers_first: bool = False,
         unlock: bool = True,
+        files_first: bool = False,
     ) -> Flow[dict[str, ValueOutcome]]:
         """The outcome of each of these declarations, in the order of the files.
 
@@ -197,6 +198,7 @@ class Resolver:
             callers_first: whether the environment wins for variables under a ``[dotenv]`` table, as it does over
                 a dotenv file.  That is right for starting a program, and not for showing or changing stored values.
             unlock: whether protected secrets are unlocked, if the operations may do that.
+            files_first: whether a live or commented-out line in a dotenv file wins, as it does for a program.
 
         Raises:
             ArgumentValueError: a name is not declared, or a profile demands a reason and the caller gives none.
@@ -215,14 +217,20 @@ class Resolver:
         needed = self._needed(wanted)
         deadline = Deadline(self._timeout)
 
-        def search(declarations: Iterable[Declaration]) -> Flow[dict[str, ValueOutcome]]:
-            return self._search(declarations, deadline, mint=mint, ask=ask, callers_first=callers_first, unlock=unlock)
+        def search(declarations: Collection[Declaration]) -> Flow[dict[str, ValueOutcome]]:
+            taken = self.dotenv.take_lines(declarations) if files_first and self.manifest.dotenvs else {}
+            rest = [each for each in declarations if each.variable not in taken]
+            return taken | (
+                yield from self._search(rest, deadline, mint=mint, ask=ask, callers_first=callers_first, unlock=unlock)
+            )
 
         outcomes = yield from search(needed.values())
         if self.manifest.dotenvs:
             yield from self.dotenv.complete(
-                outcomes, lambda more: search(declared[name] for name in more), callers_first=callers_first
+                outcomes, lambda more: search([declared[name] for name in more]), callers_first=callers_first
             )
+            if files_first:
+                self.dotenv.excuse_absent(outcomes)
         if any(name not in outcomes for name in needed):
             from .composition import Composition
 
@@ -247,9 +255,10 @@ class Resolver:
         callers_first: bool = False,
         unlock: bool = True,
     ) -> Flow[dict[str, ValueOutcome]]:
-        """Like `resolve_all`, but what an outer `fw run` has delivered stands in for a value that is out of reach."""
+        """`resolve_all` with the files first; what an outer `fw run` delivered stands in for a value out of reach."""
+        resolve = partial(self.resolve_all, mint=mint, ask=ask, callers_first=callers_first, unlock=unlock)
         if not (self.is_nested and self.inheritance.reusable):
-            return (yield from self.resolve_all(names, mint=mint, ask=ask, callers_first=callers_first, unlock=unlock))
+            return (yield from resolve(names, files_first=True))
         check_declared(self.manifest, names)
         operations = self.operations.unprompted()
         operations.interactive = False
@@ -266,8 +275,7 @@ class Resolver:
             found = yield from self.inheritance.resolve_reusable(quiet, names, callers_first=callers_first)
         finally:
             quiet.close()
-        rest = [name for name in names if name not in found]
-        found |= yield from self.resolve_all(rest, mint=mint, ask=ask, callers_first=callers_first, unlock=unlock)
+        found |= yield from resolve([name for name in names if name not in found], files_first=True)
         return {name: found[name] for name in self.manifest.declarations if name in found}
 
     def predict_run(self, names: Sequence[str]) -> Flow[dict[str, ValueOutcome]]:
@@ -306,7 +314,9 @@ class Resolver:
     def read_variables(self, names: Sequence[str]) -> Flow[dict[str, ValueOutcome]]:
         """Return the outcomes of variables by name, whether they are declared or settings; raises as `resolve_all`."""
         settings = yield from self.read_settings(names)
-        return settings | (yield from self.resolve_all([name for name in names if name not in settings]))
+        return settings | (
+            yield from self.resolve_all([name for name in names if name not in settings], files_first=True)
+        )
 
     def inputs_of(self, names: Iterable[str]) -> list[str]:
         """These variables, with each composed one replaced by those that it is made of.

@@ -49,6 +49,7 @@ class RunPlan(NamedTuple):
         is_empty: whether the command gets nothing, and the user has not been told why.
         overriding: the values of a manifest without ``[dotenv]``, which override those of a ``.env`` file.
         advice: warnings about the files that a script need not see on every run.
+        mentions: facts that anyone needs to see only once.
     """
 
     given: CommandInput
@@ -58,6 +59,7 @@ class RunPlan(NamedTuple):
     overriding: Mapping[bytes, bytes]
     warnings: Sequence[str]
     advice: Sequence[str]
+    mentions: Sequence[str] = ()
 
     def __repr__(self) -> str:
         return f"RunPlan({self.given!r})"
@@ -81,7 +83,7 @@ def build_plan(resources: RunResources) -> RunPlan:
     """
     request, broker = resources.request, resources.broker
     command = _find_command(resources)
-    parent, warnings, advice = inherited(), list[str](), list[str]()
+    parent, warnings, advice, mentions = inherited(), list[str](), list[str](), list[str]()
     if broker is not None and not request.contain:  # no server outside can be reached from there
         from .shared_servers import reject_server_commands
 
@@ -89,7 +91,7 @@ def build_plan(resources: RunResources) -> RunPlan:
     is_inner = BROKER.encode() in parent  # the placeholders are there already
     unlocker = resources.session.unlocker
     unlocker.announce(lambda: _list_referred(resources, command, parent))
-    declared = None if is_inner else _find_declared(resources, command, warnings, advice)
+    declared = None if is_inner else _find_declared(resources, command, warnings, advice, mentions)
     recording = Recording(command.project, resources.session.settings, declared)
     kept = [*request.besides, *(() if broker is None else broker.given)]
     parent = recording.remove_replaced(parent, kept, everything=broker is not None)
@@ -120,6 +122,7 @@ def build_plan(resources: RunResources) -> RunPlan:
         {name: value for name, value in overriding.items() if parent.get(name) != value},
         warnings,
         advice,
+        mentions,
     )
 
 
@@ -194,7 +197,7 @@ def _find_named(resources: RunResources, project: Project, name: str) -> _Comman
 
 
 def _find_declared(
-    resources: RunResources, command: _Command, warnings: list[str], advice: list[str]
+    resources: RunResources, command: _Command, warnings: list[str], advice: list[str], mentions: list[str]
 ) -> DeclaredValues | None:
     """The values that the project gives the command."""
     project = command.project
@@ -224,6 +227,8 @@ def _find_declared(
             admits=admits if broker is None else lambda name: name in broker.given and admits(name),
             callers_first=not request.no_inherit,
             advise=advice.append,
+            mention=mentions.append,
+            may_edit=broker is None,  # a placeholder does not show whether a reference can deliver the value
         )
     try:
         may_ask = resources.has_answers or (session.at_terminal and manifest.may_prompt)
@@ -256,11 +261,7 @@ def _check_unread(parent: Mapping[bytes, bytes]) -> list[str]:
 
 
 def _check_op(prepared: Prepared, argv: Sequence[str], files: Sequence[str], declared: Collection[bytes]) -> list[str]:
-    """The warning about 1Password references that the command inherits.  The resolver warns of declared ones.
-
-    Raises:
-        ArgumentValueError: an env file has one.
-    """
+    """The warning about 1Password references that the command inherits.  The resolver warns of declared ones."""
     from ..model.op_references import describe_unresolved, has_op_reference, runs_op
     from ..model.shell import quote_argument
 
@@ -269,11 +270,10 @@ def _check_op(prepared: Prepared, argv: Sequence[str], files: Sequence[str], dec
     if written := [
         os.fsdecode(name) for name, value in prepared.written.items() if has_op_reference(os.fsdecode(value))
     ]:
-        raise ArgumentValueError(
-            describe_unresolved(written, "the env file"),
-            hint=f"run `fw import {' '.join(map(quote_argument, files))}` to store the values, or let op resolve them: "
-            f"`fw run --env-file FILE -- op run -- COMMAND`",
-        )
+        return [
+            f"{describe_unresolved(written, 'the env file')}; run `fw import {' '.join(map(quote_argument, files))}` "
+            f"to store the values, or let op resolve them: `fw run --env-file FILE -- op run -- COMMAND`"
+        ]
     names = [
         os.fsdecode(name)
         for name, value in prepared.environment.items()

@@ -82,7 +82,9 @@ def prepare(
         spellings += variables
     own = {} if project is None else {**dict.fromkeys(project.withheld, b""), **project.values}
     if ignored := sorted(
-        name for name in own.keys() & written.keys() if ambient is parent or own[name] != written[name]
+        name
+        for name in own.keys() & written.keys()
+        if ambient is parent or (own[name] != written[name] and not written[name].startswith(SCHEME.encode()))
     ):
         names = ", ".join(name.decode(errors="backslashreplace") for name in ignored)
         warn(

@@ -5,11 +5,14 @@
     loaders.py    the known loaders, and how each treats variables and references
     lines.py      the lines that `import` leaves in a dotenv file, and a quick index of such a file
     layout.py     which dotenv files of a project set which variables
+    setters.py    the code and configuration that give a variable a default
     modes.py      the mode (test, production) that a command evidently runs in
     forms.py      whether a secret's line is a comment or a reference
     routing.py    whether a program gets the plain variable
     settings.py   the variables that an imported file sets and the manifest does not declare
     values.py     values that are still in a file, or are built from other variables
+    hiding.py     the warning about a line that keeps a stored value from the program
+    relinking.py  turns a comment into a reference when another file sets the variable
     delivery.py   the variables that a program gets
     preload.cjs   expands references for Node loaders that do not
 

@@ -13,12 +13,13 @@ from typing import TYPE_CHECKING
 from ...errors import ConflictError, LockedError, NotFoundError
 from ...model import Ref
 from ...model.named_tuple import NamedTuple
+from ...model.reference import SCHEME, written
 from ...model.settings import FORWARDED
 from ..outcome import ValueOutcome, ValueStatus, revealed
-from .forms import encode_value, list_unserved
+from .forms import encode_value, find_obstacle, list_unserved
 from .lines import name_shadowed_entry
 from .loaders import TOX, TURBO
-from .preload import add_preload
+from .preload import add_preloads
 from .routing import Routing
 from .values import read_caller
 
@@ -28,6 +29,7 @@ if TYPE_CHECKING:
     from ..resolver import Resolver
     from .layout import DotenvFile, Layout
     from .lines import Line
+    from .loaders import Loader
 
 
 class Request(NamedTuple):
@@ -41,8 +43,11 @@ class Request(NamedTuple):
         named: the variables that the user asked for by name; they are set whatever the files say.
         admits: whether the program may get a variable's value from another profile, file or app.
         callers_first: whether the caller's variables win over stored values.
-        trusted_only: whether to leave out the members that the user has not allowed.
+        is_hook: whether it is the shell hook, which never prompts, and skips members that the user has not allowed.
         advise: shows a suggestion about the files, which the program's values do not depend on.
+        serves_members: whether the program gets the secrets of the apps below too.
+        mention: shows a fact that needs no action, once.
+        may_edit: whether a comment may become a reference; see `relinking`.
     """
 
     environment: Mapping[str, str]
@@ -52,8 +57,11 @@ class Request(NamedTuple):
     named: Collection[str] = ()
     admits: Callable[[str], bool] = lambda _: True
     callers_first: bool = True
-    trusted_only: bool = False
+    is_hook: bool = False
     advise: Callable[[str], None] = lambda _: None
+    serves_members: bool = True
+    mention: Callable[[str], None] = lambda _: None
+    may_edit: bool = False
 
 
 def limit_names(
@@ -93,21 +101,24 @@ class Delivery:
         self._resolver = resolver
         self._request = request
         environment = resolver.dotenv.select_callers(request.environment, callers_first=request.callers_first)
-        self.routing = Routing(request.words, environment, resolver.manifest.profiles, request.warn, request.advise)
+        self.routing = Routing(
+            request.words, environment, resolver.manifest.profiles, request.warn, request.advise, request.mention
+        )
         self._others: list[tuple[str, str]] = []  # the secrets of other profiles, files and apps
         self._from_files: set[str] = set()
-        self._needs_preload = False
+        self._unserved: set[Loader] = set()
+        self._blank: list[str] = []  # the variables whose empty lines decide
         self._tox_folders: list[str] = []
         resolver.operations.unlocker.announce(self._list_entries)
 
     def excuse(self, outcomes: Mapping[str, ValueOutcome]) -> dict[str, ValueOutcome]:
-        """The outcomes that must be complete: without those whose value the loader finds in a file."""
+        """The outcomes that must be complete: without those that a file has a value for, or does not use."""
         dotenv, kept = self._resolver.dotenv, {}
         for name, outcome in outcomes.items():
             if dotenv.is_from_file(outcome):
                 self._from_files.add(name)
             if outcome.is_present or dotenv.find_fallback(name, self.routing.is_loaded) is None:
-                kept[name] = outcome
+                kept[name] = self._excuse_absent(outcome)
         return kept
 
     def arrange(self, values: Mapping[str, str]) -> Flow[None]:
@@ -121,8 +132,9 @@ class Delivery:
             FactoryWagerError: a value behind a reference cannot be read.
         """
         resolver, dotenv = self._resolver, self._resolver.dotenv
+        yield from self._relink(resolver, values)
         plain: dict[str, str] = {}
-        for name, value in values.items():
+        for name, value in {**dict.fromkeys(self._blank, ""), **values}.items():
             layout = dotenv.by_name.get(name)
             if layout is None or self._is_plain(layout, name, value):
                 plain[name] = value
@@ -131,11 +143,11 @@ class Delivery:
             yield from self._serve(resolver, layout, own, plain)
             if any(not self._is_callers(resolver, name) for name in own):
                 self.routing.check_files(layout)
-        yield from self._serve_members(plain)
+        if self._request.serves_members:
+            yield from self._serve_members(plain)
         self.variables |= plain
         self.unset = [name for name in self.unset if name not in plain]
-        if self._needs_preload:
-            self.variables["NODE_OPTIONS"] = add_preload({**self._request.environment, **self.variables})
+        self.variables |= add_preloads(self._unserved, {**self._request.environment, **self.variables})
         if self._tox_folders and self.variables:
             from .tox import pass_through_tox
 
@@ -195,15 +207,51 @@ class Delivery:
 
     # --- one folder ---------------------------------------------------------------------------
 
+    def _excuse_absent(self, outcome: ValueOutcome) -> ValueOutcome:
+        name, dotenv = outcome.name, self._resolver.dotenv
+        is_missing = outcome.status in (ValueStatus.MISSING_REQUIRED, ValueStatus.MISSING_OPTIONAL)
+        if not is_missing or (why := dotenv.explain_absence(name)) is None:
+            return outcome
+        if dotenv.find_decider(name) is not None:
+            self._blank.append(name)
+            self._from_files.add(name)
+        elif dotenv.find_disabled(name) is None and self._resolver.manifest.requires(outcome.declaration):
+            self._request.mention(f"{name} has no value, and {why}; run `fw setup {name}` if your app needs it")
+        return outcome._replace(status=ValueStatus.MISSING_OPTIONAL)
+
+    def _relink(self, resolver: Resolver, values: Mapping[str, str]) -> Flow[None]:
+        """Give the secrets a reference that another dotenv file has come to set too."""
+        for layout in resolver.dotenv.layouts if self._request.may_edit else ():
+            own = [name for name in layout.table.variables if name in values and name in resolver.dotenv.by_name]
+            late = [name for name in own if self.routing.needs_reference(layout, name, values[name])]
+            homes = [(file, [name for name in late if layout.find_home(name) is file]) for file in layout.imported]
+            for file, names in homes:
+                if names:
+                    from .relinking import relink_comments
+
+                    if (yield from relink_comments(layout, file, names)):
+                        self._request.warn(
+                            f"another dotenv file now sets {', '.join(names)}, so {_show(file)} was updated to let "
+                            f"your dotenv loader decide between them"
+                        )
+                    layout.reload()
+
     def _is_plain(self, layout: Layout, name: str, value: str) -> bool:
         if name in self._request.named or self._is_callers(self._resolver, name):
             return True
         profiles = self._resolver.manifest.profiles
         if any(file.mode in profiles and _is_moved(file.lines.get(name)) for file in layout.imported):
             return True  # the user chose the profile of that file
+        if (line := layout.find_line(name)) is not None and line.is_address and not self._is_own_address(line):
+            self._request.warn(f"{name} refers to another secret in the dotenv file; use `fw run --env-file` to get it")
+            return False
         if parts := self._resolver.dotenv.parts.get(name):
             self.routing.check_parts(layout, name, parts)
         return self.routing.allows_plain(layout, name, value, is_stored=name not in self._from_files)
+
+    def _is_own_address(self, line: Line) -> bool:
+        address = line.text.strip("'\"").removeprefix(SCHEME).rpartition("@")[2]
+        return any(written(ref) == SCHEME + address for ref in self._resolver.list_entries([line.name]))
 
     def _is_callers(self, resolver: Resolver, name: str) -> bool:
         return self._request.callers_first and resolver.dotenv.read_caller(name) is not None
@@ -237,7 +285,8 @@ class Delivery:
 
     def _read_comments(self, resolver: Resolver, layout: Layout, file: DotenvFile) -> Flow[dict[str, str]]:
         """The values without a reference of a file such as ``.env.test``, if the command runs in its mode."""
-        lines = [line for line in file.lines.values() if line.form == "comment" and not line.is_shadowed]
+        lines = [line for line in file.lines.values() if line.is_moved and line.form != "reference"]
+        lines = [line for line in lines if not line.is_shadowed]
         if not lines or not self.routing.is_loaded(layout, file):
             return {}
         unset = [line for line in lines if not self._is_callers(resolver, line.name)]
@@ -288,7 +337,7 @@ class Delivery:
     def _read_shadowed(
         self, resolver: Resolver, file: DotenvFile, name: str, skipped: list[str] | None
     ) -> Flow[dict[str, str]]:
-        skipped = self.protected if self._request.level == "shell" else skipped
+        skipped = self.protected if self._request.is_hook else skipped
         operations = resolver.operations if skipped is None else resolver.operations.locked()
         entry = name_shadowed_entry(resolver.manifest.declarations[name].entry)
         for service in resolver.manifest.services_of(name):
@@ -314,7 +363,7 @@ class Delivery:
         """
         if not names:
             return {}
-        skipped = self.protected if self._request.level == "shell" else skipped
+        skipped = self.protected if self._request.is_hook else skipped
         outcomes = yield from resolver.resolve_for_program(names, unlock=skipped is None)
         if skipped is not None:
             skipped += [name for name, each in outcomes.items() if each.is_protected]
@@ -343,17 +392,16 @@ class Delivery:
         is_changed = name in plain and encode_value(loaders, plain[name], preload=False) != plain[name]
         if is_changed and not is_callers and name not in request.named:
             del plain[name]  # the loader would expand its $
-        if value is None and request.level == "shell":
+        if value is None and request.is_hook:
             return  # `run` sets it
-        has_plain = is_callers or name in plain
+        # Where only the plain variable can deliver the value, the routing has said why it is withheld, if it is.
+        is_routed = layout.find_home(name) is file and not (is_changed or line.is_shadowed)
+        needs_plain = is_routed and find_obstacle(loaders, value or "", has_plain=False) is not None
+        has_plain = is_callers or name in plain or needs_plain
         unserved = list_unserved(loaders, has_plain=has_plain and TURBO not in layout.table.loaders)
         stuck = next((each for each in unserved if not each.preloadable), None)
         if stuck is not None and value:
-            raise ConflictError(
-                f"{name} is also set in another dotenv file, and {stuck.title} cannot expand the reference in "
-                f"{_show(file)}",
-                hint=f"remove {name} from the other dotenv file, or add that file to `hides` under [dotenv]",
-            )
+            request.warn(f"{stuck.title} cannot expand the reference for {name} in {_show(file)}, so it gets no value")
         text = encode_value(loaders, value or "", preload=bool(unserved))
         if text is None:
             raise ConflictError(
@@ -361,7 +409,7 @@ class Delivery:
                 f"{_show(file)}",
                 hint=f"run `fw set {name}` to store a value without $, quotes or backslashes",
             )
-        self._needs_preload |= any(each.preloadable for each in unserved)
+        self._unserved.update(unserved)
         self.variables[line.text] = text
         if value and text != value:
             self._others.append((name, text))
@@ -382,7 +430,7 @@ class Delivery:
                 folder = os.path.relpath(member.project.directory)
                 for name in (name for file in member.dotenv.layouts[-1].imported for name in file.lines):
                     setters.setdefault(name, set()).add(folder)
-                if not self._request.trusted_only or member.is_allowed():
+                if not self._request.is_hook or member.is_allowed():
                     for name, value in (yield from self._serve_member(member)).items():
                         plain.setdefault(name, {})[folder] = value
                         if name not in own:
@@ -410,6 +458,7 @@ class Delivery:
         ]
         values = yield from self._resolve(member, [name for name in names if not _is_value(layout.find_line(name))])
         self._others += values.items()
+        yield from self._relink(member, values)
         plain: dict[str, str] = {}
         for name, value in values.items():
             line = layout.find_line(name)
@@ -427,11 +476,11 @@ def _needs_plain(layout: Layout) -> bool:
 
 
 def _is_moved(line: Line | None) -> bool:
-    return line is not None and line.form != "value"
+    return line is not None and line.is_moved
 
 
 def _is_value(line: Line | None) -> bool:
-    return line is not None and line.form == "value" and bool(line.text.strip("'\""))
+    return line is not None and not line.is_moved and bool(line.text.strip("'\""))
 
 
 def _show(file: DotenvFile) -> str:

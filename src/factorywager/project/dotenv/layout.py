@@ -9,11 +9,12 @@ from functools import cached_property
 from itertools import islice
 from typing import TYPE_CHECKING, Final
 
+from ...errors import TooLongError
 from ...model.named_tuple import NamedTuple
 from ...transports.files.reading import read_found, text_of
 from ..manifest.compiled import DEFAULT
 from .file_names import LOCAL_SUFFIX, is_copy, is_dotenv_name, is_example, parse_mode
-from .lines import Line, index_lines
+from .lines import Line, index_lines, list_disabled
 from .loaders import LOADERS, Loader
 
 if TYPE_CHECKING:
@@ -28,6 +29,13 @@ LONGEST: Final = 16 << 20  # bytes of a file, as for `import`
 # Every run lists the folders next to the manifest.  These limits keep a folder of data from slowing it down.
 _MOST_FOLDERS: Final = 200
 _MOST_ENTRIES: Final = 2000
+_MOST_SOURCES: Final = 300  # files in which defaults are looked for
+_LONGEST_SOURCE: Final = 256 << 10  # bytes
+# How the names of the files begin that configure test runners.  Every run looks for defaults in these.
+_CONFIGURATION: Final = (
+    "conftest.", "pytest.", "pyproject.", "tox.", "setup", "phpunit.", "bootstrap.", "package.json", "composer.json",
+    "jest.", "vitest.", "playwright.", "Makefile", "spec_helper.", "test_helper.", "rails_helper.", "main_test.",
+)  # fmt: skip
 
 
 def is_searched(folder: str) -> bool:
@@ -38,6 +46,14 @@ def is_searched(folder: str) -> bool:
 def is_within(path: str, folder: str) -> bool:
     """Whether a path is this folder or lies below it; both are absolute and normalized."""
     return path == folder or path.startswith(os.path.join(folder, ""))
+
+
+def read_source(path: str) -> str:
+    """The start of a file of code or configuration; empty if it cannot be read."""
+    try:
+        return text_of(read_found(path, _LONGEST_SOURCE))
+    except (OSError, ValueError):
+        return ""
 
 
 class DotenvFile(NamedTuple):
@@ -52,6 +68,20 @@ class DotenvFile(NamedTuple):
     real: str
     mode: str | None
     lines: Mapping[str, Line]
+    text: str = ""
+
+    def __repr__(self) -> str:
+        return f"DotenvFile({self.path!r})"
+
+    @property
+    def disabled(self) -> Mapping[str, int]:
+        """The variables that have no line but one that the user has commented out; see `list_disabled`."""
+        return {name: at for name, at in list_disabled(self.text).items() if name not in self.lines}
+
+    def format_place(self, name: str) -> str:
+        """Where a variable's line or disabled line is: ``.env:3``."""
+        at = self.lines[name].span[0] if name in self.lines else self.disabled[name]
+        return f"{os.path.relpath(self.path)}:{len((self.text[:at] + '.').splitlines())}"
 
     @property
     def is_local(self) -> bool:
@@ -81,6 +111,7 @@ class Layout:
         self._folders = [folder for folder in folders if is_within(folder, table.directory)]
         self._contents = contents or {}
         self.ignored: str | None = None  # the real path of a file that this process serves itself
+        self._sources: dict[str, str] = {}
 
     @cached_property
     def imported(self) -> Sequence[DotenvFile]:
@@ -93,9 +124,11 @@ class Layout:
         """The imported files, then all others that a loader may read."""
         seen = {file.real: file for file in self.imported}
         own = {file.path for file in self.imported}
-        for path in dict.fromkeys(self._search()):
+        for path in self._nearby:
             name = os.path.basename(path)
-            if not (path in own or is_example(name) or is_copy(name)) and (file := self.read_file(path)) is not None:
+            if not is_dotenv_name(name) or path in own or is_example(name) or is_copy(name):
+                continue
+            if (file := self.read_file(path)) is not None:
                 seen.setdefault(file.real, file)
         return list(seen.values())
 
@@ -104,21 +137,45 @@ class Layout:
         """The example files beside the imported ones, such as ``.env.example``."""
         own = [self.locate(file) for file in self.table.files]
         folders = dict.fromkeys(map(os.path.dirname, own))
-        paths = [path for folder in folders for path in _list_folder(folder)[0] if is_example(path) and path not in own]
+        paths = [path for folder in folders for path in _list_folder(folder)[0] if path not in own]
+        paths = [path for path in paths if is_dotenv_name(os.path.basename(path)) and is_example(path)]
         return list(filter(None, map(self.read_file, paths)))
 
     @cached_property
-    def test_configuration(self) -> str:
-        """The text of PHPUnit's configuration, whose ``<env>`` lines apply only to variables that are not set."""
-        for name in ("phpunit.xml", "phpunit.xml.dist") if "phpdotenv" in self.table.loaders else ():
-            with suppress(OSError):
-                return text_of(read_found(self.locate(name), LONGEST))
-        return ""
+    def is_adopted(self) -> bool:
+        """Whether this checkout was imported or set up, unlike that of a CI job."""
+        from ..folders import service_of
+        from .header import HEADER
+
+        is_marked = any(
+            HEADER[0] in file.text or any(line.is_moved for line in file.lines.values()) or file.disabled
+            for file in self.imported
+            if not self._is_fresh_copy(file)
+        )
+        return is_marked or service_of(self.table.directory, above=False) is not None
+
+    @cached_property
+    def has_own_file(self) -> bool:
+        """Whether the user has a dotenv file of their own, and not just a committed one or a copy of the example."""
+        base = [file for file in self.imported if file.mode is None]
+        if base and self.is_adopted:
+            return True
+        listed = {*map(self.locate, self.table.files)}
+        own = [file for file in base if file.path + LOCAL_SUFFIX not in listed]
+        own += [file for file in self.files if file.mode is None and file.is_local]
+        return not all(map(self._is_fresh_copy, own))
 
     @property
     def watched(self) -> list[str]:
-        """The files whose change may change what a program gets."""
-        return list(dict.fromkeys([*map(self.locate, self.table.files), *(file.path for file in self.files)]))
+        """The files whose change or arrival may change what a program gets."""
+        own = [*map(self.locate, self.table.files)]
+        twins = [path + suffix for path in own if path.endswith(".env") for suffix in (LOCAL_SUFFIX, ".test")]
+        return list(dict.fromkeys([*own, *(file.path for file in self.files), *twins]))
+
+    def reload(self) -> None:
+        """Read the dotenv files again when they are next needed."""
+        for name in ("imported", "files", "_homes", "_files_by_name"):
+            vars(self).pop(name, None)
 
     def select_modes(self, profiles: Sequence[str]) -> Layout:
         """Return the layout in which the mode files of these profiles always count, and override the others."""
@@ -128,7 +185,7 @@ class Layout:
         own = [file for file in self.files if file.mode in modes and os.path.dirname(file.path) in folders]
         own.sort(key=lambda file: (modes.index(file.mode or ""), not file.is_local))
         layout = Layout(self.table, self.top)
-        layout.files = self.files
+        layout.files, layout._nearby, layout._sources = self.files, self._nearby, self._sources
         layout.imported = [*(file._replace(mode=None) for file in own), *self.imported]
         return layout
 
@@ -147,25 +204,76 @@ class Layout:
 
     def find_rivals(self, name: str, home: DotenvFile | None) -> list[DotenvFile]:
         """The other files from which a loader may take this variable; an environment variable would override them."""
-        return [file for file in self._setters.get(name, ()) if home is None or file.real != home.real]
+        return [file for file in self._files_by_name.get(name, ()) if home is None or file.real != home.real]
+
+    def find_setters(self, name: str, *, in_tests: bool = False) -> list[str]:
+        """The paths of the files that give a variable a default: those of the manifest, and configuration nearby.
+
+        Args:
+            in_tests: whether to read the tests nearby as well, which takes longer.
+        """
+        paths = [*self._configuration, *(self._tests if in_tests else ())]
+        for path in paths:
+            if path not in self._sources:
+                self._sources[path] = read_source(path)
+        if not (paths := [path for path in dict.fromkeys(paths) if name in self._sources[path]]):
+            return []
+        from .setters import has_default, may_set
+
+        directory = self.table.directory
+        return [path for path in paths if may_set(path) and has_default(path, directory, self._sources[path], name)]
 
     def is_hidden(self, file: DotenvFile) -> bool:
         """Whether the manifest lets stored values override this file."""
         return file.path in map(self.locate, self.table.hides)
 
     def read_file(self, path: str) -> DotenvFile | None:
-        """One file; ``None`` if it is missing or unreadable, or a pipe that another program serves."""
+        """One file; ``None`` if it is missing or unreadable, or a pipe that another program serves.
+
+        Raises:
+            TooLongError: it is over the limit.
+        """
         real = os.path.realpath(path)
         if real == self.ignored:
             return None
         raw = self._contents.get(real)
         try:
-            text = text_of(read_found(real, LONGEST) if raw is None else raw)
+            raw = read_found(real, LONGEST + 1) if raw is None else raw
         except OSError:
             return None
+        if len(raw) > LONGEST:
+            raise TooLongError(
+                f"{os.path.relpath(path)} is too large: the limit for a .env file is {LONGEST:,} bytes",
+                hint="move large values to files of their own, or rename the file if it is not a dotenv file",
+            )
+        text = text_of(raw)
         if "\nsops_mac=ENC[" in text:  # no loader can read it
             text = ""
-        return DotenvFile(path, real, parse_mode(os.path.basename(path)), index_lines(text))
+        return DotenvFile(path, real, parse_mode(os.path.basename(path)), index_lines(text), text)
+
+    def _is_fresh_copy(self, file: DotenvFile) -> bool:
+        def list_values(one: DotenvFile) -> dict[str, str]:
+            return {name: line.text for name, line in one.lines.items()}
+
+        return any(list_values(each) == list_values(file) for each in self.examples)
+
+    @cached_property
+    def _configuration(self) -> list[str]:
+        listed = [path for path in map(self.locate, self.table.others) if not is_dotenv_name(os.path.basename(path))]
+        nearby = [path for path in self._nearby if os.path.basename(path).startswith(_CONFIGURATION)]
+        return [path for path in [*listed, *nearby[:_MOST_SOURCES]] if is_within(path, self.top)]
+
+    @cached_property
+    def _tests(self) -> list[str]:
+        from .modes import is_test_path
+        from .setters import may_set
+
+        paths = (path for path in self._nearby if may_set(path) and is_within(path, self.table.directory))
+        return list(islice((path for path in paths if is_test_path(path, self.table.directory)), _MOST_SOURCES))
+
+    @cached_property
+    def _nearby(self) -> Sequence[str]:
+        return list(dict.fromkeys(self._search()))
 
     @cached_property
     def _homes(self) -> Mapping[str, DotenvFile]:
@@ -174,7 +282,7 @@ class Layout:
         return {name: file for file in files for name in file.lines} | moved
 
     @cached_property
-    def _setters(self) -> Mapping[str, Sequence[DotenvFile]]:
+    def _files_by_name(self) -> Mapping[str, Sequence[DotenvFile]]:
         """The files that set each variable.  A comment counts only below this folder, where it is another app's."""
         setters: dict[str, list[DotenvFile]] = {}
         own, directory = {file.real for file in self.imported}, self.table.directory
@@ -187,7 +295,7 @@ class Layout:
         return setters
 
     def _search(self) -> Iterator[str]:
-        """The dotenv files in the table's folder, one level below it, above it, and wherever the manifest points."""
+        """The files in the table's folder, one level below it, above it, and wherever the manifest points."""
         directory = self.table.directory
         files, below = _list_folder(directory)
         yield from files
@@ -202,13 +310,17 @@ class Layout:
 
 
 def _list_folder(folder: str) -> tuple[list[str], list[str]]:
-    """The dotenv files in a folder, and the folders in it that may have more."""
-    files, folders = [], []
+    """The dotenv files, configuration and tests in a folder, and the folders in it that may have more."""
+    files, folders, is_tests = [], [], _may_matter(os.path.basename(folder).lower())
     with suppress(OSError), os.scandir(folder) as entries:
         for entry in islice(entries, _MOST_ENTRIES):
             if entry.is_dir(follow_symlinks=False):
                 if is_searched(entry.name):
                     folders.append(entry.path)
-            elif is_dotenv_name(entry.name):
+            elif is_tests or entry.name.startswith(_CONFIGURATION) or _may_matter(entry.name.lower()):
                 files.append(entry.path)
     return sorted(files), sorted(folders)
+
+
+def _may_matter(name: str) -> bool:
+    return "env" in name or ".vars" in name or "test" in name or "spec" in name

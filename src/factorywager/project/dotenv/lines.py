@@ -52,6 +52,16 @@ class Line(NamedTuple):
         return f"Line({self.name!r}, {self.form!r})"
 
     @property
+    def is_address(self) -> bool:
+        """Whether it is a comment whose ``#`` was removed, so that a loader takes ``fw://…`` for the value."""
+        return self.form == "value" and self.text.lstrip("'\"").startswith("fw://")
+
+    @property
+    def is_moved(self) -> bool:
+        """Whether it stands for a stored value."""
+        return self.form != "value" or self.is_address
+
+    @property
     def is_shadowed(self) -> bool:
         """Whether it stands for the value that the file's ``.local`` twin overrides; see `name_shadowed_entry`."""
         if self.form == "reference":
@@ -78,6 +88,19 @@ def index_lines(text: str) -> dict[str, Line]:
         is_bare = is_bare and name not in lines and "\n" not in value
         lines[name] = Line(name, "reference" if variable else "value", variable or value, span, exported, is_bare)
     return lines
+
+
+def list_disabled(text: str) -> dict[str, int]:
+    """The variables whose reference or comment the user has commented out, each with the position of its line."""
+    found, at = {}, 0
+    for row in text.splitlines(keepends=True):
+        if ("FW_" in row or ("fw://" in row and row.count("#") > 1)) and row.lstrip().startswith("#"):
+            rest = row.lstrip()[1:]
+            for line in index_lines(f"# {rest.lstrip('# ')}" if "fw://" in rest else rest.lstrip("# ")).values():
+                if line.form == "reference" or (line.form == "comment" and rest.lstrip().startswith("#")):
+                    found[line.name] = at
+        at += len(row)
+    return found
 
 
 def make_reference(name: str, *, turbo: bool, shadowed: bool = False) -> str:

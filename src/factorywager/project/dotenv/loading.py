@@ -48,6 +48,7 @@ def load_variables(
                 is_left = any(delivery.routing.is_loaded(layout, each) for each in layout.find_rivals(name, file))
                 if not is_left and (override or name not in environment or name in delivery.unset):
                     is_secret = name in file.lines and file.lines[name].form == "reference"
-                    if is_secret or not is_unresolved(text):  # `arrange` has warned of those
+                    # `arrange` has warned of the references that stay unresolved
+                    if is_secret or not (is_unresolved(text) or (name in values and text.startswith("fw://"))):
                         made.setdefault(name, values.get(name, text) if is_secret else text)
     return made

@@ -17,7 +17,10 @@ TEST: Final = "test"
 
 MODE_NAMES: Final = ("NODE_ENV", "BUN_ENV", "APP_ENV", "RAILS_ENV", "RACK_ENV", "FLASK_ENV", "MIX_ENV", "ENVIRONMENT")
 _ALIASES: Final = {"tests": TEST, "testing": TEST, "prod": "production", "dev": "development"}
-_TESTING: Final = r"(?<![a-z])(?:tests?|testing|spec|e2e|jest|vitest|mocha|ava|pytest|tox|phpunit|pest|rspec)(?![a-z])"
+_TEST_FOLDERS: Final = frozenset({"e2e", "spec", "integration", "testdata", "__tests__"})
+_TESTING: Final = (
+    r"(?<![a-z])(?:tests?|testing|spec|e2e|jest|vitest|mocha|ava|pytest|unittest|tox|nox|phpunit|pest|rspec)(?![a-z])"
+)
 _NO_SIGN: Final = (
     r"(?<![\w.])/\S*/|(?:^|[;&|(!]|\bif)\s*test\s"  # a folder such as /tmp/test, and the shell's own `test`
 )
@@ -47,7 +50,16 @@ def normalize_modes(names: Iterable[str]) -> set[str]:
 
 def is_loaded_in(path: str, directory: str, modes: set[str]) -> bool:
     """Whether a file's path below a folder names one of these modes: ``.env.test``, ``tests/.env``."""
-    return not modes.isdisjoint(normalize_modes(re.split(r"[./\\]", os.path.relpath(path, directory))))
+    relative = os.path.relpath(path, directory)
+    if TEST in modes and not _TEST_FOLDERS.isdisjoint(relative.split(os.sep)[:-1]):
+        return True
+    return not modes.isdisjoint(normalize_modes(re.split(r"[./\\]", relative)))
+
+
+def is_test_path(path: str, directory: str) -> bool:
+    """Whether a file of code below a folder is a test, or sets tests up: ``conftest.py``, ``src/setupTests.ts``."""
+    words = re.findall("[a-z0-9]+", re.sub("(?=[A-Z][a-z])", " ", os.path.relpath(path, directory)).lower())
+    return any(word in ("conftest", "playwright", "cypress") or re.fullmatch(_TESTING, word) for word in words)
 
 
 def is_replaced(path: str, words: Sequence[str], environment: Mapping[str, str], modes: set[str]) -> bool:

@@ -15,7 +15,7 @@ from ..manifest.compiled import Declaration
 from ..outcome import ValueOutcome, ValueStatus, wipe
 from .forms import is_store_first
 from .layout import DotenvFile, Layout
-from .values import Expander, collect_parts, is_sample, list_parts, read_caller
+from .values import Expander, collect_parts, is_deciding, list_parts, read_caller
 
 if TYPE_CHECKING:
     from ...flow import Flow
@@ -37,6 +37,7 @@ class DotenvSources:
 
     def __init__(self, project: Project, environment: Mapping[str, str]) -> None:
         manifest = project.manifest
+        self._manifest = manifest
         self._declarations = manifest.declarations
         self._environment = environment if os.name == "nt" else dict(environment)  # os.environ is slow to say no
         self._profiles = manifest.profiles
@@ -85,25 +86,66 @@ class DotenvSources:
         is_callers = outcome.source in (_CALLER, f"env (${outcome.name})")
         return outcome.value is not None and not is_callers and not self.is_from_file(outcome)
 
+    def find_decider(self, name: str) -> DotenvFile | None:
+        """The file whose line a program gets in place of the stored value, even if that line is empty."""
+        layout = self.by_name.get(name)
+        home = None if layout is None else layout.find_home(name)
+        if layout is None or home is None or not is_deciding(layout, home.lines[name]):
+            return None
+        is_moved = any(name in file.lines and file.lines[name].is_moved for file in self._list_active(layout))
+        return None if is_moved else home  # the user chose the profile of that file
+
+    def find_disabled(self, name: str) -> DotenvFile | None:
+        """The file in which the user has switched a secret off, by commenting its line out."""
+        files = self._list_active(self.by_name[name]) if name in self.by_name else []
+        lacking = [file for file in files if name not in file.lines and name in file.text]
+        off = next((file for file in lacking if name in file.disabled), None)
+        if off is None or off.mode is not None:
+            return off
+        return None if any(name in file.lines and not file.lines[name].is_shadowed for file in files) else off
+
+    def explain_absence(self, name: str) -> str | None:
+        """Why a program can do without a variable that has no value, as a clause; ``None`` if it is required."""
+        if (layout := self.by_name.get(name)) is None:
+            return None
+        if (off := self.find_disabled(name)) is not None:
+            return f"it is commented out in {off.format_place(name)}"
+        files = [file for file in self._list_active(layout) if name in file.lines]
+        if any(file.lines[name].is_moved or file.lines[name].text.strip("'\"") for file in files):
+            return None
+        if self.find_decider(name) is None and (self._manifest.origin(name, "required") or not layout.has_own_file):
+            return None
+        return f"it is empty in {files[0].format_place(name)}" if files else "your dotenv file does not use it"
+
+    def take_lines(self, declarations: Iterable[Declaration]) -> dict[str, ValueOutcome]:
+        """The outcomes of the variables that a file decides on, so that no source is asked; `complete` reads them."""
+        decided = [
+            each for each in declarations if self.find_decider(each.variable) or self.find_disabled(each.variable)
+        ]
+        unset = {each.variable: ValueOutcome(each, ValueStatus.MISSING_REQUIRED) for each in decided}
+        return unset | self.take_callers(decided)
+
+    def excuse_absent(self, outcomes: dict[str, ValueOutcome]) -> None:
+        """Make the missing variables optional that a program can do without."""
+        for name, each in outcomes.items():
+            if each.status is ValueStatus.MISSING_REQUIRED and (why := self.explain_absence(name)) is not None:
+                outcomes[name] = each._replace(status=ValueStatus.MISSING_OPTIONAL, problem=why)
+
     def find_fallback(self, name: str, is_loaded: Callable[[Layout, DotenvFile], bool]) -> DotenvFile | None:
         """The file in which a loader finds a variable that has no stored value."""
         if (layout := self.by_name.get(name)) is None:
             return None
         home = layout.find_home(name)
-        if home is not None and home.lines[name].form == "value" and home.lines[name].text.strip("'\""):
+        if home is not None and not home.lines[name].is_moved and home.lines[name].text.strip("'\""):
             return home
         return next((file for file in layout.find_rivals(name, home) if is_loaded(layout, file)), None)
 
     def prefer_file(self, outcome: ValueOutcome) -> ValueOutcome:
         """The outcome with a dotenv file as its source, if `run` leaves the variable to that file."""
-        name, layout = outcome.name, self.by_name.get(outcome.name)
+        name = outcome.name
         file = self.find_fallback(name, lambda _, each: each.mode in self._profiles)
-        if layout is None or file is None or self.is_from_file(outcome):
+        if file is None or outcome.status not in _MISSING or file.lines[name].is_moved:
             return outcome
-        is_stronger = layout.loaders and file is layout.find_home(name) and not is_sample(layout, file.lines[name])
-        if outcome.status not in _MISSING and not (is_stronger and outcome.is_present):
-            return outcome
-        wipe({name: outcome})
         value = Secret(os.fsencode(file.lines[name].text))
         return ValueOutcome(outcome.declaration, ValueStatus.RESOLVED, value, file.path, outcome.tried)
 
@@ -162,6 +204,9 @@ class DotenvSources:
         finally:
             wipe(further)
 
+    def _list_active(self, layout: Layout) -> list[DotenvFile]:
+        return [file for file in layout.imported if file.mode is None or file.mode in self._profiles]
+
     def _is_open(self, name: str, outcome: ValueOutcome) -> bool:
         if name not in self.by_name:
             return False
@@ -216,6 +261,11 @@ class DotenvSources:
                 return outcome._replace(status=ValueStatus.INVALID, value=None, problem=problem)
             return outcome._replace(value=Secret(os.fsencode(text)))
         home, text = self.by_name[name].find_home(name), expander.read(name)
+        written = "" if home is None else home.lines[name].text
+        if text is None and written and (written[0] == "'" or not list_parts(written)):
+            from .settings import expand_settings
+
+            text = expand_settings({name: self.by_name[name]}, {}, {}).get(name)
         if home is None or not text:
             return outcome
         return outcome._replace(status=ValueStatus.RESOLVED, value=Secret(os.fsencode(text)), source=home.path)

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from ...errors import ConflictError
 from .file_names import parse_mode
+from .forms import choose_form, find_obstacle, is_store_first
 from .loaders import UNKNOWN
 from .values import collect_parts, is_sample, is_unresolved, list_parts, unquote_template
 
@@ -27,6 +28,7 @@ class Routing:
         profiles: the active ones.
         warn: shows a warning to the user.
         advise: shows a suggestion about the files.
+        mention: shows a fact that needs no action, once.
     """
 
     def __init__(
@@ -36,12 +38,14 @@ class Routing:
         profiles: Collection[str],
         warn: Callable[[str], None],
         advise: Callable[[str], None],
+        mention: Callable[[str], None],
     ) -> None:
         self._words = words
         self._environment = environment
         self._profiles = profiles
         self._warn = warn
         self._advise = advise
+        self._mention = mention
 
     @cached_property
     def modes(self) -> set[str]:
@@ -64,14 +68,41 @@ class Routing:
             is_stored: whether the value is from the store, and not from the variable's line.
 
         Raises:
-            ConflictError: the value reaches the program in no other way, and would override another file.
+            ConflictError: a loader would alter the stored value that replaces a sample.
         """
         home = layout.find_home(name)
         if home is None:
             return self._allows_override(layout, name, None)
-        return not self._is_replaced(layout, home) and self._allows_at_home(
-            layout, home, name, value, is_stored=is_stored
-        )
+        line = home.lines[name]
+        if self._is_replaced(layout, home) or (line.form == "reference" and line.is_shadowed):
+            return False
+        if line.form == "reference" and find_obstacle(layout.loaders, value, has_plain=False) is None:
+            is_contested = self._list_rivals(layout, name, home) or self._list_setters(layout, name)
+            return not (is_contested or self._is_skipped(layout, home))
+        if line.is_address:
+            self._advise(
+                f"{home.format_place(name)} sets {name} to the text fw://…, which a dotenv loader may take for the "
+                f"value; put the # back"
+            )
+        elif line.form == "value" and not is_stored:
+            return self._allows_copy(layout, home, line, value)
+        elif line.form == "value" and "$" in value and any(each.reexpands for each in layout.loaders):
+            raise ConflictError(
+                f"{_show(home)} has a placeholder value for {name}, so your dotenv loader would expand the $ in the "
+                f"stored value",
+                hint="run `fw setup` to update the file",
+            )
+        return self._allows_override(layout, name, home)
+
+    def needs_reference(self, layout: Layout, name: str, value: str) -> bool:
+        """Whether a variable's comment should be a reference, because another dotenv file has come to set it too."""
+        home = layout.find_home(name)
+        if home is None or home.lines[name].form != "comment" or home.lines[name].is_shadowed or not layout.loaders:
+            return False
+        rivals = [
+            file for file in layout.find_rivals(name, home) if not (layout.is_hidden(file) or home.overrides(file))
+        ]
+        return bool(rivals) and find_obstacle(layout.loaders, value, has_plain=False) is None
 
     def allows_setting(self, layout: Layout, name: str) -> bool:
         """Whether to set a setting: only if that hides no other file, and no loader would yield something else."""
@@ -83,10 +114,10 @@ class Routing:
             if not is_chosen and layout.find_rivals(part, own):
                 return False
         if not layout.loaders:
-            return True
+            return not self._find_test_setter(layout, name)
         from .modes import MODE_NAMES, TEST
 
-        # Test runners and build tools set a mode, and phpunit.xml a test database, unless the variable is set already.
+        # Test runners and build tools set a mode and other defaults, unless the variable is set already.
         line = home.lines[name]
         return (
             line.is_bare
@@ -96,7 +127,7 @@ class Routing:
             and name not in MODE_NAMES
             and TEST not in self.modes
             and not self._is_replaced(layout, home)
-            and f'name="{name}"' not in layout.test_configuration
+            and not layout.find_setters(name)
         )
 
     def check_files(self, layout: Layout) -> None:
@@ -142,26 +173,6 @@ class Routing:
             if layout.loaders and (rivals := self._list_rivals(layout, part, layout.find_home(part))):
                 self._warn(f"{_show(rivals[0])} sets {part}, but that value is not used to build {name}")
 
-    def _allows_at_home(self, layout: Layout, home: DotenvFile, name: str, value: str, *, is_stored: bool) -> bool:
-        line = home.lines[name]
-        if line.form == "comment":
-            return self._allows_override(layout, name, home)
-        if line.form == "reference":
-            return not (line.is_shadowed or self._list_rivals(layout, name, home) or self._is_skipped(layout, home))
-        if not is_stored:
-            return self._allows_copy(layout, home, line)
-        if not is_sample(layout, line):
-            self._warn_of_value(layout, home, line, value)
-            if layout.loaders:
-                return False
-        elif "$" in value and any(each.reexpands for each in layout.loaders):
-            raise ConflictError(
-                f"{_show(home)} has a placeholder value for {name}, so your dotenv loader would expand the $ in the "
-                f"stored value",
-                hint="run `fw setup` to update the file",
-            )
-        return self._allows_override(layout, name, home)
-
     def _list_rivals(self, layout: Layout, name: str, home: DotenvFile | None) -> list[DotenvFile]:
         """The other files that set a variable; those that may be hidden count only in their own mode."""
         return [
@@ -169,6 +180,18 @@ class Routing:
             for file in layout.find_rivals(name, home)
             if (layout.loaders and not layout.is_hidden(file)) or self.is_loaded(layout, file)
         ]
+
+    def _list_setters(self, layout: Layout, name: str) -> list[str]:
+        """The files with a default that the plain variable would override."""
+        return [] if is_store_first(layout.loaders) else layout.find_setters(name, in_tests="test" in self.modes)
+
+    def _find_test_setter(self, layout: Layout, name: str) -> str | None:
+        """The file with a default that this command applies, because it runs tests."""
+        if "test" not in self.modes or not (paths := self._list_setters(layout, name)):
+            return None
+        from .setters import applies_to_tests
+
+        return next((path for path in paths if applies_to_tests(path, layout.table.directory)), None)
 
     def _is_replaced(self, layout: Layout, home: DotenvFile) -> bool:
         if "phpdotenv" not in layout.table.loaders:
@@ -181,60 +204,60 @@ class Routing:
         return home.is_local and any(each.skips_local for each in layout.loaders) and "test" in self.modes
 
     def _allows_override(self, layout: Layout, name: str, home: DotenvFile | None) -> bool:
-        """Whether to set a variable that has no reference."""
+        """Whether to set a variable that no reference can deliver: unless the command evidently uses another value."""
         rivals = [file for file in layout.find_rivals(name, home) if home is None or not home.overrides(file)]
-        if not rivals:
-            return True
-        is_local = home is not None and not layout.loaders  # an unknown loader would prefer .env.local
-        winners = (
-            file for file in rivals if (is_local and home and file.overrides(home)) or self.is_loaded(layout, file)
-        )
-        if (loaded := next(winners, None)) is not None:
+        winners = [
+            file.path
+            for file in rivals
+            if (home and file.overrides(home) and not layout.is_hidden(file)) or self.is_loaded(layout, file)
+        ]
+        if (setter := self._find_test_setter(layout, name)) and self._is_development(layout):
+            winners.append(setter)
+        if winners:
             self._warn(
-                f"{name} is set in {_show(loaded)}, which takes precedence; use `fw run --only {name}` to pass the "
-                f"stored value instead"
+                f"{name} is set in {os.path.relpath(winners[0])}, which takes precedence; use `fw run --only {name}` "
+                f"to pass the stored value instead"
             )
             return False
-        rivals = [file for file in rivals if not layout.is_hidden(file)]
-        if rivals and layout.loaders:
-            fix = "fw import" if home is not None and home.lines[name].form == "comment" else "fw setup"
-            raise ConflictError(
-                f"{name} is also set in {_show(rivals[0])}, and the stored value would override it",
-                hint=f"run `{fix}` to keep your loader's precedence; if your app does not load that file, add it to "
-                "`hides` under [dotenv] in factorywager.toml",
-            )
+        paths = [*(file.path for file in rivals if layout.loaders), *self._list_setters(layout, name)]
+        if paths := [path for path in paths if path not in map(layout.locate, layout.table.hides)]:
+            text = f"{name} is also set in {os.path.relpath(paths[0])}, and this command gets the stored value"
+            if layout.loaders and layout.is_adopted and find_obstacle(layout.loaders, "", has_plain=False) is None:
+                fix = "fw import" if home is not None and home.lines[name].is_moved else "fw setup"
+                self._advise(f"{text}; run `{fix}` to let your dotenv loader decide")
+            else:
+                self._mention(f"{text}; use `fw run --except {name}` for a command that needs the other one")
         return True
 
-    def _allows_copy(self, layout: Layout, home: DotenvFile, line: Line) -> bool:
+    def _is_development(self, layout: Layout) -> bool:
+        """Whether this is a developer's checkout.  A CI job has stored values in order to give them to its tests."""
+        from ..requirement import find_in_main_work_tree
+
+        return layout.is_adopted or find_in_main_work_tree(layout.locate(".env")) is not None
+
+    def _allows_copy(self, layout: Layout, home: DotenvFile, line: Line, value: str) -> bool:
         """Whether to set a variable that its line gives a value: only if every loader would yield the same."""
         loaders, parts = layout.loaders, collect_parts(layout, [line.name])
-        is_built = bool(list_parts(line.text))
-        if not is_built and not is_sample(layout, line):
-            self._advise(f"{line.name} is in plaintext in {_show(home)}; run `fw import` to move it to the store")
+        is_built = bool(list_parts(line.text)) and not line.text.startswith("'")
+        if not is_built and not is_sample(layout, line) and choose_form(layout, home, line.name, value).form != "value":
+            self._advise(
+                f"using the plaintext value of {line.name} in {_show(home)}, not a stored one; run "
+                f"`fw import {_show(home)}` to move it to the store"
+            )
         for part in parts:
             own = layout.find_home(part)
             if self._list_rivals(layout, part, own) or (own is not None and self._is_skipped(layout, own)):
                 return False
         if not loaders:
-            return True
+            return not self._find_test_setter(layout, line.name)
         if any(each.name == UNKNOWN for each in loaders):
             return is_built  # it may look for its parts only in the file
         return (
             is_built
             and all(each.expands for each in loaders)
             and not any(part != line.name and part in self._environment for part in parts)
+            and not self._list_setters(layout, line.name)
         )
-
-    def _warn_of_value(self, layout: Layout, home: DotenvFile, line: Line, stored: str) -> None:
-        file = _show(home)
-        if line.text.strip("'\"") == stored:
-            self._advise(f"{line.name} is in plaintext in {file}; run `fw import` to move it to the store")
-        else:
-            winner = "the value in the file" if layout.loaders else "the stored value"
-            self._warn(
-                f"{line.name} in {file} differs from the stored value; using {winner}. Run `fw import --force {file}` "
-                f"to update the store from the file"
-            )
 
 
 def _show(file: DotenvFile) -> str:

@@ -48,7 +48,7 @@ def expand_settings(
     for name, layout in settings.items():
         file, value = layout.find_home(name), expanders[layout].read(name)
         assert file is not None
-        if value is None:
+        if value is None and is_within(file.real, layout.top):
             if file.path not in parsed:
                 parsed[file.path] = _parse(file, {**environment, **secrets})
             value = parsed[file.path].get(name)

@@ -122,7 +122,7 @@ class Expander:
     def _read_line(self, file: DotenvFile, line: Line) -> str:
         template = unquote_template(line.text)
         is_outside = not is_within(file.real, self._layout.top)  # a link may lead to any file
-        if template is None or is_outside or is_unresolved(template):
+        if template is None or is_outside or line.is_address or is_unresolved(template):
             raise _UncertainError
         return self._fill(template, line.name, file)
 
@@ -160,7 +160,8 @@ class Expander:
             is_files = home is not None and self._prefers_file
             value = None if is_files else read_caller(self._layout, name, self._environment)
             if value is None and home is not None and home.lines[name].form == "value":
-                value = self._read_declared(name, home.lines[name])
+                is_replaced = name in self._declared and not is_deciding(self._layout, home.lines[name])
+                value = self._stored(name) if is_replaced else None
                 value = self._read_line(home, home.lines[name]) if value is None else value
             elif value is None and name in self._declared:
                 value = self._stored(name)
@@ -169,16 +170,17 @@ class Expander:
             self._known[name] = value
         return self._known[name]
 
-    def _read_declared(self, name: str, line: Line) -> str | None:
-        """The stored value that takes the place of a sample."""
-        if name not in self._declared or "$" in line.text or not is_sample(self._layout, line):
-            return None
-        return self._stored(name)
-
 
 def _is_later(file: DotenvFile, part: str, name: str) -> bool:
     """Whether a part's line follows the line that uses it, where only some loaders look for it."""
     return part in file.lines and name in file.lines and file.lines[part].span >= file.lines[name].span
+
+
+def is_deciding(layout: Layout, line: Line) -> bool:
+    """Whether a line's own value wins over the stored one.  A sample does only after `import` or `setup`."""
+    if line.is_moved or is_unresolved(line.text):
+        return False
+    return layout.is_adopted or not is_sample(layout, line)
 
 
 def is_sample(layout: Layout, line: Line) -> bool:

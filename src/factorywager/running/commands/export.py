@@ -185,7 +185,7 @@ def _begin_delivery(session: Session, options: Options, selection: Selection) ->
 
     admits = limit_names(manifest, selection.declared, only, options.besides, is_scoped=options.scope is not None)
     request = Request(resolver.environment, session.output.warning, named=only, admits=admits, callers_first=False)
-    return Delivery(resolver, request)
+    return Delivery(resolver, request._replace(advise=request.warn, mention=request.warn, may_edit=True))
 
 
 def _resolve_declared(
@@ -198,10 +198,10 @@ def _resolve_declared(
         FactoryWagerError: the error of a source.
     """
     resolver, unlock = current.resolver(session), _may_print_secrets(options)
-    found = session.run(resolver.resolve_all(selection.declared, unlock=unlock))
+    found = session.run(resolver.resolve_all(selection.declared, unlock=unlock, files_first=True))
     locked = {} if unlock else {name: each for name, each in found.items() if each.is_protected}
     if settings := [name for name, each in locked.items() if not each.declaration.secret]:
-        found |= session.run(resolver.resolve_all(settings))
+        found |= session.run(resolver.resolve_all(settings, files_first=True))
     locked = {name: each for name, each in locked.items() if name not in settings}
     found = {name: each for name, each in found.items() if name not in locked}
     resolver.require(found if delivery is None else delivery.excuse(found))

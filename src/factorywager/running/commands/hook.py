@@ -205,9 +205,7 @@ def _values(
             from ...project.dotenv.delivery import Delivery, Request, limit_names
 
             admits = limit_names(manifest, found, (), (), is_scoped=False)
-            request = Request(
-                own_variables, notes.append, (), "shell", (), admits, callers_first=False, trusted_only=True
-            )
+            request = Request(own_variables, notes.append, (), "shell", (), admits, callers_first=False, is_hook=True)
             delivery = Delivery(current.resolver(session), request)
             found = delivery.excuse(found)
             session.run(delivery.arrange(texts))

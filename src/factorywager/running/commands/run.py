@@ -168,9 +168,11 @@ def _read_options(options: Options) -> RunRequest:
 def _advise(session: Session, plan: RunPlan) -> None:
     for warning in plan.warnings:
         session.output.warning(warning)
-    if plan.advice:
-        from .run_notes import warn_once
+    if plan.advice or plan.mentions:
+        from .run_notes import mention_once, warn_once
 
+        for text in plan.mentions:
+            mention_once(session.output, text)
         for text in plan.advice:
             warn_once(session.output, text)
     if plan.is_empty:

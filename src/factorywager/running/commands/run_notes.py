@@ -22,9 +22,11 @@ def say_nothing(output: Output, project: Project | None) -> None:
     """Name the command that gives the program something.
 
     A person who types `run` gets the note each time, and a program that starts others through it once per directory.
+    A project with a dotenv file works as it is, and may have nothing to import, so its note comes only once.
     """
     text = _text(project)
-    if is_typed() or is_new(f"{here()}: {text}", mark=True):
+    has_file = project is None and not knows_broker() and any(map(os.path.isfile, _FILES))
+    if (is_typed() and not has_file) or is_new(f"{here()}: {text}", mark=True):
         (output.note if knows_broker() else output.warning)(text)
 
 
@@ -55,6 +57,12 @@ def _text(project: Project | None) -> str:
 def warn_once(output: Output, text: str) -> None:
     """Warn a person who types `run` each time, and a program that starts others through it once per directory."""
     if is_typed() or is_new(f"{here()}: {text}", mark=True):
+        output.warning(text)
+
+
+def mention_once(output: Output, text: str) -> None:
+    """Warn once per directory, of something that may well stay as it is."""
+    if is_new(f"{here()}: {text}", mark=True):
         output.warning(text)
 
 

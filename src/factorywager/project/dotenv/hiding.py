@@ -1,0 +1,30 @@
+"""Tell the user that a line in a dotenv file keeps a stored value from the program."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from .values import is_sample, list_parts
+
+if TYPE_CHECKING:
+    from ..resolver import Resolver
+
+
+def describe_hiding_line(resolver: Resolver, variable: str) -> str | None:
+    """A warning with advice, for a variable that has a stored value; ``None`` if no line hides it.  Reads no store."""
+    if not resolver.manifest.dotenvs or (layout := resolver.dotenv.by_name.get(variable)) is None:
+        return None
+    hides = "so `fw run` does not pass the stored value"
+    if (off := resolver.dotenv.find_disabled(variable)) is not None:
+        return f"{variable} is commented out in {off.format_place(variable)}, {hides}; remove one # to use it again"
+    file, home = resolver.dotenv.find_decider(variable), layout.find_home(variable)
+    if file is None and home is not None:
+        twins = (each for each in layout.find_rivals(variable, home) if each.overrides(home))
+        file = next((each for each in twins if not each.lines[variable].is_moved and not layout.is_hidden(each)), None)
+    if file is None:
+        return None
+    line = file.lines[variable]
+    can_link = file is home and is_sample(layout, line) and not list_parts(line.text)
+    fix = f"run `fw setup {variable}`" if can_link else "remove that line"
+    state = "set" if line.text.strip("'\"") else "empty"
+    return f"{variable} is {state} in {file.format_place(variable)}, {hides}; {fix} to use it"

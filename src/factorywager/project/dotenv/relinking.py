@@ -1,0 +1,60 @@
+"""Turn a secret's comment into a reference once another dotenv file sets the variable too.
+
+Only the loader knows which files a command loads, so nothing else keeps both values in their places.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Collection
+from contextlib import closing, suppress
+from typing import TYPE_CHECKING, Final
+
+from ...errors import FactoryWagerError
+from ...flow import Deadline
+from ...model.home import state_directory
+from ...transports.files.lock import acquire
+from ...transports.files.private import make_directory
+from ...transports.files.reading import read_found
+from ...transports.git import committed_at
+from ..manifest_file import ManifestChange
+from .layout import LONGEST, is_within
+from .lines import index_lines, make_reference
+from .loaders import TURBO
+
+if TYPE_CHECKING:
+    from ...flow import Flow
+    from .layout import DotenvFile, Layout
+
+_TIMEOUT: Final = 10  # seconds
+
+
+def relink_comments(layout: Layout, file: DotenvFile, names: Collection[str]) -> Flow[bool]:
+    """Rewrite these variables' comments, and return whether this call did.
+
+    A file stays as it is if git tracks it, if it lies outside of the repository, or if it cannot be written.
+    """
+    deadline, state = Deadline(_TIMEOUT), state_directory()
+    with suppress(FactoryWagerError, OSError, UnicodeError):
+        if state is None or not is_within(file.real, layout.top) or not os.access(file.real, os.W_OK):
+            return False
+        if (yield from committed_at(file.real, deadline)) is not None:
+            return False
+        make_directory(state)
+        # Commands that start together must end up with the same reference.
+        lock = yield from acquire(os.path.join(state, "dotenv.lock"), deadline, busy="busy", hint="try again")
+        with closing(lock):
+            before = read_found(file.real, LONGEST)
+            after = _replace_comments(before.decode(), names, turbo=TURBO in layout.table.loaders).encode()
+            ManifestChange(file.real, before, after).write()
+            return after != before
+    return False
+
+
+def _replace_comments(text: str, names: Collection[str], *, turbo: bool) -> str:
+    lines = [line for line in index_lines(text).values() if line.name in names and line.form == "comment"]
+    for line in sorted(lines, key=lambda line: line.span, reverse=True):
+        begin, end = line.span
+        new = f"{'export ' * line.exported}{line.name}={make_reference(line.name, turbo=turbo)}"
+        text = text[:begin] + new + " " * text.startswith("#", end) + text[end:]
+    return text
