@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from ..project.dotenv.header import remove_header
-from ..project.dotenv.lines import Line, index_lines
+from ..project.dotenv.lines import Line, index_lines, list_disabled
 
 BOM: Final = "\ufeff"
 
@@ -81,7 +81,7 @@ def revert_edit(before: bytes, after: bytes, now: bytes) -> bytes:
     assigned = {_name(one) for one in present if one.has_value and one.text not in untouched}
     texts = {one.text for one in present}
     comments = (one.text for one in _subtract(present, new) if one.line is None)
-    disabled = {text: name for text in comments for name in _list_disabled(text) if name in names}
+    disabled = {text: name for text in comments for name in list_disabled(text) if name in names}
     for name in (names & assigned) | (set(disabled.values()) - set(map(_name, present))):
         removed[name] = [_comment_out(one) for one in removed[name] if one.text not in texts]
     left = Counter(_name(one) for one in present if one.line is not None and not one.has_value)
@@ -115,12 +115,6 @@ def revert_edit(before: bytes, after: bytes, now: bytes) -> bytes:
     statements = [one for group in made for one in group]
     reverted = join_statements(statements, now)
     return reverted if has_stand_ins(statements) else remove_header(reverted)
-
-
-def _list_disabled(text: str) -> list[str]:
-    """The variable of a stand-in that the user has commented out."""
-    before, _, rest = text.partition("#")
-    return [] if before.strip() else [name for name, line in index_lines(rest).items() if line.form != "value"]
 
 
 def _name(statement: Statement) -> str | None:
