@@ -168,7 +168,7 @@ def test_other_files_with_secrets_are_named(command: CommandLine) -> None:
 @pytest.mark.parametrize(
     ("files", "why"),
     [
-        ({**DJANGO, ".env.test": "API_KEY=1\n"}, "also set in .env.test, and django-environ does not expand"),
+        ({**DJANGO, ".env.ci": "API_KEY=1\n"}, "also set in .env.ci, and django-environ does not expand"),
         ({**NEXT, ".env": f"API_KEY=pa$word{SECRET}\n"}, "Next.js may alter the special characters"),
         ({"factorywager.toml": '[project]\nname = "shop"\n[secrets.API_KEY]\ntype = "int"\n'}, "would reject it"),
     ],

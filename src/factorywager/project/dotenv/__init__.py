@@ -14,7 +14,7 @@
     hiding.py     the warning about a line that keeps a stored value from the program
     relinking.py  turns a comment into a reference when another file sets the variable
     delivery.py   the variables that a program gets
-    preload.cjs   expands references for Node loaders that do not
+    preload.cjs   expands references for Node loaders that do not; preload_foreman.rb does so for foreman
 
 docs/adr/0032-dotenv-precedence.md has the design and the rejected alternatives.
 """

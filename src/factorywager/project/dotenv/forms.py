@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Literal
 
 from ...model.named_tuple import NamedTuple
 from .loaders import TURBO, Loader, protect_value
+from .modes import TEST, is_loaded_in
 
 if TYPE_CHECKING:
     from .layout import DotenvFile, Layout
@@ -45,17 +46,22 @@ def choose_form(
     obstacle = find_obstacle(loaders, value, has_plain=not (rivals or is_filtered or is_apart))
     # A file that this one overrides anyway does not mind the plain variable, unless its loader expands that again.
     is_safe = "$" not in value or not any(each.reexpands for each in loaders)
+    objecting = [each for each in rivals if not (file.mode or (is_safe and file.overrides(each)))]
+    # `run` leaves the plain variable unset for tests, so their files do not keep a secret in place.
+    tests = [each for each in objecting if _is_for_tests(layout, each) and not _is_for_tests(layout, file)]
     needs = [
-        *(
-            f"it is also set in {_show(each)}"
-            for each in rivals
-            if not (file.mode or (is_safe and file.overrides(each)))
-        ),
+        *(f"it is also set in {_show(each)}" for each in objecting if each not in tests),
         *(f"{each.title} ignores environment variables" for each in loaders if each.file_only),
         *(["Turborepo filters environment variables"] if is_filtered else []),
     ]
     if obstacle is not None and needs:
         return Choice("value", f"{needs[0]}, and {obstacle}")
+    if obstacle is not None and tests:
+        return Choice(
+            "comment",
+            f"it is also set in {_show(tests[0])}, so `fw run` gives it to every command except those that evidently "
+            f"run tests; set APP_ENV=test for the others",
+        )
     overriding = next((each for each in loaders if each.overrides), None)
     is_harmless = not find_literal_readers(loaders)  # without `run`, those would take a reference for the secret
     if obstacle is None and (needs or rivals or is_apart or (is_harmless and (is_wanted or overriding))):
@@ -117,6 +123,10 @@ def _describe_rivals(rivals: Sequence[DotenvFile], file: DotenvFile) -> str:
     if not others:
         return ""
     return f"it is also set in {_show(others[0])}; no dotenv loader was found, so `fw run` uses the stored value"
+
+
+def _is_for_tests(layout: Layout, file: DotenvFile) -> bool:
+    return is_loaded_in(file.path, layout.table.directory, {TEST})
 
 
 def _show(file: DotenvFile) -> str:

@@ -20,7 +20,7 @@ class Loader(NamedTuple):
         title: its name in messages.
         syntax: the dialect in which it reads values; see `migration.importing.spelling`.
         expands: whether it replaces ``${NAME}`` with that variable of the environment.
-        preloadable: whether it runs in Node, where the preload can expand references for it.
+        preloadable: whether a preload script can expand references for it; see `preload`.
         file_only: whether it ignores the environment: a value has to come through the file.
         overrides: whether the file wins over the caller's variable.
         keeps_unset: whether ``${NAME}`` stays as literal text if the variable is not set.
@@ -77,7 +77,7 @@ LOADERS: Final[Mapping[str, Loader]] = {
         Loader("phpdotenv", "phpdotenv", "phpdotenv", keeps_unset=True),
         Loader("symfony", "Symfony", "symfony", skips_local=True),
         Loader("ruby-dotenv", "Ruby's dotenv", "ruby", skips_local=True),
-        Loader("foreman", "foreman", "foreman", expands=False, overrides=True),
+        Loader("foreman", "foreman", "foreman", expands=False, preloadable=True, overrides=True),
         Loader("viper", "Viper", "gotenv", file_only=True),
         Loader("viper-env", "Viper with AutomaticEnv", "gotenv"),
         Loader("godotenv", "godotenv", "godotenv", expands=False),
