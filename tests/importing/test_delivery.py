@@ -156,12 +156,12 @@ def test_a_later_conflict_turns_the_comment_into_a_reference(command: CommandLin
 
 def test_a_file_that_is_never_loaded_may_be_hidden(command: CommandLine) -> None:
     import_files(command, {**DJANGO, ".env": f"API_KEY={SECRET}\n"})
-    write(command, {".env.test": "API_KEY=of-tests\n"})
+    write(command, {".env.ci": "API_KEY=of-ci\n"})
     assert "`hides`" in import_files(command, {}, status=12)
-    manifest = read(command, "factorywager.toml").replace("[dotenv]\n", '[dotenv]\nhides = [".env.test"]\n')
+    manifest = read(command, "factorywager.toml").replace("[dotenv]\n", '[dotenv]\nhides = [".env.ci"]\n')
     write(command, {"factorywager.toml": manifest})
     assert run_env(command) == {"API_KEY": SECRET}
-    assert "API_KEY" not in run_env(command, env={"APP_ENV": "test"})
+    assert "API_KEY" not in run_env(command, env={"APP_ENV": "ci"})
 
 
 def test_without_a_loader_tests_do_not_get_the_development_value(command: CommandLine) -> None:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 from ...project.dotenv.forms import find_literal_readers, list_unserved
 from ...project.dotenv.layout import DotenvFile, Layout, is_within
 from ...project.dotenv.loaders import LOADERS, RUNNERS, TURBO, UNKNOWN
+from ...project.dotenv.setters import list_setter_warnings
 from .reading import DOCKER
 
 if TYPE_CHECKING:
@@ -32,7 +33,8 @@ def list_cautions(plan: FolderPlan, survey: Survey, root: str) -> Iterator[str]:
     """
     for clause, names in plan.cautions.items():
         yield f"{join_names(names)}: {clause}"
-    layout = Layout(plan.table, survey.top, contents=plan.contents)
+    names = list(dict.fromkeys(move.found.key for move in plan.moves))
+    layout = Layout(plan.table._replace(variables=names), survey.top, contents=plan.contents)
     references = [move.found.key for move in plan.moves if move.is_reference]
     for file in plan.files:
         if moves := [move for move in plan.moves if move.file is file and move.text]:
@@ -40,6 +42,7 @@ def list_cautions(plan: FolderPlan, survey: Survey, root: str) -> Iterator[str]:
             yield from _check_file(file, moves, layout)
             yield from _check_modes(file, moves, layout, survey)
     yield from list_reader_warnings(layout, survey, {move.found.key: move.delivered for move in plan.moves})
+    yield from list_setter_warnings(layout)
     if references and layout.loaders:
         literal = find_literal_readers(layout.loaders)
         loader = next((each for each in (*literal, *layout.loaders) if each.name != "compose"), layout.loaders[0])

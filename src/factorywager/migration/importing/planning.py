@@ -13,6 +13,7 @@ from ...project.dotenv.forms import Choice, choose_form
 from ...project.dotenv.layout import DotenvFile, Layout, is_within
 from ...project.dotenv.lines import is_turbo_reference, make_reference, name_shadowed_entry
 from ...project.dotenv.loaders import TURBO
+from ...project.dotenv.setters import search_setters
 from ...project.dotenv.values import Expander, collect_parts, unquote_template
 from ..plan import value_of
 from .choosing import Candidate, Wishes, list_candidates
@@ -195,13 +196,19 @@ class _Planner:
             for file in layout.files[len(layout.imported) :]
             if not names.isdisjoint(file.lines)
         ]
+        others = [each for each in others if each.count(os.sep) > 1 and each[:2] != os.pardir]
+        nearby = Layout(self._table._replace(others=[]), self._context.top)  # what `run` finds by itself
+        setters = {
+            path for name in stored for path in layout.find_setters(name) if path not in nearby.find_setters(name)
+        }
+        others += sorted(os.path.relpath(path, self._target.folder) for path in setters)
         # the manifest is shared, so it names a file outside of the repository only if a reference needs that
         used = {move.file.path for move in moves if move.is_reference or is_within(move.file.path, self._context.top)}
         table = self._table._replace(
             files=[
                 each for each in self._table.files if each in self._target.table.files or layout.locate(each) in used
             ],
-            others=[each.replace(os.sep, "/") for each in others if each.count(os.sep) > 1 and each[:2] != os.pardir],
+            others=[each.replace(os.sep, "/") for each in others],
         )
         replaces = frozenset(self._replaces)
         return FolderPlan(
@@ -298,12 +305,14 @@ class _Planner:
 
 
 def _draft_table(context: Context, target: Target, files: Sequence[ImportFile]) -> DotenvTable:
-    """The table with all these files and their loaders, and with every other dotenv file below the folder."""
+    """The table with all these files and their loaders, and with every file below the folder that may be a rival."""
     before, folder = target.table, target.folder
     found = [reader.loader for file in files for reader in file.readers if reader.loader != DOCKER]
     paths = [os.path.relpath(file.path, folder).replace(os.sep, "/") for file in files]
+    names = {*before.variables, *(found.key for file in files for found in file.source.found)}
+    others = [path for path in context.dotenv_files if path.startswith(folder + os.sep)]
     return before._replace(
         files=list(dict.fromkeys([*before.files, *paths])),
         loaders=list(dict.fromkeys([*before.loaders, *found])),
-        others=[os.path.relpath(path, folder) for path in context.dotenv_files if path.startswith(folder + os.sep)],
+        others=[os.path.relpath(path, folder) for path in [*others, *search_setters(folder, names)]],
     )

@@ -126,7 +126,8 @@ def _deliver(
     resolver = open_resolver(operations, project)
     try:
         names = [name for name in visible(manifest, "run") if name in resolver.dotenv.by_name]
-        delivery = Delivery(resolver, Request({}, warn))
+        # each app is checked in its own folder, and all of them together at the root
+        delivery = Delivery(resolver, Request({}, warn, serves_members=project.directory == project.root))
         outcomes = yield from resolver.resolve_all(visible(manifest, "run"))
         protected = {name for name, each in outcomes.items() if each.is_protected}
         names = [name for name in names if name not in protected]  # their writes were verified

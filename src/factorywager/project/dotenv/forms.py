@@ -40,6 +40,8 @@ def choose_form(
     rivals = [each for each in layout.find_rivals(name, file) if not layout.is_hidden(each)]
     if not loaders:
         return Choice("comment", _describe_rivals(rivals, file))
+    if layout.find_setters(name) and find_obstacle(loaders, value, has_plain=False) is None:
+        return Choice("reference")  # the plain variable would override that default
     is_filtered = TURBO in layout.table.loaders
     skips = file.is_local and any(each.skips_local for each in loaders)
     is_apart = file.mode is not None or skips or is_shared  # only some programs may get it
