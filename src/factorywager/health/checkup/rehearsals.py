@@ -81,7 +81,8 @@ class Rehearsals:
             named.append((yield from value_files.read(file, "dotenv", deadline)))
         gathered = yield from gather(named, Services(DEFAULT_SERVICE, False, ()), deadline, folder)
         with closing(Operations(MemoryStore())) as operations:
-            context = Context(operations, Wishes(), gathered.survey.top, gathered.survey.files, None, None)
+            survey = gathered.survey
+            context = Context(operations, Wishes(), survey.top, survey.list_loadable_files(), None, None)
             try:
                 batch = yield from plan_batch(context, gathered.root, gathered.folders, DEFAULT_SERVICE)
             except ConflictError:

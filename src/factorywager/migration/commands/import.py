@@ -216,7 +216,8 @@ def _make_context(session: Session, options: Options, gathered: Gathered) -> Con
     provider = None if "://" in (other or "") else other  # a comment has no room for an address
     profile = None if gathered.root.file is None else _get_profile(session)
     survey = gathered.survey
-    return Context(session.operations, _read_wishes(options), survey.top, survey.files, provider, profile, options.only)
+    files = survey.list_loadable_files()
+    return Context(session.operations, _read_wishes(options), survey.top, files, provider, profile, options.only)
 
 
 def _check_names(session: Session, options: Options, sources: Sequence[ValueFile]) -> None:

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from ...errors import ConflictError
 from ...model import Ref
 from ...model.reference import is_reference, written
+from ...project.dotenv.file_names import is_example
 from ...project.dotenv.forms import Choice, choose_form
 from ...project.dotenv.layout import DotenvFile, Layout, is_within
 from ...project.dotenv.lines import is_turbo_reference, make_reference, name_shadowed_entry
@@ -94,7 +95,7 @@ class Context(NamedTuple):
 
     Attributes:
         top: the root of the repository, or else of the import.
-        dotenv_files: all that it has.
+        dotenv_files: see `Survey.list_loadable_files`.
         provider: the store that comments name; ``None`` for the usual one.
         profile: that of files without a mode, if the user chose one.
         forced: the variables that move even if they then override another file.
@@ -196,7 +197,7 @@ class _Planner:
             for file in layout.files[len(layout.imported) :]
             if not names.isdisjoint(file.lines)
         ]
-        others = [each for each in others if each.count(os.sep) > 1 and each[:2] != os.pardir]
+        others = [each for each in others if (each.count(os.sep) > 1 or is_example(each)) and each[:2] != os.pardir]
         nearby = Layout(self._table._replace(others=[]), self._context.top)  # what `run` finds by itself
         setters = {
             path for name in stored for path in layout.find_setters(name) if path not in nearby.find_setters(name)

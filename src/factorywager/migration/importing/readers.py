@@ -9,7 +9,8 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import Final, NamedTuple
 
-from ...project.dotenv.loaders import TOX, TURBO, UNKNOWN
+from ...project.dotenv.file_names import is_example
+from ...project.dotenv.loaders import LOADERS, TOX, TURBO, UNKNOWN
 from .detection.code import LANGUAGES
 from .detection.mentions import Mention, find_mentions
 from .detection.search import find_uses
@@ -61,6 +62,15 @@ class Survey:
     def is_partial(self) -> bool:
         """Whether the repository is too large to search completely."""
         return self._tree.is_partial
+
+    def list_loadable_files(self) -> list[str]:
+        """The files whose values a variable may override.  An example is one only if a loader is given its name."""
+
+        def is_loaded(path: str) -> bool:
+            loaders = [LOADERS[use.loader] for use in self._find_uses(path) if use.loader not in ("", UNKNOWN)]
+            return any(not each.file_only for each in loaders)
+
+        return [path for path in self.files if not is_example(path) or is_loaded(path)]
 
     def find_readers(self, path: str) -> list[Reader]:
         """The programs that load this file, each loader once; `UNKNOWN` only if no other loader is known."""

@@ -123,10 +123,10 @@ class Layout:
     def files(self) -> Sequence[DotenvFile]:
         """The imported files, then all others that a loader may read."""
         seen = {file.real: file for file in self.imported}
-        own = {file.path for file in self.imported}
+        own, listed = {file.path for file in self.imported}, {*map(self.locate, self.table.others)}
         for path in self._nearby:
             name = os.path.basename(path)
-            if not is_dotenv_name(name) or path in own or is_example(name) or is_copy(name):
+            if not is_dotenv_name(name) or path in own or is_copy(name) or (is_example(name) and path not in listed):
                 continue
             if (file := self.read_file(path)) is not None:
                 seen.setdefault(file.real, file)

@@ -39,6 +39,11 @@ _SUDO: Final = Caveat("{evidence} starts Compose with sudo, which drops the secr
 _HATCH: Final = Caveat(
     "{evidence} limits Hatch's environment with `env-include`, which can hide the secrets moved from {file}"
 )
+_SOURCED: Final = Caveat(
+    "{evidence} says to source {file}, which no longer sets the moved secrets; use `fw run`, under which a variable "
+    "that is already set in your shell takes precedence",
+    "advice",
+)
 _TASK: Final = "{evidence} has it in a template, and Task does not expand references in {file}; write $NAME there"
 # The manifest calls these foreman, as they read the file alike, but they are not written in Ruby.
 PROCFILE_RUNNER: Final = Caveat(
@@ -84,6 +89,12 @@ def find_script_uses(tree: Tree, path: str, text: str) -> Iterator[Use]:
     for line in text.split("\n"):
         if len(line) < 2000 and re.search("env|sudo|foreman|honcho|overmind|heroku|bun|goreman", line):
             yield from find_command_uses(tree, path, line, folders)
+
+
+def find_readme_uses(tree: Tree, path: str) -> Iterator[Use]:
+    """The files that a README has the user source by hand."""
+    words = re.findall(r"(?m)(?:\bsource|^[ \t$]*\.) +([\w./-]+)", tree.read_text(path))
+    yield Use("", path, _locate(tree, [os.path.dirname(path)], words), _SOURCED)
 
 
 def _locate(tree: Tree, folders: list[str], words: list[str]) -> tuple[str, ...]:

@@ -18,11 +18,11 @@ _DEFAULT: Final = re.compile(r"(?:docker-)?compose(?:\.override)?\.ya?ml")
 
 _MOUNTED: Final = Caveat(
     "{evidence} mounts {file} into a container, which will not get the moved secrets from it; "
-    "add `env_file` to that service"
+    "add the file to that service's `env_file`, and run `fw import` again"
 )
 _COPIED: Final = Caveat(
     "{evidence} copies {file} into an image, which will not get the moved secrets from it; "
-    "add `env_file` to that service"
+    "add the file to that service's `env_file`, and run `fw import` again"
 )
 _UNREADABLE: Final = "; check that its containers still get the secrets from {file}"
 _RAW: Final = Caveat("{evidence} reads {file} with `format: raw`, so that container will not get the moved secrets")

@@ -10,7 +10,7 @@ from typing import Final
 
 from ....project.dotenv.loaders import LOADERS
 from .code import LANGUAGES, STANDARD_FILES, find_code_uses, may_load
-from .commands import find_command_uses, find_script_uses, is_script
+from .commands import find_command_uses, find_readme_uses, find_script_uses, is_script
 from .containers import find_compose_uses
 from .dependencies import Package, find_framework_uses, find_library_uses, read_package
 from .paths import Source
@@ -67,6 +67,8 @@ def _read_file(tree: Tree, folder: str, name: str) -> Iterator[Use]:
         yield from find_script_uses(tree, path, tree.read_text(path))
     elif extension in ("yml", "yaml"):
         yield from find_compose_uses(tree, path)
+    elif name.lower().startswith("readme"):
+        yield from find_readme_uses(tree, path)
     elif "." not in name and (folder == tree.find_project(folder) or os.path.basename(folder) in ("bin", "scripts")):
         raw = tree.read_bytes(path)
         if program := re.match(rb"#!.*(node|python|php|ruby|sh)", raw):
