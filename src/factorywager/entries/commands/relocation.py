@@ -13,6 +13,7 @@ from ...migration.reference_warnings import warn_of_files
 from ...model import Ref
 from ...model.ref import describe_store, entry_name, is_reserved, is_variable
 from ...model.reference import Reference, is_reference, parse, written
+from ...model.secret import is_protected
 from ...operations.limits import PlannedEntry, require_fit
 from ...project.leftovers import create_named_set, warn_if_unused
 from ...project.naming import find_entry, find_project, is_project_service, list_declarations, to_store, words
@@ -201,7 +202,9 @@ def _demand_leave(
         present.wipe()
     if exposed is not None and (exposed.versions or exposed.runs):
         reasons.append(f"protecting {shown(str(new))} deletes its previous versions and undo data")
-    if lost:
+    if lost and any(is_protected(each.value) for each in there.former):
+        reasons.append(f"{' and '.join(lost)} would be lost: a protected version moves only with a protected secret")
+    elif lost:
         reasons.append(f"the {new.operations.name} store cannot keep {' and '.join(lost)}")
     if not reasons or options.yes:
         return
