@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from functools import lru_cache
 from typing import Any, Final
 
 from ...formats.toml_text import Path, TomlWalk, cause
@@ -45,6 +46,7 @@ class ValueTree(NamedTuple):
         return ValueTree(self.file, values if isinstance(values, Mapping) else {}, places)
 
 
+@lru_cache(maxsize=8)  # every app of a monorepo reads the root's manifest, which lists them all
 def parse(raw: bytes, file: str) -> ValueTree | Problem:
     """The values of a file, or the problem that prevents reading them."""
     import tomllib
