@@ -74,7 +74,7 @@ def services(prefix: str, parsed_args: Namespace, **_: object) -> list[str]:
 
 
 def _listed(parsed_args: Namespace, *, everywhere: bool = False) -> list[Info]:
-    given: dict[str, Any] = {name: getattr(parsed_args, name, None) for name in ("store", "service")}
+    given: dict[str, Any] = {name: getattr(parsed_args, name, None) for name in ("store", "service", "profile")}
     output = Output()
     output.quiet = True
     session = Session("completion", CommonOptions(**given, timeout=_SECONDS, no_input=True), output)

@@ -150,6 +150,7 @@ def run_line(argv: Sequence[str], output: Output, alone: bool, begin: Callable[.
         reject_writing_command(line.command)
     with output.showing_warnings(mark=not session.dry_run):
         try:
+            session.check_profile()
             return show(command.run(session, options), output)
         except FactoryWagerError as error:
             if error.service is not None and error.name is not None:

@@ -306,6 +306,9 @@ class CommonOptions(Declared):
         "NAME",
         f"store to use: {', '.join(STORES)}, or an installed provider (default: $FACTORYWAGER_STORE, or auto)",
     )
+    profile: str | None = option(
+        "--profile", "NAMES", "comma-separated profiles to use (default: $FACTORYWAGER_PROFILE)", read=str, default=None
+    )
     json: bool = flag("--json", help="print the result as JSON")
     timeout: float = option(
         "--timeout", "SECONDS", "timeout for each operation (default: 30)", read=_seconds, default=30.0
@@ -355,11 +358,7 @@ class ConfirmedOptions(RehearsedOptions):
 
 
 class ProjectOptions(CommonOptions):
-    """The options of commands about a project's manifest."""
-
-    profile: str | None = option(
-        "--profile", "NAMES", "comma-separated profiles to use (default: $FACTORYWAGER_PROFILE)"
-    )
+    """The options of commands about a project's manifest, which check ``--profile`` when they load it."""
 
 
 class ReadingOptions(ProjectOptions):

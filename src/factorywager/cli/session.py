@@ -70,7 +70,7 @@ class Session:
             store=options.store,
             service=options.service,
             interactive="0" if options.no_input else None,
-            profile=options.profile if isinstance(options, ProjectOptions) else None,
+            profile=options.profile,
             reason=options.reason if isinstance(options, ReadingOptions) else None,
         )
         self.interactive = self.settings.may_prompt
@@ -141,6 +141,19 @@ class Session:
             from ..project.broken_manifest import use_shared_service
 
             use_shared_service(self, problem, names)
+
+    def check_profile(self) -> None:
+        """Reject a ``--profile`` that selects nothing: the command would work on another profile's secrets instead."""
+        if not self.options.profile or isinstance(self.options, ProjectOptions):
+            return
+        if self.has_named_service:
+            raise ArgumentValueError(
+                "--profile cannot be used with --service or FACTORYWAGER_SERVICE",
+                hint="omit one of them; each profile has its own service, such as local.shop/staging",
+            )
+        from ..project.current import project
+
+        project(self)
 
     @property
     def dry_run(self) -> bool:
@@ -382,6 +395,13 @@ class Session:
         from ..model.shell import quote_argument
 
         return f" --store {quote_argument(self.other_store)}"
+
+    @property
+    def profile_option(self) -> str:
+        """Like `store_option`, for the profile that ``--profile`` has selected."""
+        from ..model.shell import quote_argument
+
+        return f" --profile {quote_argument(self.options.profile)}" if self.options.profile else ""
 
     def ref(self, name: str) -> Ref:
         """The entry of that name in this run's service, or the one that a reference (``fw://SERVICE/NAME``) names.

@@ -45,7 +45,7 @@ def _shorten_hint(session: Session, error: FactoryWagerError, ref: Ref) -> None:
     """Name the secret by its variable in the command that the hint suggests."""
     if error.hint is not None and (variable := find_declared_variable(session, ref)) is not None:
         for end in "` ":
-            error.hint = error.hint.replace(typed(ref) + end, variable + end)
+            error.hint = error.hint.replace(typed(ref) + end, variable + session.profile_option + end)
 
 
 def _reword_not_found(session: Session, error: NotFoundError, ref: Ref) -> None:
@@ -118,7 +118,8 @@ def _may_be_backup(name: str) -> bool:
 
 def _advise_listing(session: Session, own: Sequence[Ref] | None) -> str:
     service = session.options.service
-    options = ("" if service is None else f" --service {quote_argument(service)}") + session.store_option
+    options = session.profile_option if service is None else f" --service {quote_argument(service)}"
+    options += session.store_option
     if own is None:
         return f"run `fw list{options}` to see the stored secrets"
     count = len({each.name for each in own})

@@ -358,7 +358,7 @@ def words(session: Session, ref: Ref) -> str:
 
     is_plain = ref.service == session.service and session.options.service is None and not ref.name.startswith("-")
     name = quote_argument(find_declared_variable(session, ref) or ref.name) if is_plain else words_of(*ref)
-    return f"{name}{session.store_option}"
+    return f"{name}{session.profile_option if is_plain else ''}{session.store_option}"
 
 
 def format_command(session: Session, command: str, store: str, ref: Ref) -> str:

@@ -63,12 +63,14 @@ class Selection(NamedTuple):
         if origin is not None and origin.store is None:
             is_read = command == "get" and origin.is_used
             return self.alone(command, self.overview.get_name(ref), *options) if is_read else None
-        words = [command]
+        words, given = [command], self.given if origin is None else [f"--store {origin.store}"]
         name = shlex.quote(self.overview.get_argument(ref))
         if self.has_named_service or ref.service not in self.overview.services[:1]:
             words.append(f"--service {shlex.quote(ref.service)}")
             name = shlex.quote(ref.name)
-        words += [*(self.given if origin is None else [f"--store {origin.store}"]), *options]
+        else:  # a service names the profile itself
+            words += [each for each in self.given if "--profile=" in each]
+        words += [*(each for each in given if "--profile=" not in each), *options]
         if ref.name.startswith("-"):
             return " ".join([*words, "--", name])
         return " ".join([command, name, *words[1:]])
@@ -80,7 +82,7 @@ class Selection(NamedTuple):
 
 def given(options: CommonOptions) -> list[str]:
     """The options of `fw ui` that its commands need too."""
-    return [shlex.quote(word) for word in options.spelled(("store",))]
+    return [shlex.quote(word) for word in options.spelled(("store", "profile"))]
 
 
 def mending(selection: Selection) -> str | None:

@@ -81,5 +81,5 @@ def advise_sharing(session: Session, declaring: Declaring) -> list[str]:
         return []
     return [
         f"Only you have this value, so `fw run` will fail for your teammates. To share it, run `fw copy "
-        f"{declaring.variable}{session.store_option} --to-store team` and commit both files."
+        f"{declaring.variable}{session.profile_option}{session.store_option} --to-store team` and commit both files."
     ]

@@ -69,7 +69,7 @@ def _deliver(session: Session, resolver: Resolver, declaration: Declaration, own
     if outcome.value is None:
         raise NotFoundError(
             f"the optional variable {declaration.variable} is not set",
-            hint=f"run `fw set {declaration.variable}` to store a value",
+            hint=f"run `fw set {declaration.variable}{session.profile_option}` to store a value",
         )
     return ReadValue(own or Ref(resolver.manifest.service, declaration.entry), outcome.value, outcome.source or "")
 

@@ -28,6 +28,7 @@ if TYPE_CHECKING:
 KEPT: Final = (
     "store",
     "service",
+    "profile",
     "timeout",
     "unknown",
     "only",
