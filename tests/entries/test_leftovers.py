@@ -28,33 +28,33 @@ def _follow_advice(command: CommandLine, message: str) -> None:
     assert command(*shlex.split(advice)).status == 0
 
 
-@pytest.mark.parametrize("options", [(), ("--quiet",), ("--dry-run",)])
-def test_missing_ok_fails_while_the_shared_entry_has_the_value(options: tuple[str, ...], shop: CommandLine) -> None:
+@pytest.mark.parametrize("options", [(), ("--json",), ("--dry-run",)])
+def test_missing_ok_warns_while_the_shared_entry_has_the_value(options: tuple[str, ...], shop: CommandLine) -> None:
     shop("set", "key", *SHARED, stdin=b"leaked-value")
     done = shop("delete", "--missing-ok", "key", *options)
-    assert (done.status, "leaked-value" in done.err) == (12, False)
+    assert (done.status, "leaked-value" in done.err) == (0, False)
     _follow_advice(shop, done.err)
     assert (shop("get", "key").status, shop("delete", "--missing-ok", "key").status) == (3, 0)
 
 
-def test_missing_ok_fails_while_the_migrated_name_has_the_value(command: CommandLine) -> None:
+def test_missing_ok_warns_while_the_migrated_name_has_the_value(command: CommandLine) -> None:
     command("set", "api-token", stdin=b"leaked-value")
     assert command("get", "API_TOKEN").out == b"leaked-value\n"
     done = command("delete", "--missing-ok", "API_TOKEN")
-    assert done.status == 12
+    assert done.status == 0
     _follow_advice(command, done.err)
     assert command("get", "API_TOKEN").status == 3
 
 
 @pytest.mark.long
-def test_missing_ok_fails_while_the_team_file_has_the_value(shop: CommandLine) -> None:
+def test_missing_ok_warns_while_the_team_file_has_the_value(shop: CommandLine) -> None:
     _extend_manifest(shop, '[sources.team]\nkind = "team"\n[secrets.TOKEN]\nchain = ["store", "team"]\n')
     assert shop("team", "init", "alice").status == 0
     shop("allow")
     assert shop("set", "token", "--store", "team", "--service", "local.shop", stdin=b"leaked-value").status == 0
     assert shop("get", "TOKEN").out == b"leaked-value\n"
     done = shop("delete", "--missing-ok", "TOKEN")
-    assert done.status == 12
+    assert done.status == 0
     _follow_advice(shop, done.err)
     assert shop("get", "TOKEN").status == 3
 

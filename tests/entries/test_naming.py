@@ -48,7 +48,7 @@ def test_a_shared_entry_is_never_changed_without_its_service(verb: str, blog: Co
     done = blog(verb, "database-url")
     assert done.status == 3
     assert "did you mean --service com.factorywager.cli database-url?" in done.err
-    assert blog("delete", "database-url", "--missing-ok").status == 12
+    assert blog("delete", "database-url", "--missing-ok").status == 0
     assert blog("get", "database-url", *SHARED).out == b"postgres://shop2\n"
     assert "stored DATABASE_URL in" in blog("set", "database-url", stdin=b"postgres://mine").err
     assert blog("get", "database-url", *SHARED).out == b"postgres://shop2\n"
@@ -175,6 +175,6 @@ def test_what_programs_need_is_said_before_it_is_gone_or_not_valid(blog: Command
     assert blog("rotate", "DATABASE_URL", "--driver", "by-hand", stdin=b"postgres://newer").status == 0
     assert blog("run", "--", "true").status == 0
     done = blog("delete", "database-url")
-    assert "requires DATABASE_URL; remove its declaration if you no longer need it" in done.err
+    assert "requires DATABASE_URL; if you no longer need it, run `fw delete DATABASE_URL --undeclare`" in done.err
     file.write_text(file.read_text().partition("[secrets.")[0])
     assert blog("run", "--", "true").status == 0

@@ -49,8 +49,6 @@ KEPT: Final = {
 
 # Lines that differ from the kept release: their position, and today's result.
 EXCEPTIONS: Final = {
-    # 5e5f8d5 reported success and left the value
-    ("reference: delete a shared entry", INSIDE): {1: "delete --missing-ok key => 12"},
     # as in 5e5f8d5: without the manifest, the value might replace another project's
     **{("reference: read beside a broken manifest", place): {5: "set key <<< new => 2"} for place in PLACES},
 }

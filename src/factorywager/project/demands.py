@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from ..model.fields import InvalidError
 from ..model.storable import require_storable
 from .manifest import delivered
-from .naming import find_project, list_declarations
+from .naming import find_declared_variable, find_project, list_declarations
 
 if TYPE_CHECKING:
     from ..cli.session import Session
@@ -42,6 +42,9 @@ def warn_of_need(session: Session, ref: Ref) -> None:
     project = find_project(session, ref.service)
     for declaration in list_declarations(session, ref):
         if project is not None and project.manifest.requires(declaration):
+            is_here = find_declared_variable(session, ref) == declaration.variable
+            command = f"run `fw delete {declaration.variable}{session.profile_option} --undeclare`"
             session.output.warning(
-                f"the manifest still requires {declaration.variable}; remove its declaration if you no longer need it"
+                f"the manifest still requires {declaration.variable}; if you no longer need it, "
+                f"{command if is_here else 'remove its declaration'}"
             )

@@ -10,41 +10,28 @@ import os
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING, Final
 
-from ..errors import ConflictError, FactoryWagerError
+from ..errors import FactoryWagerError
 from . import current, naming
 
 if TYPE_CHECKING:
-    from collections.abc import Collection
-
     from ..cli.session import Session
     from ..model import Ref
     from .inventory import Place
     from .manifest.compiled import Declaration
     from .project import Project
 
-_KEEPING: Final = ("store", "dotenv", "file")  # the kinds of places in which a value outlasts the shell
+_HOLDING: Final = ("store", "dotenv", "file", "env")  # the kinds of places that are listed only if they have a value
 
 
-def require_absent(session: Session, name: str, missing: Ref) -> None:
-    """Check that a name, whose entry ``missing`` does not exist, has no value elsewhere.
-
-    Raises:
-        ConflictError: it has one.
-    """
-    if (found := _find_leftover(session, name, missing, _KEEPING)) is not None:
-        where, command = found
-        raise session.operations.error(
-            ConflictError, f"nothing was deleted, but a secret with this name exists at {where}", missing, hint=command
-        )
-
-
-def warn_of_leftover(session: Session, name: str, removed: Ref) -> None:
-    """Warn if a name has another value now that its entry is removed."""
+def warn_of_leftover(session: Session, name: str, removed: Ref) -> bool:
+    """Warn if a name has another value now that its entry is removed, or was not there. Returns whether it has."""
     try:
-        if (found := _find_leftover(session, name, removed, (*_KEEPING, "env"))) is not None:
+        if (found := _find_leftover(session, name, removed)) is not None:
             session.output.warning(f"{name} still has a value at {found[0]}; {found[1]}")
+            return True
     except FactoryWagerError as error:  # the removal itself has succeeded
         session.output.warning(f"could not check whether {name} has a value elsewhere: {error.message}")
+    return False
 
 
 def warn_if_unused(session: Session, ref: Ref) -> None:
@@ -77,18 +64,26 @@ def find_used_place(session: Session, name: str) -> Place | None:
     return next((place for place in places if place.is_used and place.error is None), None)
 
 
+def has_any_value(session: Session, variable: str) -> bool:
+    """Whether any profile, source or app of the project has a value of a variable, or may have one."""
+    from .inventory import take_inventory
+
+    with closing(session.run(take_inventory(current.resolver(session), [variable]))) as inventory:
+        return any(place.kind != "env" for place in inventory.places)
+
+
 def create_named_set(_: Session) -> set[tuple[str, Ref]]:
     """For `Session.once`: the entries that need no warning as missed copies, each with its store's name."""
     return set()
 
 
-def _find_leftover(session: Session, name: str, removed: Ref, kinds: Collection[str]) -> tuple[str, str] | None:
+def _find_leftover(session: Session, name: str, removed: Ref) -> tuple[str, str] | None:
     """The place of the name's next value, and advice on removing it."""
     if (declaration := naming.declared(session, name)) is not None:
         for place in _list_places(session, current.project(session), declaration):
             if place.error is not None:
                 raise place.error
-            if place.kind in kinds and not _is_entry(session, place, removed):
+            if place.kind in _HOLDING and not _is_entry(session, place, removed):
                 return _advise_removal(session, place)
     others = [*naming.list_candidates(session, name), *naming.list_shared_candidates(session, name)]
     if (ref := naming.find_first(session, (each for each in others if each != removed))) is None:

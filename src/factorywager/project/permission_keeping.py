@@ -1,4 +1,4 @@
-"""Keep a project allowed when `fw set` itself adds a declaration to its manifest."""
+"""Keep a project allowed when `fw set` adds a declaration to its manifest, or `fw delete` removes one."""
 
 from __future__ import annotations
 
@@ -62,4 +62,8 @@ def _describe(project: Project, variable: str) -> dict[str, Any]:
     document = {key: value for key, value in project.manifest.document.items() if key != "origins"}
     for key in ("secrets", "homes"):
         document[key] = {name: value for name, value in document[key].items() if name != variable}
+    document["dotenv"] = [
+        {**table, "variables": [name for name in table["variables"] if name != variable]}
+        for table in document["dotenv"]
+    ]
     return document

@@ -8,7 +8,8 @@ With --host, it allows connections to a host that the sandbox or `others = "refu
 Without a port, HOST stands for ports 443 and 80.
 
 The change to factorywager.toml is shown for confirmation, so this command needs a terminal. If you have already run
-`fw allow` for the project, you do not need to run it again.
+`fw allow` for the project, you do not need to run it again. To remove a rule, delete it from `requests` or `hosts` in
+that file, then run `fw allow`.
 """
 
 from __future__ import annotations

@@ -7,8 +7,10 @@ In the keyring and the vault, `fw restore` cannot bring a deleted secret back. T
 kept, and some remote stores keep deleted secrets for a while; `fw purge` removes those too.
 
 In a project, only the project's own secrets are deleted; use `--service` for any other service. If `fw get NAME` would
-still find a value, for example in the service shared by all projects, a warning says where. If such a value exists and
-nothing was deleted, the command fails even with `--missing-ok`.
+still find a value, for example in the service shared by all projects, a warning says where.
+
+`--undeclare` also removes the variable and its broker rules from factorywager.toml, so that `fw run` no longer requires
+it. At a terminal, you are offered this when you delete the last value of a required variable.
 
 `fw delete --all --service NAME` deletes every secret in one service. It lists them and asks first; scripts must pass
 `--yes`. Each profile and each app of a monorepo has its own service, such as `local.shop/staging`.
@@ -34,11 +36,14 @@ if TYPE_CHECKING:
 
 
 class Options(ConfirmedOptions, InternalOptions):
-    EXCLUSIVE = (("name", "all"),)
+    EXCLUSIVE = (("name", "all"), ("undeclare", "all"), ("undeclare", "service"))
 
     name: str | None = optional("NAME", "name of the secret")
     all: bool = flag("--all", help="delete every secret in the service that --service names")
     missing_ok: bool = flag("--missing-ok", help="do not fail if the secret does not exist")
+    undeclare: bool = flag(
+        "--undeclare", help="also remove the variable from factorywager.toml, with or without a value"
+    )
 
 
 def run(session: Session, options: Options) -> Result[Deleted | DeletedService]:
@@ -48,22 +53,24 @@ def run(session: Session, options: Options) -> Result[Deleted | DeletedService]:
         raise ArgumentValueError("missing argument: NAME", hint="run `fw delete --help` for usage")
     ref = to_change(session, options.name)
     is_project = is_project_service(session, ref.service)
-    if is_project:
-        from ...project.demands import warn_of_need
+    undeclaring = None
+    if is_project or options.undeclare:
+        from .undeclaring import offer_undeclaring, plan_undeclaring
 
-        warn_of_need(session, ref)
+        undeclaring = plan_undeclaring(session, options.name) if options.undeclare else None
     warn_of_files(session, ref)
     label = label_secret(session, ref)
     if session.may_confirm(ref) and session.run(session.operations.exists(ref)):
         session.confirm(ref, f"Delete {shown(label)} from {describe_store(session.store)}?")
     deleted = session.run(session.operations.delete(ref))
-    if not deleted and not options.missing_ok:
+    if not (deleted or options.missing_ok or options.undeclare):
         raise session.operations.missing(ref, "; nothing was deleted")
     if is_project or not (deleted and session.has_named_service):
-        from ...project.leftovers import require_absent, warn_of_leftover
+        from ...project.leftovers import warn_of_leftover
 
-        (warn_of_leftover if deleted else require_absent)(session, options.name, ref)
-    return Result(
+        if not warn_of_leftover(session, options.name, ref) and is_project and undeclaring is None:
+            undeclaring = offer_undeclaring(session, ref, may_ask=deleted and not (options.yes or options.dry_run))
+    result: Result[Deleted | DeletedService] = Result(
         lambda: {
             "service": ref.service,
             "name": ref.name,
@@ -75,6 +82,12 @@ def run(session: Session, options: Options) -> Result[Deleted | DeletedService]:
         if deleted
         else f"{label} is not in {describe_store(session.store)}; nothing to delete",
     )
+    if undeclaring is not None:
+        try:
+            result.notes = (*result.notes, *undeclaring.apply(session))
+        except FactoryWagerError as error:  # the report must still say that the value is gone
+            result.failure = error
+    return result
 
 
 def _delete_service(session: Session, options: Options) -> Result[Deleted | DeletedService]:

@@ -90,6 +90,37 @@ def add_declarations(
     return proved(inserted(plain, end, tables, gap="\n\n"), expected, text)
 
 
+def remove_declaration(text: str, variable: str, below: Sequence[str] = ()) -> str:
+    """The text of a file without one of its declarations, also in ``[dotenv]``. Comments around it stay.
+
+    Raises:
+        UnwritableError: the declaration shares a line with others, or is spread over the file.
+    """
+    import tomllib
+
+    plain, path = text.replace("\r\n", "\n"), (*below, "secrets", variable)
+    walk = TomlWalk(plain)
+    for _ in walk.leaves():
+        pass
+    begin = plain.rfind("\n", 0, walk.keys[path]) + 1
+    lines = plain[begin : end_of(plain, path)].splitlines(keepends=True)
+    while lines and lines[-1].strip()[:1] in ("", "#"):
+        lines.pop()
+    before, after = plain[:begin], plain[begin + sum(map(len, lines)) :]
+    if before.endswith("\n\n") and after[:1] in ("", "\n"):
+        before = before[:-1]
+    expected = inner = tomllib.loads(plain)
+    for name in below:
+        inner = inner[name]
+    del inner["secrets"][variable]
+    if not inner["secrets"] and _format_head(path[:-1]) not in before:
+        del inner["secrets"]
+    made = proved(before + after, expected, text)
+    listed = inner.get("dotenv", {}).get("variables", [])
+    kept = {"variables": [name for name in listed if name != variable]}
+    return set_keys(made, (*below, "dotenv"), kept) if variable in listed else made
+
+
 def set_keys(text: str, table: tuple[str, ...], keys: Mapping[str, Any]) -> str:
     """The text of a file in which a table has these keys, each a list or a boolean; it gets the table if need be.
 
