@@ -205,7 +205,7 @@ def test_init_names_the_plain_values_that_others_do_not_have(command: CommandLin
 
 def test_init_and_run_name_the_file_that_has_the_values(command: CommandLine) -> None:
     (command.directory / ".env").write_text("API_TOKEN=made-up-1\nPORT=80\n")
-    assert "To store the secrets in .env, run `fw migrate .env`.\n" in command("init").err
+    assert "run `fw import` to move the secrets out of .env.\n" in command("init").err
     done = command("run", "--", "true")
     assert "`fw migrate --only API_TOKEN` to store the values from .env" in done.err
     assert command("migrate", "--only", "API_TOKEN").status == 0

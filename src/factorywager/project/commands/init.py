@@ -24,7 +24,7 @@ from ...flow import Deadline
 from ...model.settings import DEFAULT_SERVICE
 from ...model.shell import quote_argument
 from .. import current
-from ..dotenv.file_names import profile_of
+from ..dotenv.file_names import is_dotenv_name
 from ..manifest_file import ManifestChange
 from ..needs.discovery import collect
 from ..needs.initial import Initial, initial, part_of, refuse_existing
@@ -156,11 +156,7 @@ def _report(made: Initial, options: Options, inherited: Sequence[str]) -> Result
         more = "1 more variable is" if len(inherited) == 1 else f"{len(inherited)} more variables are"
         notes.append(f"{more} inherited from a parent manifest.")
     if not options.dry_run:
-        notes.append("Review the file, then run `fw setup` to enter missing values and `fw check --code` to verify it.")
-        for file in made.files:
-            profile = profile_of(file)
-            where = f" --service {quote_argument(f'{made.service or made.project}/{profile}')}" if profile else ""
-            notes.append(f"To store the secrets in {file}, run `fw migrate {quote_argument(file)}{where}`.")
+        notes += _advise_storing(made.files)
     return Result(
         lambda: {
             "schema_version": 1,
@@ -182,6 +178,20 @@ def _report(made: Initial, options: Options, inherited: Sequence[str]) -> Result
         table=Table(("VARIABLE", "TYPE", "SECRET", "REQUIRED", "FOUND IN"), rows) if rows else None,
         note=notes,
     )
+
+
+def _advise_storing(files: Sequence[str]) -> list[str]:
+    """The next steps, given the files that have secrets in plaintext."""
+    dotenvs = [file for file in files if is_dotenv_name(os.path.basename(file))]
+    first = "`fw setup` to enter missing values and `fw check --code` to verify it"
+    if dotenvs:
+        command = " ".join(["fw import", *(() if dotenvs == [".env"] else map(quote_argument, dotenvs))])
+        first = f"`{command}` to move the secrets out of {', '.join(dotenvs)}"
+    others = (file for file in files if file not in dotenvs)
+    return [
+        f"Review the file, then run {first}.",
+        *(f"To store the secrets in {file}, run `fw migrate {quote_argument(file)}`." for file in others),
+    ]
 
 
 def _type(said: Any) -> str:

@@ -1,0 +1,98 @@
+"""What a newcomer types first works, or leads to a command that does."""
+
+from __future__ import annotations
+
+import re
+import shlex
+import sys
+
+import pytest
+
+from harness.command_line import CommandLine
+from harness.terminal import Terminal
+from importing.workshop import OTHER, SECRET, import_files, read, read_manifest, run_env, write
+
+pytestmark = pytest.mark.external
+
+_HEAD = '[project]\nname = "shop"\n'
+_STAGED = f'{_HEAD}[profiles.staging]\ninherits = ["default"]\n[secrets.KEY]\n'
+
+
+def _follow_advice(command: CommandLine, message: str) -> None:
+    done = command(*shlex.split(re.findall(r"run `fw (.*?)`", message)[0]))
+    assert done.status == 0, done.err
+
+
+def test_init_beside_dotenv_files_leads_to_import(command: CommandLine) -> None:
+    write(command, {".env": f"API_TOKEN={SECRET}\nPORT=80\n", ".env.production": f"API_TOKEN={OTHER}\n"})
+    _follow_advice(command, command("init").err)
+    assert SECRET not in read(command, ".env")
+    assert OTHER not in read(command, ".env.production")
+    assert run_env(command)["API_TOKEN"] == SECRET
+    assert run_env(command, "--profile", "production")["API_TOKEN"] == OTHER
+
+
+def test_profile_is_an_option_of_every_command(command: CommandLine) -> None:
+    write(command, {"factorywager.toml": _STAGED})
+    command("set", "KEY", stdin=b"made-up-dev")
+    assert command("set", "KEY", "--profile", "staging", stdin=b"made-up-staging").status == 0
+    assert command("--profile", "staging", "get", "KEY").out == b"made-up-staging\n"
+    assert command("list", "--profile", "staging").status == 0
+    for _ in range(2):  # a clean-up script may run twice
+        done = command("delete", "KEY", "--profile", "staging", "--missing-ok")
+        assert (done.status, "still has a value" in done.err) == (0, True)
+    assert command("get", "KEY").out == b"made-up-dev\n"
+
+
+@pytest.mark.parametrize(
+    ("manifest", "options"), [("", "staging"), (_STAGED, "stagin"), (_STAGED, "staging --service shop")]
+)
+def test_a_profile_that_selects_nothing_changes_nothing(command: CommandLine, manifest: str, options: str) -> None:
+    write(command, {"factorywager.toml": manifest} if manifest else {})
+    assert command("set", "key", "--profile", *options.split(), stdin=b"made-up").status != 0
+    assert command("list", "--all", "--names").out == b""
+
+
+@pytest.mark.parametrize(
+    "before",
+    [_HEAD, f"{_HEAD}\n[secrets]\r\nA = {{ required = false }}\n\n# ours\n[profiles.ci]\n"],
+    ids=["new", "table"],
+)
+def test_the_advice_of_delete_undoes_set(command: CommandLine, before: str) -> None:
+    before = before.replace("\r", "").replace("\n", "\r\n") if "\r" in before else before
+    write(command, {"factorywager.toml": before})
+    command("allow")
+    command("set", "NEW_TOKEN", stdin=b"made-up")
+    _follow_advice(command, command("delete", "NEW_TOKEN").err)
+    assert read(command, "factorywager.toml") == before
+    assert "already allowed" in command("allow").err
+
+
+def test_undeclare_in_an_imported_project(command: CommandLine) -> None:
+    import_files(command, {".env": f"API_TOKEN={SECRET}\nDB_PASSWORD={OTHER}\n"})
+    command("allow")
+    assert "would remove API_TOKEN" in command("delete", "API_TOKEN", "--undeclare", "--dry-run").err
+    assert "also remove its line from .env" in command("delete", "API_TOKEN", "--undeclare").err
+    assert [*read_manifest(command)["secrets"]] == [*run_env(command)] == ["DB_PASSWORD"]
+    command("set", "NEW_TOKEN", stdin=b"made-up")
+    assert "already allowed" in command("allow").err
+
+
+def test_a_variable_that_another_needs_keeps_its_value_and_declaration(command: CommandLine) -> None:
+    write(command, {"factorywager.toml": f'{_STAGED}[secrets.URL]\ncompose = "x:${{KEY}}"\n'})
+    command("set", "KEY", stdin=b"made-up")
+    assert command("delete", "KEY", "--undeclare").status == 12
+    assert command("get", "KEY").out == b"made-up\n"
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="needs a pseudo-terminal")
+def test_delete_offers_to_remove_the_declaration(command: CommandLine) -> None:
+    write(command, {"factorywager.toml": _HEAD})
+    command("set", "NEW_TOKEN", stdin=b"made-up")
+    argv = [sys.executable, "-m", "factorywager", "delete", "NEW_TOKEN"]
+    terminal = Terminal(argv, env=command.env, directory=command.directory)
+    for question in ("from the vault? [y/N]", "Also remove it from factorywager.toml? [y/N]"):
+        terminal.expect(question)
+        terminal.type("y\n")
+    assert terminal.end() == 0
+    assert command("run", "--", "true").status == 0
