@@ -25,7 +25,7 @@ from .project import Project
 FORMAT: Final = StoredFormat("this project's `fw allow` record", 1)
 
 _LONGEST: Final = 1 << 16  # bytes of one project's record
-_MOST: Final = 32  # profiles, or states between which a user goes back and forth
+_MOST: Final = 512  # apps of a monorepo, profiles, or states between which a user goes back and forth
 
 
 def damaged(environment: Mapping[str, str] = os.environ) -> list[str]:
@@ -64,8 +64,15 @@ class Trust:
         # The sandbox hides the records. A manifest can do no more there than the command that it runs.
         return project.digest in self._digests(project) or is_sandboxed()
 
-    def allow(self, project: Project) -> bool:
+    def is_shell_allowed(self, project: Project) -> bool:
+        """Whether this user wants all of the project's variables in the shell, whenever the project is allowed."""
+        return self._read(project).get("shell") is True
+
+    def allow(self, project: Project, *, shell: bool = False) -> bool:
         """Allow the project as it is now; returns ``False`` if it was allowed already.
+
+        Args:
+            shell: see `is_shell_allowed`; it lasts until `deny`.
 
         Raises:
             UnavailableError: this user has no home directory, or a later version wrote the record.
@@ -81,6 +88,8 @@ class Trust:
         from json import dumps
 
         record = {"format": FORMAT.number, "root": project.root, "digests": [*digests[1 - _MOST :], project.digest]}
+        if shell or self.is_shell_allowed(project):
+            record["shell"] = True
         write_over(path, dumps(record).encode(), 0o600)
         return is_new
 
@@ -125,15 +134,18 @@ class Trust:
             )
 
     def _digests(self, project: Project) -> list[str]:
+        digests = self._read(project).get("digests")
+        return [each for each in digests if isinstance(each, str)] if isinstance(digests, list) else []
+
+    def _read(self, project: Project) -> dict[str, Any]:
         path = self.record(project)
         raw = None if path is None else read_owned(path, _LONGEST)
         try:
             record: Any = read((raw or b"{}").decode())
             FORMAT.checked(record.get("format"))
-            digests = record["digests"] if record["root"] == project.root else []
-            return [each for each in digests if isinstance(each, str)]
+            return record if record["root"] == project.root else {}
         except (ValueError, KeyError, TypeError, AttributeError, CorruptError):
-            return []  # damaged: nothing counts as allowed
+            return {}  # damaged: nothing counts as allowed
 
     def record(self, project: Project) -> str | None:
         """The path of the record; ``None`` if this user has no home directory."""

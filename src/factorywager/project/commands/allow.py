@@ -5,49 +5,73 @@ the project, and use your credentials with the servers that it lists. Review the
 
 Trust applies to the current contents of the manifest files. Run `fw allow` again after they change, for example
 after a `git pull`. Use `fw deny` to withdraw it.
+
+With `--shell`, the shell hook (`fw hook`) loads the project's variables when you enter its directory, so every program
+that you start there gets the secrets. This choice is yours alone, and is not written to the manifest. In a monorepo, it
+also trusts the manifests of the apps.
 """
 
 from __future__ import annotations
 
+import os
 from typing import TYPE_CHECKING
 
-from ...cli.options import ProjectOptions, RehearsedOptions
+from ...cli.options import ProjectOptions, RehearsedOptions, flag
 from ...cli.results import Result
 from ...cli.session import Session
 from .. import current
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from ..project import Project
     from .documents import Allowed
 
 
 class Options(RehearsedOptions, ProjectOptions):
-    pass
+    shell: bool = flag("--shell", help="let the shell hook load the variables that `fw run` passes, until `fw deny`")
 
 
 def run(session: Session, options: Options) -> Result[Allowed]:
     from ..trust import Trust
 
     trust, project = Trust(), current.project(session)
-    was = trust.is_allowed(project)
-    if not options.dry_run:
-        trust.allow(project)
-    return outcome(session, options, allowed=True, changed=not was, more=_in_shells(project))
+    had_shell = trust.is_shell_allowed(project)
+    shell = options.shell or had_shell
+    members = _list_members(session) if shell else []
+    changed = shell != had_shell or not all(map(trust.is_allowed, [*members, project]))
+    for each in () if options.dry_run else [*members, project]:
+        trust.allow(each, shell=shell)
+    more = _describe_loading(project, members, shell=shell)
+    return outcome(session, options, allowed=True, changed=changed, more=more)
 
 
-def _in_shells(project: Project) -> str:
-    """The variables that a shell loads from now on, in words."""
+def _list_members(session: Session) -> list[Project]:
+    """The apps of a monorepo, whose variables `run` passes too."""
+    members = []
+    for member in current.resolver(session).open_members():
+        members.append(member.project)
+        member.close()
+    return members
+
+
+def _describe_loading(project: Project, members: Sequence[Project], *, shell: bool) -> str:
+    """What a shell loads from now on."""
     from ..delivery import visible
 
-    names = visible(project.manifest, "shell")
-    if names:
+    if shell:
+        apps = ", ".join(os.path.relpath(each.directory) for each in members)
+        also = f" The manifests in {apps} are allowed too." if apps else ""
+        files = [name for name in visible(project.manifest, "run") if project.manifest.declarations[name].file]
+        but = f" except {', '.join(files)} (passed as files)" if files else ""
+        return f"The shell hook (`fw hook`) will load the project's variables{but}, until you run `fw deny`.{also}"
+    if names := visible(project.manifest, "shell"):
         return f"The shell hook (`fw hook`) will load {', '.join(names)} in this directory."
-    how = 'add `deliver = "shell"` to its declaration and run `fw allow` again'
-    return f"To load a variable into your shell, {how}."
+    return "To load its variables with the shell hook (`fw hook`), run `fw allow --shell`."
 
 
 def outcome(
-    session: Session, options: Options, *, allowed: bool, changed: bool, more: str | None = None
+    session: Session, options: RehearsedOptions, *, allowed: bool, changed: bool, more: str | None = None
 ) -> Result[Allowed]:
     """The report of `allow` and `deny`.
 

@@ -1,13 +1,14 @@
 """Stop trusting this project's manifest.
 
-Undoes `fw allow`: the project can no longer run the commands in its manifest or load variables into your shell. A
-shell that has already loaded them unloads them at its next prompt.
+Undoes `fw allow`, including `--shell`: the project can no longer run the commands in its manifest or load variables
+into your shell. A shell that has already loaded them unloads them at its next prompt.
 """
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ...cli.options import ProjectOptions, RehearsedOptions
 from ...cli.results import Result
 from ...cli.session import Session
 from .. import current
@@ -17,7 +18,7 @@ if TYPE_CHECKING:
     from .documents import Allowed
 
 
-class Options(allow.Options):
+class Options(RehearsedOptions, ProjectOptions):
     pass
 
 

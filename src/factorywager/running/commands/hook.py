@@ -13,9 +13,10 @@ For Nushell, run `mkdir $nu.user-autoload-dirs.0`, then:
 
 fw hook nushell | save -f ($nu.user-autoload-dirs.0 | path join factorywager.nu)    # once
 
-The hook loads only variables declared with `deliver = "shell"`, and only after you have run `fw allow`. When you leave
-the directory, it restores their previous values, even in a subshell started inside the project. It loads nothing under
-`fw run --broker`, and it never prompts, so it skips protected secrets.
+Then run `fw allow --shell` in each project whose variables you want in your shell. After a plain `fw allow`, the hook
+loads only those declared with `deliver = "shell"`. When you leave the directory, it restores their previous values,
+even in a subshell started inside the project. It loads nothing under `fw run --broker`, and it never prompts, so it
+skips protected secrets.
 
 In PowerShell, the hook also removes the built-in alias `fw` (Format-Wide), which would otherwise hide this command.
 """
@@ -23,7 +24,8 @@ In PowerShell, the hook also removes the built-in alias `fw` (Format-Wide), whic
 from __future__ import annotations
 
 import os
-from typing import TYPE_CHECKING, Literal, get_args
+from contextlib import closing
+from typing import TYPE_CHECKING, Final, Literal, get_args
 
 from ...cli.options import CommonOptions, argument, flag
 from ...cli.program_path import locate_program
@@ -35,12 +37,15 @@ from ...project import current
 from ..exports.hooks import HOOKS, Watched, script
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterator, Mapping
 
     from ...project.commands.documents import HookScript
     from ...project.project import Project
+    from ...project.resolver import Resolver
 
 Shell = Literal["bash", "zsh", "fish", "nushell", "powershell", "direnv"]
+
+_LIKELY_ARRIVALS: Final = (".env.local", ".env.test", ".env.test.local", ".env.testing", "conftest.py")
 
 
 class Options(CommonOptions):
@@ -78,9 +83,9 @@ def _update(session: Session, shell: str, *, loads: bool) -> tuple[str, list[str
             raise
         return "", notes
     times = [os.stat(path).st_mtime_ns for path in changed]
-    watched = _watched(session, since, notes)
+    watched = _watched(session, shell, since, notes)
     watch = hook.watch(watched._replace(files=[*watched.files, *changed]))
-    project = _allowed(session, notes)
+    project, level = _find_allowed(session, shell, notes)
     if not loads:
         if project is not None and project.root == state.root:
             return watch, notes
@@ -89,7 +94,7 @@ def _update(session: Session, shell: str, *, loads: bool) -> tuple[str, list[str
     if project is not None:  # the files' contents, and their last change
         there = [path for path in _list_sources(session, project) if os.path.exists(path)]
         times += [os.stat(path).st_mtime_ns for path in there]
-        digest = f"{project.digest} {max(times)} {len(there)}"
+        digest = f"{project.digest} {max(times)} {len(there)} {level}"
     if project is not None and (project.root, digest) == (state.root, state.digest):
         return watch, notes
     loaded = state.still_set(os.environ, key)
@@ -101,7 +106,7 @@ def _update(session: Session, shell: str, *, loads: bool) -> tuple[str, list[str
     if project is not None:
         own = {name: value for name, value in os.environ.items() if name not in loaded} | former
         protected: list[str] = []
-        values = _values(session, shell, own, notes, protected)
+        values = _values(session, shell, level, own, notes, protected)
         if protected and (project.root != state.root or not state.hashes.keys().isdisjoint(protected)):
             notes.append(f"factorywager: skipped {', '.join(dict.fromkeys(protected))} (protected); use `fw run`")
         former |= {name: os.environ[name] for name in values if name in os.environ and name not in loaded}
@@ -126,7 +131,7 @@ def _add_record(session: Session, values: dict[str, str]) -> dict[str, str]:
     return values and values | record_values(values, current.resolver(session))
 
 
-def _watched(session: Session, since: str, notes: list[str]) -> Watched:
+def _watched(session: Session, shell: str, since: str, notes: list[str]) -> Watched:
     """The files that the shell watches; where there is no project, those that would begin one here."""
     from ...project.location import NAME, PYPROJECT, here
     from ...project.trust import Trust
@@ -134,6 +139,8 @@ def _watched(session: Session, since: str, notes: list[str]) -> Watched:
     try:
         project = current.project(session)
         paths = [*project.present, *project.absent, *_list_sources(session, project), Trust().record(project)]
+        if Trust().is_shell_allowed(project):
+            paths += _list_arrivals(project, shell)
     except FactoryWagerError as error:
         if not isinstance(error, NotFoundError):
             notes.append(_said(error))
@@ -154,20 +161,49 @@ def _list_sources(session: Session, project: Project) -> list[str]:
     ]
 
 
-def _allowed(session: Session, notes: list[str]) -> Project | None:
-    """The directory's project, if its user has allowed it."""
+def _list_arrivals(project: Project, shell: str) -> list[str]:
+    """The paths that show a new dotenv file, such as .env.test, whose values the shell's variables would hide."""
+    folders = [*(table.directory for table in project.manifest.dotenvs), *project.manifest.members]
+    if shell != "direnv":  # which would run the whole .envrc for each new file in the folder
+        return folders
+    return [os.path.join(folder, name) for folder in folders for name in _LIKELY_ARRIVALS]
+
+
+def _find_allowed(session: Session, shell: str, notes: list[str]) -> tuple[Project | None, str]:
+    """The directory's project if it has something to load and is allowed, and the level as for `delivery.visible`."""
     from ...project.trust import Trust
 
     try:
         project = current.project(session)
     except FactoryWagerError:
-        return None  # `_watched` has reported it
+        return None, ""  # `_watched` has reported it
     try:
+        level = "run" if Trust().is_shell_allowed(project) else "shell"
+        if level == "shell" and not _declares_for_shell(session, project):
+            if shell == "direnv" and not is_behind_broker():  # the .envrc has asked for them
+                notes.append(
+                    "factorywager: to load this project's variables, review its manifest, then run `fw allow --shell`"
+                )
+            return None, ""
         Trust().require(project, "its variables were not loaded")
     except FactoryWagerError as error:
         notes.append(_said(error))
-        return None
-    return project
+        return None, ""
+    return project, level
+
+
+def _declares_for_shell(session: Session, project: Project) -> bool:
+    from ...project.delivery import visible
+
+    if visible(project.manifest, "shell"):
+        return True
+    return any(visible(member.manifest, "shell") for member in _open_members(session))
+
+
+def _open_members(session: Session) -> Iterator[Resolver]:
+    for member in current.resolver(session).open_members() if current.project(session).manifest.members else ():
+        with closing(member):
+            yield member
 
 
 def _said(error: FactoryWagerError) -> str:
@@ -175,15 +211,15 @@ def _said(error: FactoryWagerError) -> str:
 
 
 def _values(
-    session: Session, shell: str, own_variables: Mapping[str, str], notes: list[str], protected: list[str]
+    session: Session, shell: str, level: str, own_variables: Mapping[str, str], notes: list[str], protected: list[str]
 ) -> dict[str, str]:
     """The variables to load into a shell that has these of its own; those that are skipped go into ``protected``."""
     from ...project.delivery import deliverable, visible
     from ...project.outcome import revealed
-    from ..exports.kept_names import kept, left_out
+    from ..exports.kept_names import is_safe_at_prompt, kept, left_out
 
     manifest = current.project(session).manifest
-    names = visible(manifest, "shell")
+    names = visible(manifest, level)
     if is_behind_broker():  # the placeholders and the settings are there already
         if any(manifest.declarations[name].secret for name in names):
             notes.append("factorywager: the hook does not load secrets under `fw run --broker`")
@@ -192,27 +228,34 @@ def _values(
     if own:
         notes.append(left_out(own, "the shell"))
         names = [name for name in names if name not in own]
-    if not names and not manifest.members:
-        return {}
-    values = {}
+    values, resolver = {}, current.resolver(session)
     try:
-        found = session.run(current.resolver(session).resolve_all(names))
+        found = session.run(resolver.resolve_all(names))
         protected += [name for name, each in found.items() if each.is_protected]
         found = {name: each for name, each in found.items() if not each.is_protected}
-        given = deliverable(manifest, found, "shell", only=names)
+        given = deliverable(manifest, found, level, only=names)
         texts = revealed({name: each for name, each in given.items() if each.declaration.file is None})
         if manifest.dotenvs or manifest.members:
             from ...project.dotenv.delivery import Delivery, Request, limit_names
 
             admits = limit_names(manifest, found, (), (), is_scoped=False)
-            request = Request(own_variables, notes.append, (), "shell", (), admits, callers_first=False, is_hook=True)
-            delivery = Delivery(current.resolver(session), request)
+            request = Request(own_variables, notes.append, (), level, (), admits, callers_first=False, is_hook=True)
+            delivery = Delivery(resolver, request)
             found = delivery.excuse(found)
             session.run(delivery.arrange(texts))
-            texts = delivery.variables
+            settings = delivery.read_settings(texts) if level == "run" else {}
+            texts = delivery.variables | {name: text for name, text in settings.items() if is_safe_at_prompt(name)}
             protected += delivery.protected
-        values = texts
-        current.resolver(session).require(found)
+            notes += _name_untrusted_members(session) if level == "run" else []
+        values = {name: text for name, text in texts.items() if not kept(shell, [name])}
+        resolver.require(found)
     except FactoryWagerError as error:
         notes.append(_said(error))
     return values
+
+
+def _name_untrusted_members(session: Session) -> list[str]:
+    apps = ", ".join(
+        os.path.relpath(each.project.directory) for each in _open_members(session) if not each.is_allowed()
+    )
+    return [f"factorywager: skipped {apps} (manifest changed); review it, then run `fw allow`"] if apps else []

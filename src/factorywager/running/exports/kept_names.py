@@ -9,6 +9,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from typing import Final
 
+from ...model.ref import is_variable
+
 
 def _words(text: str) -> frozenset[str]:
     return frozenset(text.split())
@@ -56,6 +58,20 @@ KEPT: Final = {
     "nushell": _NUSHELL,
     "github": _GITHUB,
 }
+
+
+# An interactive shell or its prompt runs code from these, or writes to the file that they name.
+_OF_PROMPTS: Final = _words(
+    "PS0 PS1 PS2 PS3 PROMPT PROMPT2 PROMPT3 PROMPT4 RPROMPT RPROMPT2 RPS1 RPS2 SPROMPT PROMPT_EOL_MARK HISTFILE "
+    "HISTSIZE HISTFILESIZE SAVEHIST MAIL MAILPATH MAILCHECK TMOUT INPUTRC FCEDIT STTY TMPPREFIX MODULE_PATH "
+    "PSMODULEPATH"
+)
+_OF_PROMPT_TOOLS: Final = ("_", "BASH", "ZSH", "DIRENV_", "STARSHIP_", "POSH_", "MISE_")
+
+
+def is_safe_at_prompt(name: str) -> bool:
+    """Whether the hook may take this name from a dotenv file, which a pull can change without a new `fw allow`."""
+    return is_variable(name) and name not in _OF_PROMPTS and not name.startswith(_OF_PROMPT_TOOLS)
 
 
 def kept(reader: str, names: Iterable[str]) -> list[str]:
