@@ -10,7 +10,7 @@ from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ..backup import backups
-from ..errors import FactoryWagerError, NotFoundError
+from ..errors import ArgumentValueError, FactoryWagerError, NotFoundError
 from ..flow import Flow
 from ..model import Info, Ref
 from ..model.settings import FORWARDED, Settings
@@ -90,6 +90,7 @@ class Gathering:
         yield "blocked requests", self._refused()
         yield "leaks", self._leaks()
         yield "the team file", self._team()
+        yield "the dotenv files", self._search_dotenv_files()
         yield "plaintext copies", self._copies()
         yield "usage", self._readers()
 
@@ -242,6 +243,17 @@ class Gathering:
         self._add(differing=list(differing.items()))
         leaks = yield from recorded(team, (yield from team.list()))
         self._add_leaks(leaks, self.overview._replace(option=f" --store {team.name}", variables={}))
+
+    def _search_dotenv_files(self) -> Flow[None]:
+        resolver = self._resolver() if self.subject.in_project else None
+        if resolver is None or not (resolver.manifest.dotenvs or resolver.manifest.members):
+            return
+        from .dotenv_warnings import find_dotenv_warnings
+
+        try:
+            self._add(warnings=(yield from find_dotenv_warnings(resolver)))
+        except ArgumentValueError as error:  # an app's manifest
+            self.miss("the dotenv files", error)
 
     def _copies(self) -> Flow[None]:
         """Search the paths that the user has named, and add what stands there."""

@@ -53,6 +53,7 @@ class OverviewParts(NamedTuple):
         variables: the project's variable of each entry that has one.
         missing: variables that the project requires and that no source has.
         failures: sources that could not be read, each with the reason.
+        warnings: about the project's dotenv files, each a sentence with advice.
         by_hand: entries whose next value a person creates, by that file.
         due: what the project's file wants replaced, each as a clause.
         governed: the entries for which that file sets a date.
@@ -84,6 +85,7 @@ class OverviewParts(NamedTuple):
     variables: Mapping[Ref, str] = {}
     missing: Sequence[str] = ()
     failures: Sequence[str] = ()
+    warnings: Sequence[str] = ()
     by_hand: Set[Ref] = frozenset()
     due: Mapping[Ref, str] = {}
     governed: Set[Ref] = frozenset()
@@ -124,8 +126,8 @@ class Overview(OverviewParts):
 
     @property
     def has_problems(self) -> bool:
-        """Whether a secret needs attention, is missing or could not be checked."""
-        return bool(self.needy or self.missing or self.failures)
+        """Whether a secret needs attention, is missing or could not be checked, or there is a warning."""
+        return bool(self.needy or self.missing or self.failures or self.warnings)
 
     def get_name(self, ref: Ref) -> str:
         """The name that the user knows: the project's variable, if the secret has one."""

@@ -85,7 +85,7 @@ class _Page:
         yield f"<h1>{self._foreign(title)}</h1>"
         yield f'<p class="{"soon" if overview.has_problems else "good"}">{self._text(answer(overview))}</p>'
         yield f'<p class="quiet">{overview.now.astimezone():%Y-%m-%d %H:%M}. This report contains no secret values.</p>'
-        yield from (f"<p>{self._sentence(note)}</p>" for note in describe_missing(overview))
+        yield from (f"<p>{self._sentence(note)}</p>" for note in (*describe_missing(overview), *overview.warnings))
         if needy:
             yield "<h2>Needs attention</h2><table><thead><tr><th>secret<th>problem<th>details</tr></thead><tbody>"
             yield from map(self._needy, needy)

@@ -7,6 +7,7 @@ from datetime import timedelta
 from typing import Final
 
 from ..health.attention import AttentionReason
+from ..model.plurals import format_count
 from ..project.location import here, may_have_project
 from .overview import UNUSED_NOT_CHECKED, Overview
 
@@ -34,6 +35,7 @@ def describe_outcome(overview: Overview) -> str:
     problems = {
         f"{needy} {'needs' if needy == 1 else 'need'} attention": needy,
         f"{len(overview.missing)} missing": overview.missing,
+        format_count(len(overview.warnings), "warning"): overview.warnings,
         "some could not be checked": overview.failures,
     }
     return ", ".join(text for text, found in problems.items() if found) or "no problems found"

@@ -67,7 +67,9 @@ def about(overview: Overview, ref: Ref, found: Details | None, width: int) -> It
 
 
 def notes(overview: Overview, width: int) -> Iterator[list[Piece]]:
-    """What is not known, and why."""
+    """The warnings, and what is not known."""
+    for warning in overview.warnings:
+        yield from _wrapped("", warning, width, Tone.SOON)
     for note in unknown(overview):
         yield from _wrapped("", note, width, Tone.QUIET)
 

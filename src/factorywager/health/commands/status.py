@@ -4,9 +4,9 @@ A secret needs attention if it is due for rotation, has leaked, differs from the
 the broker blocked, or is unused. It is due when it expires within two weeks or has reached the rotation date set in
 factorywager.toml. Unused secrets are only detected while the audit log is on (`fw audit on`).
 
-In a project, it covers every profile, app and source, such as the team file, and names the missing variables. Pass one
-or more PATHs to also scan them for plaintext copies. Exits with 21 if a source could not be read, or part of a PATH
-could not be scanned.
+In a project, it covers every profile, app and source, such as the team file, and names the missing variables. It also
+gives the warnings of `fw check` about imported dotenv files. Pass one or more PATHs to also scan them for plaintext
+copies. Exits with 21 if a source could not be read, or part of a PATH could not be scanned.
 
 `--html` writes a report that you can share: it has names and dates, but no values. `--json` also lists the secrets
 that have no expiry or rotation date.
@@ -54,6 +54,8 @@ def run(session: Session, options: Options) -> Result[StatusReport]:
     found = gathering(session, everywhere=options.all, unused=options.unused, paths=options.paths)
     overview = session.run(found.all())
     needy, report = overview.needy, overview.report
+    for warning in overview.warnings:
+        session.output.warning(warning)
     gaps = [] if report is None else left_out(coverage(report))
     scanned = [f"The scan skipped {', '.join(gaps)}."] if gaps else []
     written = []
@@ -74,6 +76,7 @@ def run(session: Session, options: Options) -> Result[StatusReport]:
                 for each in overview.found
             ],
             "missing": list(overview.missing),
+            "warnings": list(overview.warnings),
             "unknown": unknown(overview),
             "backup": iso(overview.saved),
         },

@@ -4,6 +4,10 @@ Prints each problem and a summary. Values are never printed, prompted for or gen
 in CI. A protected secret counts as set, and its value is not checked. In GitHub Actions, each problem is also
 reported as an annotation.
 
+In a project set up by `fw import`, it also warns about secrets in plaintext, lines that hide a stored value, defaults
+that a stored value would override, and programs that read a dotenv file but do not get its secrets. Warnings do not
+change the exit status.
+
 With `--code`, the manifest is also compared with your source code: a variable that the code reads but the manifest
 does not declare is an error, and a declared variable that appears to be unused is a warning. In a project set up by
 `fw import`, settings in the dotenv files and their examples do not need to be declared.
@@ -63,6 +67,7 @@ def run(session: Session, options: Options) -> Result[Checked]:
     outcomes: Mapping[str, ValueOutcome] | None = None
     due: Mapping[str, str] = {}
     groups: list[str] = []
+    warnings: list[str] = []
     failure: FactoryWagerError | None = None
     if not options.offline:
         from ..outcome import wipe
@@ -72,11 +77,18 @@ def run(session: Session, options: Options) -> Result[Checked]:
         due = due_dates(session, outcomes)
         groups = list(map(str, manifest.broken_groups(_present(outcomes), names)))
         failure = _failure(session, outcomes)
+    if manifest.dotenvs or manifest.members:
+        from ...overview.dotenv_warnings import find_dotenv_warnings
+
+        warnings += session.run(find_dotenv_warnings(current.resolver(session), offline=options.offline))
+    for warning in warnings:
+        session.output.warning(warning)
     usage = _usage(session) if options.code else None
     if usage is not None and usage.undeclared and failure is None:
         failure = ArgumentValueError("the source code reads undeclared variables", hint=_advise_declaring(manifest))
     differing = [] if outcomes is None else list(dict.fromkeys(current.resolver(session).differing))
-    report = _Report(manifest, outcomes, due, groups, usage, "" if usage is None else _base(session), differing)
+    base = "" if usage is None else _base(session)
+    report = _Report(manifest, outcomes, due, groups, usage, base, differing, warnings)
     summary = report.summarize(len(names), failed=failure is not None)
     if failure is not None:
         failure.message = summary  # the lines above it have the details
@@ -205,6 +217,7 @@ class _Report:
         usage: ``None`` if the source code was not read.
         base: the directory from which its places are named.
         differing: the variables whose value is not the team's; the resolver has warned of each.
+        warnings: about the dotenv files; they were printed already.
     """
 
     def __init__(
@@ -216,7 +229,9 @@ class _Report:
         usage: Comparison | None,
         base: str,
         differing: list[str],
+        warnings: list[str],
     ) -> None:
+        self._warnings = warnings
         self._differing = differing
         self._manifest = manifest
         self._outcomes = outcomes
@@ -237,6 +252,7 @@ class _Report:
             problems = len(self._find_problems()) + len(self._groups) + len(self._undeclared or ())
             return f"{head}, {format_count(problems, 'problem')} found"
         warnings = len(self._find_overdue()) + len(self._unused or ()) + len(self._differing) + self._skipped
+        warnings += len(self._warnings)
         found = format_count(warnings, "warning") if warnings else "no problems found"
         if protected := sum(each.is_protected for each in (self._outcomes or {}).values()):
             found += f" ({protected} protected, not checked)"
@@ -270,6 +286,8 @@ class _Report:
                 yield Annotation("error", place, f"{name} is used but not declared")
         for name, place in (self._unused or {}).items():
             yield Annotation("warning", place, f"{name} is declared but appears to be unused")
+        for warning in self._warnings:
+            yield Annotation("warning", None, warning)
 
     def document(self) -> Checked:
         return {
@@ -279,6 +297,7 @@ class _Report:
             "variables": None if self._outcomes is None else [self._variable(*each) for each in self._outcomes.items()],
             "groups": self._groups,
             "differs_from_team": self._differing,
+            "warnings": self._warnings,
             "undeclared": None
             if self._undeclared is None
             else [{"name": name, "places": places} for name, places in self._undeclared.items()],

@@ -96,6 +96,7 @@ class Checked(TypedDict):
     variables: Annotated[list[VariableChecked] | None, Schema(description="null with --offline")]
     groups: Annotated[list[str], Schema(description="a message for each group whose rule is not met")]
     differs_from_team: Annotated[list[str], Schema(description="variables whose value differs from the team file")]
+    warnings: Annotated[list[str], Schema(description="warnings about the project's imported dotenv files")]
     undeclared: Annotated[list[UndeclaredVariable] | None, Schema(description="null without --code")]
     unused: Annotated[list[UnusedVariable] | None, Schema(description="null without --code")]
 
@@ -111,6 +112,7 @@ class SetUp(TypedDict):
     schema_version: Literal[1]
     stored: list[ValueStored]
     left_out: list[str]
+    example_only: Annotated[list[str], Schema(description="variables that an example file has and your own lacks")]
     dry_run: DryRun
 
 
