@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 from ...model import Ref
@@ -29,27 +29,48 @@ _EXAMPLES: Final = (".example", ".sample", ".template", ".dist")
 
 def plan_copies(layout: Layout) -> list[tuple[str, ManifestChange]]:
     """The missing files that have an example, each after the example's path."""
-    paths = _list_paths(layout, None)
-    copies = []
-    for path in paths:
-        twin = path.removesuffix(LOCAL_SUFFIX)
-        stems = [path] if twin in paths or os.path.lexists(twin) else [path, twin]
-        examples = [stem + suffix for stem in stems for suffix in _EXAMPLES]
-        example = next((each for each in examples if os.path.isfile(each) and _is_own(layout, each)), None)
-        if example is not None and not os.path.lexists(path) and (raw := read(os.path.realpath(example))) is not None:
-            copies.append((example, ManifestChange(path, None, raw)))
-    return copies
+    return [
+        (example, ManifestChange(path, None, raw))
+        for path, example in _find_examples(layout).items()
+        if not os.path.lexists(path) and (raw := read(os.path.realpath(example))) is not None
+    ]
+
+
+def list_example_only(layout: Layout) -> Iterator[tuple[str, str, list[str]]]:
+    """Yield each imported file whose example has undeclared variables that it lacks, that example, and their names."""
+    for path, example in _find_examples(layout).items():
+        sample = layout.read_file(example)
+        if sample is None or not os.path.lexists(path):
+            continue
+        beside = [file for file in layout.files if os.path.dirname(file.path) == os.path.dirname(path)]
+        known = {*layout.table.variables, *(name for file in beside if file.mode is None for name in file.lines)}
+        if names := [name for name in sample.lines if name not in known]:
+            yield path, example, names
+
+
+def plan_blanks(layout: Layout, names: Iterable[str], deadline: Deadline) -> Flow[ManifestChange | None]:
+    """The change that gives skipped secrets an empty line, so that `run` does without them."""
+    lacking = [name for name in names if name in layout.table.variables and layout.find_home(name) is None]
+    for path in _list_paths(layout, None) if lacking else ():
+        if _is_own(layout, path) and (yield from committed_at(path, deadline)) is None:
+            raw = read(os.path.realpath(path))
+            text, newline = raw or b"", b"\r\n" if b"\r\n" in (raw or b"") else b"\n"
+            lines = [text.removesuffix(newline)] * bool(text) + [f"{name}=".encode() for name in lacking]
+            return ManifestChange(os.path.realpath(path), raw, newline.join([*lines, b""]))
+    return None
 
 
 def plan_links(
-    layout: Layout, manifest: Manifest, stored: Mapping[str, str], deadline: Deadline
-) -> Flow[list[ManifestChange]]:
-    """The changes that give stored secrets the lines that `import` would have left.
+    layout: Layout, manifest: Manifest, stored: Mapping[str, str], wanted: Collection[str], deadline: Deadline
+) -> Flow[list[tuple[ManifestChange, list[str]]]]:
+    """The changes that give stored secrets the lines that `import` would have left, each with its variables.
 
-    Only samples are replaced, and only in files that git does not track.
+    Only samples are replaced, and only in files that git does not track.  Beside moved lines, a sample or a line that
+    was commented out is how the user switches a secret off, so it stays.
 
     Args:
         stored: the values, by variable.
+        wanted: the variables that the user has just named or entered, which switches them on.
     """
     mode = next((each for each in reversed(manifest.profiles) if _list_paths(layout, each)), None)
     paths = [path for path in _list_paths(layout, mode) if _is_own(layout, path)]
@@ -60,9 +81,11 @@ def plan_links(
     files = [file for file in layout.imported if file.path in paths]
     parts = {part for file in files for line in file.lines.values() for part in list_parts(line.text)}
     is_member = len(manifest.members) > 1 and layout.table.directory in manifest.members
+    is_linked = any(line.form != "value" for file in untracked for line in file.lines.values())
+    off = {name for file in untracked for name in (*file.disabled, *(file.lines if is_linked else ()))} - {*wanted}
     texts: dict[str, dict[str, str]] = {}
     for name, value in stored.items() if untracked else ():
-        if not _has_only_samples(layout, name, files, untracked):
+        if name in off or not _has_only_samples(layout, name, files, untracked):
             continue
         file = next((each for each in untracked if name in each.lines), untracked[0])
         choice = choose_form(layout, file, name, value, is_wanted=name in parts or is_member, is_shared=is_member)
@@ -72,7 +95,22 @@ def plan_links(
             ref = Ref(manifest.home_of(name), manifest.declarations[name].entry)
             texts.setdefault(file.real, {})[name] = written(ref, None)
     before = {path: read(path) for path in texts}
-    return [ManifestChange(path, before[path], replace_lines(before[path] or b"", texts[path])) for path in texts]
+    return [
+        (ManifestChange(path, before[path], replace_lines(before[path] or b"", new)), list(new))
+        for path, new in texts.items()
+    ]
+
+
+def _find_examples(layout: Layout) -> dict[str, str]:
+    """The example of each file that every mode loads, if it has one."""
+    paths, found = _list_paths(layout, None), {}
+    for path in paths:
+        twin = path.removesuffix(LOCAL_SUFFIX)
+        stems = [path] if twin in paths or os.path.lexists(twin) else [path, twin]
+        examples = (stem + suffix for stem in stems for suffix in _EXAMPLES)
+        if example := next((each for each in examples if os.path.isfile(each) and _is_own(layout, each)), None):
+            found[path] = example
+    return found
 
 
 def _has_only_samples(layout: Layout, name: str, files: Sequence[DotenvFile], untracked: Sequence[DotenvFile]) -> bool:

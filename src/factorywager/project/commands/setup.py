@@ -7,7 +7,8 @@ With NAMES, prompts only for those variables, even if they are optional. Valid s
 replace one. With a single name and no terminal, the value is read from standard input.
 
 In a project set up by `fw import`, a missing `.env` is first created from `.env.example`, and only secrets are
-prompted for.
+prompted for. Your app runs without a secret that you skip, unless `.env` refers to it. New variables in
+`.env.example` are listed.
 """
 
 from __future__ import annotations
@@ -61,9 +62,18 @@ def run(session: Session, options: Options) -> Result[SetUp]:
     stored = [{"name": name, "place": place} for setup in setups for name, place in setup.stored]
     left = [name for setup in setups for name in setup.left]
     failure = next(filter(None, failures), None)
-    document = {"schema_version": 1, "stored": stored, "left_out": left, "dry_run": options.dry_run}
+    new = [name for setup in setups for name in setup.example_only]
+    document = {
+        "schema_version": 1,
+        "stored": stored,
+        "left_out": left,
+        "example_only": new,
+        "dry_run": options.dry_run,
+    }
     note: str | tuple[()] = ()
-    if not left and not stored and failure is None:
+    if left and failure is None and not (options.dry_run or options.optional or options.names):
+        note = f"Skipped {', '.join(left)}. Run `{spell_command(resolver.manifest, 'setup')}` to enter values later."
+    elif not (left or stored or new) and failure is None:
         is_edited = any(setup.has_edited_files for setup in setups)
         note = "No required values are missing." if is_edited else "Nothing to set up: no required values are missing."
     return Result(lambda: cast("SetUp", document), note=note, failure=failure)
@@ -78,7 +88,7 @@ def _set_up(session: Session, options: Options, resolver: Resolver, only: Sequen
     has_files = bool(resolver.manifest.dotenvs)
     has_copied = False
     if has_files:
-        from .setup_files import copy_examples, heed_lines, link_lines
+        from .setup_files import adopt_checkout, blank_lines, copy_examples, heed_lines, link_lines, report_new_keys
 
         has_copied = copy_examples(session, resolver)
     names = resolver.inputs_of(options.names) or only
@@ -90,19 +100,29 @@ def _set_up(session: Session, options: Options, resolver: Resolver, only: Sequen
         if outcome.status is ValueStatus.FAILED and outcome.error is not None and not outcome.is_protected:
             resolver.require({outcome.name: outcome})  # raises: whether there is a value is not known
     wanted = list(setup.wanted((heed_lines(resolver, outcomes) if has_files else outcomes).values()))
+    advice = None
     if wanted:
         from .team_advice import team_advice
 
         advice = team_advice(session, [outcome.name for outcome in wanted])
         if advice is not None:
             session.output.note(advice)
+    may_edit = has_files and not options.dry_run
     try:
         for number, outcome in enumerate(wanted, 1):
             setup.one(outcome, f"{number} of {len(wanted)}")
         setup.groups(outcomes)
+        is_done = may_edit and not (advice and setup.left)  # otherwise, empty lines would hide the team's values
+        if is_done and not options.names:
+            left = [each for each in wanted if each.name in setup.left and each.status is ValueStatus.MISSING_REQUIRED]
+            blank_lines(session, resolver, [each.name for each in left if resolver.destination(each.declaration)])
     finally:
-        if has_files and not options.dry_run:
-            setup.has_edited_files |= link_lines(session, resolver)
+        if may_edit:
+            setup.has_edited_files |= link_lines(session, resolver, [*options.names, *dict(setup.stored)])
+    if is_done:
+        adopt_checkout(session, resolver)
+    if has_files and not options.names:
+        setup.example_only = report_new_keys(session, resolver.dotenv.layouts[-1 if only is not None else 0 :])
     if options.names:
         asked = {outcome.name for outcome in wanted}
         setup.leave(
@@ -117,6 +137,7 @@ class _Setup:
     Attributes:
         stored: the variables that were stored, with their places.
         left: the variables that are still missing.
+        example_only: the undeclared variables that only an example file has.
         has_edited_files: whether a dotenv file was created or updated.
     """
 
@@ -127,6 +148,7 @@ class _Setup:
         self._names = names
         self.stored: list[tuple[str, str]] = []
         self.left: list[str] = []
+        self.example_only: list[str] = []
         self.has_edited_files = False
 
     def wanted(self, outcomes: Iterable[ValueOutcome]) -> Iterator[ValueOutcome]:
@@ -256,10 +278,10 @@ class _Setup:
         return prompts.new_secret(question) if _TYPED.search(declaration.variable) else prompts.secret(question)
 
     def find_failure(self) -> FactoryWagerError | None:
-        """The error that `run` would report now."""
+        """The error that `run` would report now; a variable that the user has named must have a value."""
         if self._options.dry_run:
             return None
-        outcomes = self._session.run(self._resolver.resolve_all(self._names, mint=False, ask=False))
+        outcomes = self._session.run(self._resolver.resolve_all(self._names, files_first=not self._options.names))
         wipe(outcomes)
         try:
             self._resolver.require(outcomes, at_run=False)

@@ -3,16 +3,22 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from ...flow import Deadline
-from ...migration.importing.linking import plan_copies, plan_links
+from ...migration.importing.cautions import join_names
+from ...migration.importing.linking import list_example_only, plan_blanks, plan_copies, plan_links
+from ...overview.dotenv_warnings import find_hiding_lines
+from .. import current
 from ..dotenv.values import is_sample, list_parts
+from ..folders import record_of, service_of
+from ..manifest.compiled import DEFAULT
 from ..outcome import ValueOutcome, ValueStatus, revealed
 
 if TYPE_CHECKING:
     from ...cli.session import Session
+    from ..dotenv.layout import Layout
     from ..resolver import Resolver
 
 
@@ -43,8 +49,8 @@ def heed_lines(resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> dict
     return kept
 
 
-def link_lines(session: Session, resolver: Resolver) -> bool:
-    """Replace the samples of stored secrets in the dotenv files; returns whether there were any."""
+def link_lines(session: Session, resolver: Resolver, wanted: Collection[str]) -> bool:
+    """Replace the samples of stored secrets in the dotenv files, as `plan_links` says; returns whether any were."""
     has_linked = False
     dotenv = resolver.dotenv
     outcomes = session.run(resolver.resolve_all(list(dotenv.by_name)))
@@ -52,9 +58,48 @@ def link_lines(session: Session, resolver: Resolver) -> bool:
     values = revealed(outcomes)
     for layout in dotenv.layouts:
         stored = {name: value for name, value in values.items() if name in is_stored and dotenv.by_name[name] is layout}
-        for change in session.run(plan_links(layout, resolver.manifest, stored, Deadline(session.options.timeout))):
+        deadline = Deadline(session.options.timeout)
+        for change, names in session.run(plan_links(layout, resolver.manifest, stored, wanted, deadline)):
             change.write()
-            session.output.note(f"Updated {os.path.relpath(change.path)} to use the stored secrets.")
+            session.output.note(f"Updated {os.path.relpath(change.path)} to use the stored {join_names(names)}.")
             has_linked = True
     del resolver.dotenv
     return has_linked
+
+
+def blank_lines(session: Session, resolver: Resolver, skipped: Sequence[str]) -> None:
+    """Give the skipped secrets an empty line, so that `run` does without them."""
+    manifest, dotenv = resolver.manifest, resolver.dotenv
+    if manifest.profiles[-1] != DEFAULT:  # a line in .env would count for every profile
+        return
+    unused = [name for name in skipped if not (manifest.origin(name, "required") or dotenv.find_disabled(name))]
+    for layout in dotenv.layouts:
+        if change := session.run(plan_blanks(layout, unused, Deadline(session.options.timeout))):
+            change.write()
+            session.output.note(f"Added empty lines for the skipped secrets to {os.path.relpath(change.path)}.")
+    del resolver.dotenv
+
+
+def adopt_checkout(session: Session, resolver: Resolver) -> None:
+    """Make the files decide from now on, as after an import, and name the lines that hide a stored value."""
+    for folder in (layout.table.directory for layout in resolver.dotenv.layouts):
+        if service_of(folder, above=False) is None:
+            change = record_of(folder, current.project_of(session, (), folder).manifest.service)
+            if change is not None:
+                change.write()
+    del resolver.dotenv
+    for warning in session.run(find_hiding_lines(resolver, resolver.dotenv.by_name)):
+        session.output.warning(warning)
+
+
+def report_new_keys(session: Session, layouts: Sequence[Layout]) -> list[str]:
+    """Name the variables that only an example file has, and return them.  Many are optional, so none is added."""
+    found = []
+    for path, example, names in (each for layout in layouts for each in list_example_only(layout)):
+        file = os.path.relpath(path)
+        session.output.note(
+            f"{os.path.relpath(example)} has {join_names(names)}, which {file} lacks. Add what you need to {file}, "
+            f"then run `fw import` to store any secrets."
+        )
+        found += names
+    return found
