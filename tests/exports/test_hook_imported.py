@@ -10,7 +10,7 @@ import pytest
 
 from harness.command_line import CommandLine
 from harness.parts import require
-from importing.workshop import OTHER, SECRET, import_files, read, write
+from importing.workshop import OTHER, SECRET, find_reference, import_files, read, write
 
 pytestmark = pytest.mark.external
 
@@ -60,6 +60,24 @@ def test_a_new_test_file_is_noticed_at_the_next_prompt(command: CommandLine) -> 
     command("allow", "--shell")
     done = _run_shell(command, "bash", f"{_SHOW}echo PORT=4000 > .env.test; {_SHOW}")
     assert done.stdout.splitlines() == [f"{SECRET}/3000", f"{SECRET}/"]
+
+
+@pytest.mark.long
+def test_a_new_test_file_with_the_secret_keeps_its_own_value(command: CommandLine) -> None:
+    import_files(command, {**_FILES, "requirements.txt": "python-dotenv\n"})
+    command("allow", "--shell")
+    done = _run_shell(command, "bash", f"{_SHOW}echo API_TOKEN=dummy > .env.test; {_SHOW}{_SHOW}env")
+    assert done.stdout.splitlines()[:3] == [f"{SECRET}/3000", "/3000", "/3000"]
+    assert f"{find_reference(command, '.env', 'API_TOKEN')}={SECRET}" in done.stdout.splitlines()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("value", ["", "dummy"])
+def test_an_edited_line_wins_at_the_next_prompt(command: CommandLine, value: str) -> None:
+    import_files(command, _FILES)
+    command("allow", "--shell")
+    done = _run_shell(command, "bash", f"{_SHOW}echo API_TOKEN={value} >> .env; prompt; printenv API_TOKEN")
+    assert done.stdout.splitlines() == [f"{SECRET}/3000", value]
 
 
 @pytest.mark.long

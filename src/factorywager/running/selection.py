@@ -8,11 +8,18 @@ from typing import TYPE_CHECKING
 from ..project.delivery import visible
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from ..flow import Flow
     from ..project.outcome import ValueOutcome
     from ..project.resolver import Resolver
+
+
+def collect_blanks(resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> dict[str, str]:
+    """The variables that are empty rather than unset, as under `run`, because their lines in a dotenv file are."""
+    dotenv = resolver.dotenv
+    missing = [name for name, each in outcomes.items() if each.value is None]
+    return {name: "" for name in missing if dotenv.find_decider(name) and dotenv.explain_absence(name)}
 
 
 class Selection:

@@ -231,18 +231,18 @@ def _served(session: Session, options: Options) -> _Served:
     """The values as they are now; the project's files are read anew, too."""
     from ...project.outcome import revealed
     from ..exports.registry import EXPORTS
-    from ..selection import Selection
+    from ..selection import Selection, collect_blanks
 
     project = current.project_of(session, session.settings.profiles)
     resolver = current.resolver_of(session, project)
     resolver.serve(served := os.path.abspath(options.path))
     try:
         selection, skipped = Selection(resolver, options.scope, options.only, options.besides), list[str]()
-        found = session.run(resolver.resolve_all(selection.declared))
+        found = session.run(resolver.resolve_all(selection.declared, files_first=True))
         resolver.require(found)
         found |= session.run(selection.read_settings(skipped.append))
         values = revealed({name: each for name, each in found.items() if each.declaration.file is None})
-        fitting, remarks = EXPORTS[options.format].fitting(values)
+        fitting, remarks = EXPORTS[options.format].fitting(values | collect_blanks(resolver, found))
         paths = [*project.present, *project.absent, *project.source_files]
         paths += [path for layout in resolver.dotenv.layouts for path in layout.watched if path != served]
         return _Served(EXPORTS[options.format].write(fitting), [*skipped, *remarks], paths)

@@ -25,6 +25,7 @@ from __future__ import annotations
 
 import os
 from contextlib import closing
+from functools import partial
 from typing import TYPE_CHECKING, Final, Literal, get_args
 
 from ...cli.options import CommonOptions, argument, flag
@@ -230,17 +231,19 @@ def _values(
         names = [name for name in names if name not in own]
     values, resolver = {}, current.resolver(session)
     try:
-        found = session.run(resolver.resolve_all(names))
+        found = session.run(resolver.resolve_all(names, files_first=True))
         protected += [name for name, each in found.items() if each.is_protected]
         found = {name: each for name, each in found.items() if not each.is_protected}
         given = deliverable(manifest, found, level, only=names)
         texts = revealed({name: each for name, each in given.items() if each.declaration.file is None})
         if manifest.dotenvs or manifest.members:
             from ...project.dotenv.delivery import Delivery, Request, limit_names
+            from .run_notes import mention_once
 
             admits = limit_names(manifest, found, (), (), is_scoped=False)
             request = Request(own_variables, notes.append, (), level, (), admits, callers_first=False, is_hook=True)
-            delivery = Delivery(resolver, request)
+            mention = partial(mention_once, session.output)
+            delivery = Delivery(resolver, request._replace(advise=notes.append, mention=mention, may_edit=True))
             found = delivery.excuse(found)
             session.run(delivery.arrange(texts))
             settings = delivery.read_settings(texts) if level == "run" else {}

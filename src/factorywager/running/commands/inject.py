@@ -129,6 +129,7 @@ def _declared(session: Session, options: Options, holes: list[Hole], variables: 
     from ...project.delivery import visible
     from ...project.manifest.problem import nearest
     from ...project.outcome import revealed
+    from ..selection import collect_blanks
 
     manifest = current.project(session).manifest
     known = visible(manifest, "get", options.scope)
@@ -149,12 +150,14 @@ def _declared(session: Session, options: Options, holes: list[Hole], variables: 
             ),
             hint=next(filter(None, (nearest(hole.wanted, known) for hole in unknown)), None),
         )
-    found = session.run(current.resolver(session).read_variables(variables))
-    current.resolver(session).require(found)
-    values = revealed(found)
+    resolver = current.resolver(session)
+    found = session.run(resolver.read_variables(variables))
+    resolver.require(found)
+    values = revealed(found) | collect_blanks(resolver, found)
     for hole in holes:
         if hole.wanted in variables and hole.wanted not in values:
-            raise NotFoundError(f"{_at(options, hole)}: {hole.wanted} has no value")
+            why = resolver.dotenv.explain_absence(hole.wanted)
+            raise NotFoundError(f"{_at(options, hole)}: {hole.wanted} has no value{f'; {why}' if why else ''}")
     return values
 
 
