@@ -196,7 +196,7 @@ def test_a_change_names_the_dotenv_line_that_wins(command: CommandLine) -> None:
     assert command("import").status == 0
     assert "still" not in command("set", "API_TOKEN", stdin=b"example-new").err
     (command.directory / ".env").write_text("API_TOKEN=Zq81mmTTa0291xx\n")
-    assert "still takes API_TOKEN from .env" in command("set", "API_TOKEN", stdin=b"example-newer").err
+    assert "API_TOKEN is set in .env:1" in command("set", "API_TOKEN", stdin=b"example-newer").err
     assert "API_TOKEN still has a value at .env" in command("delete", "API_TOKEN").err
 
 

@@ -42,6 +42,8 @@ def warn_if_unused(session: Session, ref: Ref) -> None:
     with suppress(FactoryWagerError):  # the change itself has succeeded
         named = naming.declared(session, ref.name)  # one that is not read from this entry
         for declaration in naming.list_declarations(session, ref) or ([named] if named else []):
+            if _report_hiding_line(session, project, declaration):
+                continue
             places = _list_places(session, project, declaration, until_store=True)
             used = next((place for place in places if place.is_used), None)
             if used is not None and used.error is None and not _is_entry(session, used, ref):
@@ -55,6 +57,14 @@ def warn_if_unused(session: Session, ref: Ref) -> None:
             apps := [os.path.relpath(each.directory) for each in naming.list_members(session, variable)]
         ):
             session.output.warning(f"{variable} keeps its own value in {', '.join(apps)}; to change it, run this there")
+
+
+def warn_if_hidden(session: Session, ref: Ref) -> None:
+    """Warn of each variable for which a line in a dotenv file keeps an entry's value from `run`."""
+    if (project := naming.find_project(session, ref.service)) is not None:
+        with suppress(FactoryWagerError):  # the command itself has succeeded
+            for declaration in naming.list_declarations(session, ref):
+                _report_hiding_line(session, project, declaration)
 
 
 def find_used_place(session: Session, name: str) -> Place | None:
@@ -75,6 +85,20 @@ def has_any_value(session: Session, variable: str) -> bool:
 def create_named_set(_: Session) -> set[tuple[str, Ref]]:
     """For `Session.once`: the entries that need no warning as missed copies, each with its store's name."""
     return set()
+
+
+def _report_hiding_line(session: Session, project: Project, declaration: Declaration) -> bool:
+    """Warn if a variable has a stored value that a dotenv file hides, and return whether it has."""
+    if not project.manifest.dotenvs:
+        return False
+    from .dotenv.hiding import describe_hiding_line
+
+    with closing(current.resolver_of(session, project)) as resolver:
+        warning = describe_hiding_line(resolver, declaration.variable)
+    if warning is None or all(place.ref is None for place in _list_places(session, project, declaration)):
+        return False
+    session.output.warning(warning)
+    return True
 
 
 def _find_leftover(session: Session, name: str, removed: Ref) -> tuple[str, str] | None:

@@ -9,13 +9,14 @@ only the first line. Use `--lines` to choose.
 NAME can be a reference (`fw://[PROVIDER@]SERVICE/NAME[?version=NUMBER&field=/POINTER]`). If the stored value is itself
 a reference, it is followed.
 
-In a project, NAME can be any variable in the manifest, and you get the value that `fw run` would pass to your app. The
-project's own secrets take precedence. If the project has no value, the service shared by all projects is used, and a
-note tells you so.
+In a project, NAME can be any variable in the manifest, and you get its value from the project's sources. At a
+terminal, a warning says if a line in .env hides that value from `fw run`. If the project has no value, the service
+shared by all projects is used, and a note tells you so.
 """
 
 from __future__ import annotations
 
+import os
 from typing import TYPE_CHECKING
 
 from ...cli.options import CopyingOptions, argument, flag, option, version_number
@@ -63,6 +64,10 @@ class ReadValue(NamedTuple):
 
 def run(session: Session, options: Options) -> Result[Value | Copied]:
     found = find(session, options.name, options.version)
+    if options.version is None and os.isatty(1) and session.in_project:  # scripts do not pay for reading .env
+        from ...project.leftovers import warn_if_hidden
+
+        warn_if_hidden(session, found.ref)
     if options.lines == "all" or not (options.lines or options.copies):
         return printed(session, found, options)
     from ..first_line import has_several_lines, is_pass_entry, take_first_line

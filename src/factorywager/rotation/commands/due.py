@@ -15,6 +15,7 @@ from ...ledger.journal import Journal
 from ...ledger.leaks import known
 from ...model import Ref
 from ...project import current
+from ...project.leftovers import warn_if_hidden
 from ...project.manifest.policy import has_policy
 from ...project.team_file import in_team_file
 from ...project.trust import Trust
@@ -105,6 +106,7 @@ def due(session: Session, rotations: Rotations, *, dry_run: bool) -> Result[Rota
             failure = _either(session, failure, error)
         else:
             notes.append(note_of(session, done[-1]))
+            warn_if_hidden(session, each.task.ref)
     status = _status(session, wanted, skipped)
     return shown(session, done, notes or "no secrets are due for rotation", status=status, failure=failure)
 

@@ -35,7 +35,7 @@ from ...errors import ArgumentValueError, NotFoundError
 from ...model import Ref, standard_names
 from ...project import current
 from ...project.demands import warn_of_rules
-from ...project.leftovers import warn_if_unused
+from ...project.leftovers import warn_if_hidden, warn_if_unused
 from ...project.naming import declared, find_project, list_declarations, select_service, to_change, words
 from ...project.team_changes import choose_session, find_other_copies
 from ...project.trust import Trust
@@ -212,6 +212,7 @@ def _perform_leaked(session: Session, rotations: Rotations, task: Task) -> None:
     name_copies(session, rotations, task)
     with _update_copies(session), name_kept_secrets(session, task):
         journal = session.run(rotations.rotate(task))
+    warn_if_hidden(session, task.ref)
     session.output.note(note_of(session, journal, remind=False))
 
 
