@@ -14,6 +14,7 @@ from ...project.dotenv.forms import Choice, choose_form
 from ...project.dotenv.layout import DotenvFile, Layout, is_within
 from ...project.dotenv.lines import is_turbo_reference, make_reference, name_shadowed_entry
 from ...project.dotenv.loaders import TURBO
+from ...project.dotenv.modes import is_test_path
 from ...project.dotenv.setters import search_setters
 from ...project.dotenv.values import Expander, collect_parts, unquote_template
 from ..plan import value_of
@@ -198,11 +199,7 @@ class _Planner:
             if not names.isdisjoint(file.lines)
         ]
         others = [each for each in others if (each.count(os.sep) > 1 or is_example(each)) and each[:2] != os.pardir]
-        nearby = Layout(self._table._replace(others=[]), self._context.top)  # what `run` finds by itself
-        setters = {
-            path for name in stored for path in layout.find_setters(name) if path not in nearby.find_setters(name)
-        }
-        others += sorted(os.path.relpath(path, self._target.folder) for path in setters)
+        others += self._list_deep_setters(layout, stored)
         # the manifest is shared, so it names a file outside of the repository only if a reference needs that
         used = {move.file.path for move in moves if move.is_reference or is_within(move.file.path, self._context.top)}
         table = self._table._replace(
@@ -215,6 +212,17 @@ class _Planner:
         return FolderPlan(
             self._target, self._files, table, moves, self._left, built, self._contents, replaces, self._cautions
         )
+
+    def _list_deep_setters(self, layout: Layout, secrets: Collection[str]) -> list[str]:
+        """The files with defaults that `run` does not find by itself.  Tests get no settings from it anyway."""
+        nearby, folder = Layout(self._table._replace(others=[]), self._context.top), self._target.folder
+        paths = {
+            path
+            for name in {name for file in layout.imported for name in file.lines}
+            for path in layout.find_setters(name)
+            if (name in secrets or not is_test_path(path, folder)) and path not in nearby.find_setters(name)
+        }
+        return sorted(os.path.relpath(path, folder) for path in paths)
 
     def _plan_value(self, candidate: Candidate, indexed: DotenvFile, service: str) -> None:
         name, found, file = candidate.name, candidate.found, candidate.file

@@ -40,8 +40,6 @@ def choose_form(
     rivals = [each for each in layout.find_rivals(name, file) if not layout.is_hidden(each)]
     if not loaders:
         return Choice("comment", _describe_rivals(rivals, file))
-    if layout.find_setters(name) and find_obstacle(loaders, value, has_plain=False) is None:
-        return Choice("reference")  # the plain variable would override that default
     is_filtered = TURBO in layout.table.loaders
     skips = file.is_local and any(each.skips_local for each in loaders)
     is_apart = file.mode is not None or skips or is_shared  # only some programs may get it
@@ -66,7 +64,8 @@ def choose_form(
         )
     overriding = next((each for each in loaders if each.overrides), None)
     is_harmless = not find_literal_readers(loaders)  # without `run`, those would take a reference for the secret
-    if obstacle is None and (needs or rivals or is_apart or (is_harmless and (is_wanted or overriding))):
+    has_default = bool(layout.find_setters(name)) and find_obstacle(loaders, value, has_plain=False) is None
+    if obstacle is None and (needs or rivals or has_default or is_apart or (is_harmless and (is_wanted or overriding))):
         return Choice("reference")
     if overriding is not None and not is_store_first(loaders):
         return Choice(
