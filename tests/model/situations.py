@@ -235,6 +235,20 @@ class Worktree:
         world.user.shell("git commit -qam 'Import more'")
 
 
+class EditedFile:
+    """The user has replaced one secret's line by a dummy, and a `.env.test` has arrived that sets another."""
+
+    def plan(world):
+        world.texts[".env"] += f"STRIPE_KEY={make_value('stripe')}\n"
+
+    def after_import(world):
+        lines = (world.root / ".env").read_text().splitlines(keepends=True)
+        edited = ["STRIPE_KEY=sk_test_dummy\n" if "STRIPE_KEY=" in line else line for line in lines]
+        (world.root / ".env").write_text("".join(edited))
+        (world.root / ".env.test").write_text(f"{PASSWORD}=test\n")
+        world.elsewhere[make_value("stripe")] = "STRIPE_KEY"
+
+
 class Protected:
     def enter(world):
         world.user.prepare_protection()
@@ -271,7 +285,7 @@ class FarSide:
 # In the order in which their steps run when two are combined.
 SITUATIONS = (
     *(DotDirectory, Profile, ModeFiles, MonorepoRoot, MonorepoApp, NestedRun, ShellHook, FewVariables),
-    *(ForeignCheckout, TeamFounder, TeamColleague, Worktree, Protected, FarSide),
+    *(ForeignCheckout, EditedFile, TeamFounder, TeamColleague, Worktree, Protected, FarSide),
 )
 # Pairs that contradict each other.
 EXCLUSIVE = (

@@ -16,7 +16,18 @@ from dotenv import dotenv_values
 
 from harness.repeats import rarely
 
-from .situations import EXCLUSIVE, PASSWORD, SITUATIONS, TOKEN, FarSide, Protected, World, make_value, name_entry
+from .situations import (
+    EXCLUSIVE,
+    PASSWORD,
+    SITUATIONS,
+    TOKEN,
+    EditedFile,
+    FarSide,
+    Protected,
+    World,
+    make_value,
+    name_entry,
+)
 from .user import parse_environment
 
 pytestmark = pytest.mark.long
@@ -25,6 +36,7 @@ pytestmark = pytest.mark.long
 def read_delivered(world):
     """Return what an app gets: each variable, or else that of the reference on its line."""
     environment, found = parse_environment(world.user.do("run -- env -0")), {}
+    assert make_value("stripe") not in environment.values()  # see `EditedFile`
     for name in world.values:
         line = dotenv_values(world.root / world.files.get(name, ".env"), interpolate=False).get(name, "")
         found[name] = environment.get(name) or environment.get(line[2:-1])
@@ -45,6 +57,7 @@ def check_get(world):
 def check_export(world):
     exported = json.loads(world.user.do("export --secrets --format json"))
     assert {name: exported.get(name) for name in world.values} == world.values
+    assert exported.get("STRIPE_KEY") == ("sk_test_dummy" if EditedFile in world.situations else None)
 
 
 def check_list(world):

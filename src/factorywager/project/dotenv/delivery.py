@@ -10,9 +10,10 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from itertools import chain, count
 from typing import TYPE_CHECKING
 
-from ...errors import ConflictError, LockedError, NotFoundError
+from ...errors import ConflictError, FactoryWagerError, LockedError, NotFoundError
 from ...model import Ref
 from ...model.named_tuple import NamedTuple
+from ...model.ref import entry_name
 from ...model.reference import SCHEME, written
 from ...model.settings import FORWARDED
 from ..outcome import ValueOutcome, ValueStatus, revealed
@@ -25,6 +26,7 @@ from .values import read_caller
 
 if TYPE_CHECKING:
     from ...flow import Flow
+    from ...operations import Operations
     from ..manifest.compiled import Manifest
     from ..resolver import Resolver
     from .layout import DotenvFile, Layout
@@ -242,16 +244,13 @@ class Delivery:
         profiles = self._resolver.manifest.profiles
         if any(file.mode in profiles and _is_moved(file.lines.get(name)) for file in layout.imported):
             return True  # the user chose the profile of that file
-        if (line := layout.find_line(name)) is not None and line.is_address and not self._is_own_address(line):
+        line = layout.find_line(name)
+        if line is not None and line.is_address and not _select_refs(line, self._resolver.list_entries([name])):
             self._request.warn(f"{name} refers to another secret in the dotenv file; use `fw run --env-file` to get it")
             return False
         if parts := self._resolver.dotenv.parts.get(name):
             self.routing.check_parts(layout, name, parts)
         return self.routing.allows_plain(layout, name, value, is_stored=name not in self._from_files)
-
-    def _is_own_address(self, line: Line) -> bool:
-        address = line.text.strip("'\"").removeprefix(SCHEME).rpartition("@")[2]
-        return any(written(ref) == SCHEME + address for ref in self._resolver.list_entries([line.name]))
 
     def _is_callers(self, resolver: Resolver, name: str) -> bool:
         return self._request.callers_first and resolver.dotenv.read_caller(name) is not None
@@ -269,6 +268,7 @@ class Delivery:
         if TOX in layout.table.loaders:
             self._tox_folders += [layout.table.directory, layout.top]
         self.unset += [name for name in layout.table.variables if resolver.dotenv.is_stale(name)]
+        values = {**values, **(yield from self._serve_undeclared(resolver, layout, plain))}
         self.routing.check_unresolved(layout, plain)
         for file in layout.imported:
             lines = [line for line in file.lines.values() if line.form == "reference"]
@@ -282,6 +282,41 @@ class Delivery:
             found |= yield from self._read_lines(resolver, layout, file, unread)
             for line in lines:
                 self._set_reference(layout, file, line, found.get(line.name), plain)
+
+    def _serve_undeclared(self, resolver: Resolver, layout: Layout, plain: dict[str, str]) -> Flow[dict[str, str]]:
+        """Read the secrets that were imported on another branch: the file has their lines, and this manifest has not.
+
+        A line can name only what a manifest could without `fw allow`: an entry of this project.
+        """
+        request, found = self._request, {}
+        for line in resolver.dotenv.list_undeclared(layout):
+            from .settings import is_restricted
+
+            name = line.name
+            refs = [Ref(service, entry) for service in resolver.manifest.services for entry in (entry_name(name), name)]
+            is_callers = request.callers_first and read_caller(layout, name, request.environment) is not None
+            if line.form != "reference":
+                refs = [] if is_callers else _select_refs(line, refs)
+            if not refs or not request.admits(name):
+                continue
+            value, text = None, f"{name} has a line in the dotenv file, but is not declared in the manifest"
+            try:
+                if not (request.is_hook or is_restricted(name)):
+                    value = yield from _read_first(resolver.operations, refs)
+            except FactoryWagerError as error:
+                text += f", and could not be read: {error.message}"
+            if value is None:
+                if line.form != "reference":  # `_read_lines` reports those
+                    request.advise(text)
+                continue
+            found[name] = value
+            is_wanted = not is_callers and (
+                resolver is self._resolver or line.form != "reference" or _needs_plain(layout)
+            )
+            if is_wanted and self.routing.allows_plain(layout, name, value, is_stored=True):
+                plain[name] = value
+        self._others += found.items()
+        return found
 
     def _read_comments(self, resolver: Resolver, layout: Layout, file: DotenvFile) -> Flow[dict[str, str]]:
         """The values without a reference of a file such as ``.env.test``, if the command runs in its mode."""
@@ -340,18 +375,18 @@ class Delivery:
         skipped = self.protected if self._request.is_hook else skipped
         operations = resolver.operations if skipped is None else resolver.operations.locked()
         entry = name_shadowed_entry(resolver.manifest.declarations[name].entry)
-        for service in resolver.manifest.services_of(name):
-            try:
-                value = yield from operations.get(Ref(service, entry))
-            except LockedError as error:
-                if skipped is None or not error.is_protected:
-                    raise
-                skipped.append(name)
-                return {}
-            if value is not None:
-                return {name: operations.text((service, entry), value)}
-        self._request.warn(f"the value of {name} in {_show(file)} is not in the store")
-        return {}
+        try:
+            value = yield from _read_first(
+                operations, [Ref(each, entry) for each in resolver.manifest.services_of(name)]
+            )
+        except LockedError as error:
+            if skipped is None or not error.is_protected:
+                raise
+            skipped.append(name)
+            return {}
+        if value is None:
+            self._request.warn(f"the value of {name} in {_show(file)} is not in the store")
+        return {} if value is None else {name: value}
 
     def _resolve(
         self, resolver: Resolver, names: Sequence[str], skipped: list[str] | None = None
@@ -469,6 +504,19 @@ class Delivery:
                 plain[name] = value
         yield from self._serve(member, layout, values, plain)
         return plain
+
+
+def _read_first(operations: Operations, refs: Sequence[Ref]) -> Flow[str | None]:
+    for ref in refs:
+        if (value := (yield from operations.get(ref))) is not None:
+            return operations.text(ref, value)
+    return None
+
+
+def _select_refs(line: Line, refs: Sequence[Ref]) -> list[Ref]:
+    """Those that the line's ``fw://…`` names, in whichever store."""
+    address = line.text.strip("'\"").removeprefix(SCHEME).rpartition("@")[2]
+    return [ref for ref in refs if written(ref) == SCHEME + address]
 
 
 def _needs_plain(layout: Layout) -> bool:

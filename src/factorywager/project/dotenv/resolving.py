@@ -20,6 +20,7 @@ from .values import Expander, collect_parts, is_deciding, list_parts, read_calle
 if TYPE_CHECKING:
     from ...flow import Flow
     from ..project import Project
+    from .lines import Line
 
 _CALLER = "the environment"
 _MISSING = (ValueStatus.MISSING_REQUIRED, ValueStatus.MISSING_OPTIONAL)
@@ -103,6 +104,16 @@ class DotenvSources:
         if off is None or off.mode is not None:
             return off
         return None if any(name in file.lines and not file.lines[name].is_shadowed for file in files) else off
+
+    def list_undeclared(self, layout: Layout) -> list[Line]:
+        """The lines that stand for a stored value whose variable the manifest does not declare."""
+        return [
+            line
+            for file in layout.imported
+            for name, line in file.lines.items()
+            if name not in self._declarations and line.is_moved and not line.is_shadowed
+            if layout.find_home(name) is file
+        ]
 
     def explain_absence(self, name: str) -> str | None:
         """Why a program can do without a variable that has no value, as a clause; ``None`` if it is required."""

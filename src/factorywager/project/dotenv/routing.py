@@ -92,6 +92,11 @@ class Routing:
                 f"stored value",
                 hint="run `fw setup` to update the file",
             )
+        elif line.form == "value" and line.text.strip("'\"") and self._is_development(layout):
+            self._mention(
+                f"{name} has only a sample in {home.format_place(name)}, so the command gets the stored value; use "
+                f"`fw run --except {name}` to keep the sample"
+            )
         return self._allows_override(layout, name, home)
 
     def needs_reference(self, layout: Layout, name: str, value: str) -> bool:

@@ -177,10 +177,13 @@ def _is_later(file: DotenvFile, part: str, name: str) -> bool:
 
 
 def is_deciding(layout: Layout, line: Line) -> bool:
-    """Whether a line's own value wins over the stored one.  A sample does only after `import` or `setup`."""
+    """Whether a line's own value wins over the stored one.  An unedited sample does only after `import` or `setup`."""
     if line.is_moved or is_unresolved(line.text):
         return False
-    return layout.is_adopted or not is_sample(layout, line)
+    if layout.is_adopted or not is_sample(layout, line):
+        return True
+    examples = _list_example_values(layout, line.name)
+    return bool(examples) and line.text.strip("'\"`") not in ("", *examples)
 
 
 def is_sample(layout: Layout, line: Line) -> bool:
@@ -190,5 +193,8 @@ def is_sample(layout: Layout, line: Line) -> bool:
     text = line.text.strip("'\"`")
     if not text or list_parts(text):
         return not text
-    examples = (file.lines.get(line.name) for file in layout.examples)
-    return any(each is not None and each.text.strip("'\"`") == text for each in examples) or is_placeholder(text)
+    return text in _list_example_values(layout, line.name) or is_placeholder(text)
+
+
+def _list_example_values(layout: Layout, name: str) -> list[str]:
+    return [file.lines[name].text.strip("'\"`") for file in layout.examples if name in file.lines]

@@ -198,6 +198,9 @@ def _resolve_declared(
         FactoryWagerError: the error of a source.
     """
     resolver, unlock = current.resolver(session), _may_print_secrets(options)
+    layouts = resolver.dotenv.layouts if resolver.manifest.dotenvs and delivery is None and not options.only else ()
+    if names := [line.name for layout in layouts for line in resolver.dotenv.list_undeclared(layout)]:
+        session.output.warning(f"skipped {', '.join(names)}: not declared in the manifest; run `fw import`")
     found = session.run(resolver.resolve_all(selection.declared, unlock=unlock, files_first=True))
     locked = {} if unlock else {name: each for name, each in found.items() if each.is_protected}
     if settings := [name for name, each in locked.items() if not each.declaration.secret]:
