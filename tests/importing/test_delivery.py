@@ -166,7 +166,7 @@ def test_a_file_that_is_never_loaded_may_be_hidden(command: CommandLine) -> None
 
 def test_without_a_loader_tests_do_not_get_the_development_value(command: CommandLine) -> None:
     said = import_files(command, {".env": f"DATABASE_URL={_URL}\n", ".env.test": "DATABASE_URL=sqlite://\n"})
-    assert "also set in .env.test" in said
+    assert ".env.test also sets DATABASE_URL" in said
     assert run_env(command) == {"DATABASE_URL": _URL}
     assert run_env(command, env={"NODE_ENV": "test"}) == {"NODE_ENV": "test"}
 

@@ -36,10 +36,9 @@ def choose_form(
             or other apps should not see it.
         is_shared: whether another app of the monorepo sets the same variable.
     """
-    loaders = layout.loaders
+    if not (loaders := layout.loaders):
+        return Choice("comment")
     rivals = [each for each in layout.find_rivals(name, file) if not layout.is_hidden(each)]
-    if not loaders:
-        return Choice("comment", _describe_rivals(rivals, file))
     is_filtered = TURBO in layout.table.loaders
     skips = file.is_local and any(each.skips_local for each in loaders)
     is_apart = file.mode is not None or skips or is_shared  # only some programs may get it
@@ -56,12 +55,6 @@ def choose_form(
     ]
     if obstacle is not None and needs:
         return Choice("value", f"{needs[0]}, and {obstacle}")
-    if obstacle is not None and tests:
-        return Choice(
-            "comment",
-            f"it is also set in {_show(tests[0])}, so `fw run` gives it to every command except those that evidently "
-            f"run tests; set APP_ENV=test for the others",
-        )
     overriding = next((each for each in loaders if each.overrides), None)
     is_harmless = not find_literal_readers(loaders)  # without `run`, those would take a reference for the secret
     has_default = bool(layout.find_setters(name)) and find_obstacle(loaders, value, has_plain=False) is None
@@ -117,13 +110,6 @@ def find_literal_readers(loaders: Sequence[Loader]) -> list[Loader]:
 def is_store_first(loaders: Sequence[Loader]) -> bool:
     """Whether stored values win over the caller's variables, as the file did with all of these loaders."""
     return bool(loaders) and all(each.overrides and not each.expands for each in loaders)
-
-
-def _describe_rivals(rivals: Sequence[DotenvFile], file: DotenvFile) -> str:
-    others = [each for each in rivals if not (file.mode or each.overrides(file) or file.overrides(each))]
-    if not others:
-        return ""
-    return f"it is also set in {_show(others[0])}; no dotenv loader was found, so `fw run` uses the stored value"
 
 
 def _is_for_tests(layout: Layout, file: DotenvFile) -> bool:

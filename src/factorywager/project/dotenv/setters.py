@@ -95,7 +95,7 @@ def list_setter_warnings(layout: Layout) -> list[str]:
         home, is_exact = layout.find_home(name), can_refer and line.form == "reference"
         assert home is not None
         # `run` turns the comment into a reference for a dotenv file, where the loaders can expand one.
-        rivals = [] if can_refer or not loaders else layout.find_rivals(name, home)
+        rivals = [] if can_refer else layout.find_rivals(name, home)
         paths = [each.path for each in rivals if not (home.overrides(each) or each.overrides(home))]
         known = layout.find_setters(name)
         if name in setters and not (is_exact and known):
@@ -112,8 +112,11 @@ def _describe(layout: Layout, path: str, names: list[str], *, can_refer: bool) -
     if can_refer:
         return f"{text}, and `fw run` may override that with the stored value; run `fw import` to prevent it"
     is_for_tests = applies_to_tests(path, directory) if may_set(path) else is_loaded_in(path, directory, {TEST})
-    unless = " unless the command looks like a test, as `go test` and `pytest` do" if is_for_tests else ""
-    return f"{text}; `fw run` overrides that with the stored value{unless}. To accept this, add the file to `hides`"
+    unless = ", except in commands such as `go test` and `pytest`, or with APP_ENV=test" if is_for_tests else ""
+    return (
+        f"{text}; `fw run` overrides that with the stored value{unless}. To accept this, add the file to `hides` under "
+        f"[dotenv] in factorywager.toml"
+    )
 
 
 def _search_by_name(folder: str, names: Collection[str]) -> dict[str, str]:
