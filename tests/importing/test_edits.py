@@ -86,6 +86,12 @@ def test_the_example_wins_once_it_is_copied_over_an_imported_file(shop: CommandL
     assert export(shop)["DATABASE_URL"] == SAMPLE
 
 
+def test_the_default_in_the_base_file_applies_once_the_local_line_is_gone(command: CommandLine) -> None:
+    import_files(command, {**PYTHON, ".env": EXAMPLE, ".env.local": f"DATABASE_URL={URL}\n"}, ".env.local")
+    write(command, {".env.local": ""})
+    assert URL not in run_env(command).values()
+
+
 @pytest.mark.parametrize("rival", [{}, {".env.test": "STRIPE_KEY=test\n"}], ids=["comment", "reference"])
 def test_a_line_that_is_commented_out_is_off(command: CommandLine, rival: dict[str, str]) -> None:
     import_files(command, {**PYTHON, **rival, ".env": f"DATABASE_URL={URL}\nSTRIPE_KEY={SECRET}\n"})

@@ -8,7 +8,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 from ...errors import ConflictError
-from .file_names import parse_mode
+from .file_names import LOCAL_SUFFIX, parse_mode
 from .forms import choose_form, find_obstacle, is_store_first
 from .loaders import UNKNOWN
 from .values import collect_parts, is_sample, is_unresolved, list_parts, unquote_template
@@ -216,6 +216,10 @@ class Routing:
             for file in rivals
             if (home and file.overrides(home) and not layout.is_hidden(file)) or self.is_loaded(layout, file)
         ]
+        if home is None:  # the line is gone from .env.local, and the committed .env has a default
+            twins = {layout.locate(each).removesuffix(LOCAL_SUFFIX) for each in layout.table.files}
+            base = [file for file in rivals if file.path in twins and file.mode is None and file.lines[name].text]
+            winners += [file.path for file in base if layout.is_adopted]
         if (setter := self._find_test_setter(layout, name)) and self._is_development(layout):
             winners.append(setter)
         if winners:
