@@ -287,8 +287,8 @@ DOTENV: Final = {
     "loaders": ManifestKey(
         "texts", "dotenv loaders that read these files, and task runners that filter environment variables"
     ),
-    "others": ManifestKey("texts", "other dotenv files, more than one directory deep, that set the same variables"),
-    "hides": ManifestKey("texts", "other dotenv files whose values may be overridden by stored secrets"),
+    "others": ManifestKey("texts", "other files that set the same variables, and that `fw run` would not find"),
+    "hides": ManifestKey("texts", "other files whose values may be overridden by stored secrets"),
     "variables": ManifestKey("texts", "variables that this table applies to (default: all in this manifest)"),
 }
 
