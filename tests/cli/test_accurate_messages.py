@@ -40,7 +40,7 @@ def test_setup_does_not_deny_that_it_changed_a_file(imported: CommandLine) -> No
 def test_a_setting_in_a_dotenv_file_is_recognized(imported: CommandLine) -> None:
     done = imported("setup", "PORT")
     assert (done.status, "PORT is a setting in .env" in done.err) == (2, True)
-    assert imported("explain", "PORT").out.startswith(b"PORT comes from .env.")
+    assert imported("explain", "PORT").out.startswith(b"PORT comes from .env:3.")
     for name in ("explain", "setup"):
         assert "NOPE is not declared in the manifest" in imported(name, "NOPE").err
 

@@ -114,6 +114,44 @@ def test_a_value_that_is_built_from_a_secret_is_not_missing(tmp_path):
     assert json.loads(user.do("status --json"))["missing"] == []
 
 
+def test_check_fails_where_run_cannot_deliver_a_value(tmp_path):
+    user = import_project(tmp_path, PYTHON | COMPOSE | {"Makefile": "include .env\nexport\n", ".env": DOTENV})
+    user.do("set API_TOKEN", "a$b${c}'\"#")
+    run, check = user.fw("run -- true"), user.fw("check")
+    assert (check.status, "API_TOKEN" in check.out.decode() + check.err) == (run.status, True)
+    assert run.status != 0
+
+
+def test_check_gives_the_warnings_of_run_except_for_what_run_fixes(tmp_path):
+    user = import_project(tmp_path, PYTHON | {".env": DOTENV})
+    user.shell("echo API_TOKEN=dummy > .env.test")
+    before = (user.directory / ".env").read_text()
+    assert read_warnings(user) == []
+    assert (user.directory / ".env").read_text() == before
+    user.shell("rm .env.test; sed -i 's/^# API_TOKEN/API_TOKEN/' .env")
+    assert user.fw("check").err == user.fw("run -- true").err + "shop: 1 variable, 1 warning\n"
+
+
+@pytest.mark.parametrize("files", [PYTHON, COMPOSE], ids=["comments", "references"])
+def test_check_unlocks_no_protected_secret(files, tmp_path):
+    user = import_project(tmp_path, files | {".env": DOTENV + "URL=https://${API_TOKEN}@localhost\n"})
+    user.prepare_protection()
+    user.do("protect API_TOKEN")
+    user.shell("rm ../ada/bin/pinentry")
+    done = user.fw("check")
+    assert (done.status, "no problems found (" in done.err) == (0, True), done.err
+
+
+@pytest.mark.parametrize("line", ["API_TOKEN=", "API_TOKEN=dummy", "# # API_TOKEN=fw://shop/api-token"])
+def test_explain_names_the_line_that_decides(line, tmp_path):
+    user = import_project(tmp_path, PYTHON | {".env": DOTENV})
+    write(user, {".env": f"PORT=3000\n\n{line}\n"})
+    said = user.do("explain API_TOKEN")
+    assert ".env:3" in said.splitlines()[0], said
+    assert "not used here" in said
+    assert "PORT comes from .env:1." in user.do("explain PORT")
+
+
 @pytest.mark.parametrize("files", [PYTHON, COMPOSE], ids=["comments", "references"])
 @pytest.mark.parametrize("example", [None, "PORT=3000", "API_TOKEN=\r\nMAIL_KEY=\r\n"], ids=["none", "other", "both"])
 @pytest.mark.parametrize("answer", ["", OTHER], ids=["skips both", "skips one"])
@@ -142,10 +180,12 @@ def test_setup_names_a_new_key_of_the_example(tmp_path):
 @pytest.mark.parametrize("edit", ["s/.*API_TOKEN=.*/API_TOKEN=/", "/API_TOKEN=/s/^/# /"], ids=["blank", "comment"])
 def test_setup_switches_a_secret_on_again_only_by_name(edit, tmp_path):
     user = import_project(tmp_path, PYTHON | {".env": f"{DOTENV}MAIL_KEY={OTHER}\n"})
+    before = (user.directory / ".env").read_text()
     user.shell(f"sed -i '{edit}' .env")
     assert "API_TOKEN" in user.fw("setup").err
     assert SECRET not in user.do("run -- env")
     user.do("setup API_TOKEN")
+    assert (user.directory / ".env").read_text() == before
     assert run_env(user)["API_TOKEN"] == SECRET
 
 

@@ -87,7 +87,7 @@ def plan_links(
     for name, value in stored.items() if untracked else ():
         if name in off or not _has_only_samples(layout, name, files, untracked):
             continue
-        file = next((each for each in untracked if name in each.lines), untracked[0])
+        file = next((each for each in untracked if name in {*each.lines, *each.disabled}), untracked[0])
         choice = choose_form(layout, file, name, value, is_wanted=name in parts or is_member, is_shared=is_member)
         if choice.form == "reference":
             texts.setdefault(file.real, {})[name] = make_reference(name, turbo=TURBO in layout.table.loaders)

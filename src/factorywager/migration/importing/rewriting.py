@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Final
 
 from ...project.dotenv.header import add_header
-from ...project.dotenv.lines import index_lines
+from ...project.dotenv.lines import index_lines, list_disabled
 
 if TYPE_CHECKING:
     from ...formats.found import Found
@@ -40,6 +40,9 @@ def replace_values(raw: bytes, changes: Iterable[tuple[Found, str]]) -> bytes:
 def replace_lines(raw: bytes, texts: Mapping[str, str]) -> bytes:
     """The file with new comments or references for these variables; one without a line gets it at the end."""
     text = raw.removeprefix(BOM_UTF8).decode()
+    lacking = texts.keys() - index_lines(text).keys()
+    for at in sorted((at for name, at in list_disabled(text).items() if name in lacking), reverse=True):
+        text = text[:at] + text[at:].lstrip("# \t")  # it keeps its place, since later lines may be built from it
     lines, newline = index_lines(text), "\r\n" if "\r\n" in text else "\n"
     parts, at = [], 0
     for line in sorted((lines[name] for name in texts if name in lines), key=lambda line: line.span):

@@ -6,7 +6,7 @@ reported as an annotation.
 
 In a project set up by `fw import`, it also warns about secrets in plaintext, lines that hide a stored value, defaults
 that a stored value would override, and programs that read a dotenv file but do not get its secrets. Warnings do not
-change the exit status.
+change the exit status. A value that `fw run` cannot deliver is an error.
 
 With `--code`, the manifest is also compared with your source code: a variable that the code reads but the manifest
 does not declare is an error, and a declared variable that appears to be unused is a warning. In a project set up by
@@ -69,32 +69,41 @@ def run(session: Session, options: Options) -> Result[Checked]:
     groups: list[str] = []
     warnings: list[str] = []
     failure: FactoryWagerError | None = None
+    obstacle: FactoryWagerError | None = None  # what else stops `run`; it keeps its message
     if not options.offline:
         from ..outcome import wipe
 
         outcomes = session.run(current.resolver(session).predict_run(names))
-        wipe(outcomes)
-        due = due_dates(session, outcomes)
-        groups = list(map(str, manifest.broken_groups(_present(outcomes), names)))
-        failure = _failure(session, outcomes)
-    if manifest.dotenvs or manifest.members:
-        from ...overview.dotenv_warnings import find_dotenv_warnings
+        try:
+            due = due_dates(session, outcomes)
+            groups = list(map(str, manifest.broken_groups(_present(outcomes), names)))
+            failure = _failure(session, outcomes)
+            if failure is None and manifest.dotenvs:
+                from .check_files import try_delivery
 
-        warnings += session.run(find_dotenv_warnings(current.resolver(session), offline=options.offline))
-    for warning in warnings:
-        session.output.warning(warning)
+                obstacle = session.run(try_delivery(current.resolver(session), outcomes, warnings))
+        finally:
+            wipe(outcomes)
     usage = _usage(session) if options.code else None
     if usage is not None and usage.undeclared and failure is None:
         failure = ArgumentValueError("the source code reads undeclared variables", hint=_advise_declaring(manifest))
+    count = 0
+    if failure is None and obstacle is None and manifest.members and options.scope is None:
+        count, obstacle = _check_members(session, warnings, offline=options.offline)
+    if manifest.dotenvs or manifest.members:
+        from .check_files import collect_warnings
+
+        warnings = session.run(collect_warnings(current.resolver(session), warnings, offline=options.offline))
+    for warning in warnings:
+        session.output.warning(warning)
     differing = [] if outcomes is None else list(dict.fromkeys(current.resolver(session).differing))
     base = "" if usage is None else _base(session)
     report = _Report(manifest, outcomes, due, groups, usage, base, differing, warnings)
     summary = report.summarize(len(names), failed=failure is not None)
+    summary += f"; also checked {format_count(count, 'app')}" if count else ""
     if failure is not None:
         failure.message = summary  # the lines above it have the details
-    elif manifest.members and options.scope is None:
-        count, failure = _check_members(session, offline=options.offline)
-        summary += f"; also checked {count} {'app' if count == 1 else 'apps'}" if count else ""
+    failure = failure or obstacle
     return Result(
         report.document,
         table=report.table() if options.verbose else None,
@@ -104,17 +113,22 @@ def run(session: Session, options: Options) -> Result[Checked]:
     )
 
 
-def _check_members(session: Session, *, offline: bool) -> tuple[int, FactoryWagerError | None]:
+def _check_members(session: Session, warnings: list[str], *, offline: bool) -> tuple[int, FactoryWagerError | None]:
     """How many apps of a monorepo were checked, and the error of the first one that has a problem."""
     from ..outcome import wipe
+    from .check_files import try_delivery
 
     count = 0
     for member in current.resolver(session).open_members():
         count += 1
+        outcomes = {}
         try:
-            outcomes = {} if offline else session.run(member.predict_run(member.dotenv.layouts[-1].table.variables))
-            wipe(outcomes)
-            member.require(outcomes, at_run=False)
+            if not offline:
+                outcomes = session.run(member.predict_run(member.dotenv.layouts[-1].table.variables))
+                member.require(outcomes, at_run=False)
+                if obstacle := session.run(try_delivery(member, outcomes, warnings)):
+                    obstacle.message = f"{os.path.relpath(member.project.directory)}: {obstacle.message}"
+                    return count, obstacle
         except FactoryWagerError as error:
             folder = os.path.relpath(member.project.directory)
             setup, check = (spell_command(member.manifest, each) for each in ("setup", "check"))
@@ -122,6 +136,7 @@ def _check_members(session: Session, *, offline: bool) -> tuple[int, FactoryWage
             error.hint = f"run `{setup}` to enter the values, or run `{check}` in {folder} for details"
             return count, error
         finally:
+            wipe(outcomes)
             member.close()
     return count, None
 

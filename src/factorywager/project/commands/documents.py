@@ -155,6 +155,7 @@ class Explained(TypedDict):
     others: list[PlaceExplained]
     status: Annotated[str | None, Schema(enum=[*get_args(Status), None], description="null with --offline")]
     source: str | None
+    line: Annotated[str | None, Schema(description="the dotenv line that decides on the value, such as .env:3")]
     problem: str | None
     due: Annotated[
         str | None, Schema(description="when the value is due for rotation; null if there is no policy or date")

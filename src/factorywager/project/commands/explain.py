@@ -1,8 +1,8 @@
 """Show where a variable's value comes from.
 
-Names the place that `fw run` takes the value from, and the other places that hold one, such as other profiles. Also
-lists the sources that were searched, the file and line that set each key of the declaration, and which commands
-receive the variable. The value is never printed, prompted for or generated.
+Names the place that `fw run` takes the value from, which may be a line in `.env`, and the other places that hold one,
+such as other profiles. Also lists the sources that were searched, the file and line that set each key of the
+declaration, and which commands receive the variable. The value is never printed, prompted for or generated.
 """
 
 from __future__ import annotations
@@ -75,6 +75,11 @@ def run(session: Session, options: Options) -> Result[Explained]:
         wipe(found)
         outcome = found[options.name]
         others = _list_others(session, outcome)
+        if manifest.dotenvs:
+            from ...overview.dotenv_warnings import find_hiding_lines
+
+            for warning in session.run(find_hiding_lines(resolver, [options.name])):
+                session.output.warning(warning)
         info = session.run(resolver.info(outcome))
         changed = info and (info.modified or info.created)
     due = None if outcome is None else due_dates(session, {options.name: outcome}).get(options.name)
@@ -95,6 +100,7 @@ def run(session: Session, options: Options) -> Result[Explained]:
         "others": others,
         "status": None if outcome is None else outcome.state,
         "source": None if outcome is None else outcome.source,
+        "line": None if outcome is None else _find_line(resolver, outcome),
         "problem": None if outcome is None else outcome.problem,
         "due": due,
         "changed": iso(changed),
@@ -105,6 +111,18 @@ def run(session: Session, options: Options) -> Result[Explained]:
         "commands": commands,
     }
     return Result(lambda: document, text="\n".join(map(shown, _lines(document))))
+
+
+def _find_line(resolver: Resolver, outcome: ValueOutcome) -> str | None:
+    """The place of the dotenv line that decides on a variable, even if it is empty or commented out."""
+    if not resolver.manifest.dotenvs:
+        return None
+    name, dotenv = outcome.name, resolver.dotenv
+    if outcome.source is None:
+        file = dotenv.find_disabled(name) or dotenv.find_decider(name)
+    else:
+        file = next((each for layout in dotenv.layouts for each in layout.files if each.path == outcome.source), None)
+    return None if file is None else file.format_place(name)
 
 
 def _list_others(session: Session, outcome: ValueOutcome) -> list[PlaceExplained]:
@@ -205,14 +223,15 @@ def _lines(document: Explained) -> list[str]:
     name = document["name"]
     lines = []
     if (status := document["status"]) is not None:
-        source = f" {describe_place(document['source'] or '')}" if status == "resolved" else ""
+        source = f" {document['line'] or describe_place(document['source'] or '')}" if status == "resolved" else ""
         problem = (
             f": {document['problem']}"
             if document["problem"] and (status not in ("protected", "resolved") or not document["source"])
             else ""
         )
         is_sentence = status == "invalid" and document["source"] is not None
-        lines.append(f"{document['problem']}." if is_sentence else f"{name} {_SENTENCES[status]}{source}{problem}.")
+        state = "has no value" if status == "missing_optional" and problem else _SENTENCES[status]
+        lines.append(f"{document['problem']}." if is_sentence else f"{name} {state}{source}{problem}.")
     if document["due"] is not None:
         lines.append(f"It {document['due']}.")
     if document["changed"] is not None:
