@@ -163,7 +163,7 @@ def test_explain_and_check_name_the_source_that_run_uses(projects: CommandLine) 
 
     assert find_sources(DATABASE_URL="mine") == {"env ($DATABASE_URL)"}
     assert b"database-url): not used here" in projects("explain", "DATABASE_URL", env={"DATABASE_URL": "mine"}).out
-    assert projects("explain", "PORT").out.startswith(b"PORT comes from .env.")
+    assert projects("explain", "PORT").out.startswith(b"PORT comes from .env:4.")
     manifest = projects.directory / "factorywager.toml"
     manifest.write_text(
         manifest.read_text().replace("loaders = []", "").replace("[dotenv]", '[dotenv]\nloaders = ["bun"]')
