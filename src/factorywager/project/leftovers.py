@@ -23,15 +23,13 @@ if TYPE_CHECKING:
 _HOLDING: Final = ("store", "dotenv", "file", "env")  # the kinds of places that are listed only if they have a value
 
 
-def warn_of_leftover(session: Session, name: str, removed: Ref) -> bool:
-    """Warn if a name has another value now that its entry is removed, or was not there. Returns whether it has."""
+def warn_of_leftover(session: Session, name: str, removed: Ref) -> None:
+    """Warn if a name has another value now that its entry is removed, or was not there."""
     try:
         if (found := _find_leftover(session, name, removed)) is not None:
             session.output.warning(f"{name} still has a value at {found[0]}; {found[1]}")
-            return True
     except FactoryWagerError as error:  # the removal itself has succeeded
         session.output.warning(f"could not check whether {name} has a value elsewhere: {error.message}")
-    return False
 
 
 def warn_if_unused(session: Session, ref: Ref) -> None:

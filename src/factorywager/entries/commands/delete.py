@@ -68,8 +68,9 @@ def run(session: Session, options: Options) -> Result[Deleted | DeletedService]:
     if is_project or not (deleted and session.has_named_service):
         from ...project.leftovers import warn_of_leftover
 
-        if not warn_of_leftover(session, options.name, ref) and is_project and undeclaring is None:
-            undeclaring = offer_undeclaring(session, ref, may_ask=deleted and not (options.yes or options.dry_run))
+        warn_of_leftover(session, options.name, ref)
+    if is_project and undeclaring is None:
+        undeclaring = offer_undeclaring(session, ref, may_ask=deleted and not (options.yes or options.dry_run))
     result: Result[Deleted | DeletedService] = Result(
         lambda: {
             "service": ref.service,

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ...errors import ArgumentValueError, ConflictError, FactoryWagerError
 from ...project import current, naming
 from ...project.demands import warn_of_need
-from ...project.leftovers import has_any_value
+from ...project.leftovers import find_used_place, has_any_value
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -75,10 +75,13 @@ def plan_undeclaring(session: Session, name: str) -> Undeclaring:
 def offer_undeclaring(session: Session, ref: Ref, *, may_ask: bool) -> Undeclaring | None:
     """After a deletion, ask whether to remove a required variable that has no value left; if it stays, warn of it."""
     variable = naming.find_declared_variable(session, ref)
-    if may_ask and session.at_terminal and variable is not None:
+    if variable is not None and not session.dry_run:
         manifest = current.project(session).manifest
         with suppress(FactoryWagerError):  # the warning's command explains it
-            if manifest.requires(manifest.declarations[variable]) and not has_any_value(session, variable):
+            if (used := find_used_place(session, variable)) is not None and used.kind != "env":
+                return None  # `run` keeps working
+            asks = may_ask and session.at_terminal and manifest.requires(manifest.declarations[variable])
+            if asks and not has_any_value(session, variable):
                 plan = plan_undeclaring(session, variable)
                 file = os.path.relpath(plan.change.path)
                 if session.prompts.confirm(f"`fw run` requires {variable}. Also remove it from {file}?"):
