@@ -41,8 +41,8 @@ def test_set_is_silent_about_the_file_of_another_mode(command: CommandLine) -> N
 
 def test_a_scheduled_rotation_names_the_line(command: CommandLine) -> None:
     _import_and_edit(command, "API_TOKEN=dummy")
-    policy = '[secrets.API_TOKEN]\nexpires = "2020-01-31"\nrotate = { driver = "generated" }'
-    write(command, {"factorywager.toml": read(command, "factorywager.toml").replace("[secrets.API_TOKEN]", policy)})
+    policy = '{ expires = "2020-01-31", rotate = { driver = "generated" } }'
+    write(command, {"factorywager.toml": read(command, "factorywager.toml").replace("{}", policy)})
     command("allow")
     assert "API_TOKEN is set in .env:2" in command("rotate", "--due").err
 

@@ -175,13 +175,12 @@ def test_the_library_warns(command: CommandLine, code: str, is_set: bool) -> Non
     assert "1Password reference" in done.err
 
 
-def test_an_env_file_is_rejected_unless_op_runs_next(command: CommandLine, log: Path) -> None:
+def test_an_env_file_gets_a_warning_unless_op_runs_next(command: CommandLine, log: Path) -> None:
     _write(command, _SIMPLE)
     done = command("run", "--env-file", ".env", "--", *_DUMP)
-    assert done.status != 0
-    assert (done.out, "fw import .env" in done.err) == (b"", True)
-    assert command("run", "--env-file", ".env", "--except", "TOKEN", "--", "true").status == 0
-    command("run", "--env-file", ".env", "--", "op", "run", "next")
+    assert (done.status, b"op://" in done.out, "fw import .env" in done.err) == (0, True, True)
+    assert command("run", "--env-file", ".env", "--except", "TOKEN", "--", "true").err == ""
+    assert "1Password" not in command("run", "--env-file", ".env", "--", "op", "run", "next").err
     assert log.read_text() == "next\n"
 
 

@@ -174,8 +174,8 @@ def test_files_of_profiles_are_declared_and_stored_for_them(command: CommandLine
     assert written["secrets"] == {"API_TOKEN": {}, "SENTRY_TOKEN": {"required": ["production"]}, "PORT": port}
     missing = command("run", "--profile", "production", "--", "true")
     assert "`fw migrate .env.production --service " in missing.err
-    lines = re.findall(r"`fw (migrate [^`]*)`", done.err)
-    assert [command(*line.split()).status for line in lines] == [0, 0]
+    lines = re.findall(r"`fw (import [^`]*)`", done.err)
+    assert [command(*line.split()).status for line in lines] == [0]
     for profile in written["profiles"]:
         done = command("run", "--profile", profile, "--", "printenv", "API_TOKEN")
         assert (done.status, done.out.decode()) == (0, f"made-up-{profile}\n"), done.err
