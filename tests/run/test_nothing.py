@@ -76,6 +76,6 @@ def test_the_other_commands_say_why_they_print_nothing(command: CommandLine) -> 
 def test_allow_says_what_a_shell_loads(command: CommandLine) -> None:
     file = command.directory / "factorywager.toml"
     file.write_text('[project]\nname = "p"\n[secrets.A]\n')
-    assert 'add `deliver = "shell"` to its declaration' in command("allow").err
+    assert "run `fw allow --shell`" in command("allow").err
     file.write_text('[project]\nname = "p"\n[secrets.A]\ndeliver = "shell"\n[secrets.B]\n')
     assert command("allow").err.endswith("The shell hook (`fw hook`) will load A in this directory.\n")
