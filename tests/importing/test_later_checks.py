@@ -194,3 +194,17 @@ def test_setup_links_a_fresh_copy_of_the_example_again(tmp_path):
     user.shell("cp .env.example .env")
     assert "Updated .env to use the stored API_TOKEN." in user.fw("setup").err
     assert run_env(user)["API_TOKEN"] == SECRET
+
+
+def test_setup_keeps_a_comment_that_is_not_utf_8(tmp_path):
+    user = import_project(tmp_path, PYTHON | {".env": DOTENV})
+    (user.directory / ".env").write_bytes(b"# cl\xe9\r\nAPI_TOKEN=\r\n")
+    user.do("setup API_TOKEN")
+    assert b"# cl\xe9\r\n# API_TOKEN=fw://" in (user.directory / ".env").read_bytes()
+
+
+def test_setup_does_not_edit_a_file_in_utf_16(tmp_path):
+    user = import_project(tmp_path, PYTHON | {".env": DOTENV})
+    (user.directory / ".env").write_bytes(raw := "API_TOKEN=\r\n".encode("utf-16"))
+    assert "save it as UTF-8" in user.fw("setup API_TOKEN").err
+    assert (user.directory / ".env").read_bytes() == raw

@@ -6,6 +6,7 @@ import os
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
+from ...errors import ArgumentValueError
 from ...model import Ref
 from ...model.reference import written
 from ...project.dotenv.file_names import LOCAL_SUFFIX, parse_mode
@@ -53,7 +54,7 @@ def plan_blanks(layout: Layout, names: Iterable[str], deadline: Deadline) -> Flo
     lacking = [name for name in names if name in layout.table.variables and layout.find_home(name) is None]
     for path in _list_paths(layout, None) if lacking else ():
         if _is_own(layout, path) and (yield from committed_at(path, deadline)) is None:
-            raw = read(os.path.realpath(path))
+            raw = _read_editable(os.path.realpath(path))
             text, newline = raw or b"", b"\r\n" if b"\r\n" in (raw or b"") else b"\n"
             lines = [text.removesuffix(newline)] * bool(text) + [f"{name}=".encode() for name in lacking]
             return ManifestChange(os.path.realpath(path), raw, newline.join([*lines, b""]))
@@ -94,11 +95,20 @@ def plan_links(
         elif os.path.exists(file.path) or any(name in each.lines for each in files):
             ref = Ref(manifest.home_of(name), manifest.declarations[name].entry)
             texts.setdefault(file.real, {})[name] = written(ref, None)
-    before = {path: read(path) for path in texts}
+    before = {path: _read_editable(path) for path in texts}
     return [
         (ManifestChange(path, before[path], replace_lines(before[path] or b"", new)), list(new))
         for path, new in texts.items()
     ]
+
+
+def _read_editable(path: str) -> bytes | None:
+    if b"\0" in ((raw := read(path)) or b""):  # Windows PowerShell's `>` writes UTF-16
+        raise ArgumentValueError(
+            f"cannot update {os.path.relpath(path)}, which is not UTF-8",
+            hint="save it as UTF-8, then run the command again",
+        )
+    return raw
 
 
 def _find_examples(layout: Layout) -> dict[str, str]:

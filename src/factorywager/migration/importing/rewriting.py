@@ -39,7 +39,7 @@ def replace_values(raw: bytes, changes: Iterable[tuple[Found, str]]) -> bytes:
 
 def replace_lines(raw: bytes, texts: Mapping[str, str]) -> bytes:
     """The file with new comments or references for these variables; one without a line gets it at the end."""
-    text = raw.removeprefix(BOM_UTF8).decode()
+    text = raw.removeprefix(BOM_UTF8).decode(errors="surrogateescape")  # a comment may be in Latin-1
     lacking = texts.keys() - index_lines(text).keys()
     for at in sorted((at for name, at in list_disabled(text).items() if name in lacking), reverse=True):
         text = text[:at] + text[at:].lstrip("# \t")  # it keeps its place, since later lines may be built from it
@@ -53,7 +53,7 @@ def replace_lines(raw: bytes, texts: Mapping[str, str]) -> bytes:
     added = [_format_line(name, new, exported=False) + newline for name, new in texts.items() if name not in lines]
     if added and made and not made.endswith(("\n", "\r")):
         made += newline
-    return add_header(BOM_UTF8 * raw.startswith(BOM_UTF8) + "".join([made, *added]).encode())
+    return add_header(BOM_UTF8 * raw.startswith(BOM_UTF8) + "".join([made, *added]).encode(errors="surrogateescape"))
 
 
 def _format_line(name: str, text: str, *, exported: bool) -> str:
