@@ -239,6 +239,7 @@ def _find_declared(
         return found if command.scope is None else found._replace(settings={})
     finally:
         if imported is not None:
+            resources.watched += [path for layout in resolver.dotenv.layouts for path in layout.watched]
             resources.watched += resolver.dotenv.watched
         resolver.close()
 

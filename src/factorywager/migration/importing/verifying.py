@@ -126,8 +126,10 @@ def _deliver(
     resolver = open_resolver(operations, project)
     try:
         names = [name for name in visible(manifest, "run") if name in resolver.dotenv.by_name]
-        # each app is checked in its own folder, and all of them together at the root
-        delivery = Delivery(resolver, Request({}, warn, serves_members=project.directory == project.root))
+        # Each secret is checked in its own folder, and all apps together at the root.
+        above = {name for table in manifest.dotenvs if table.directory != project.directory for name in table.variables}
+        request = Request({}, warn, admits=lambda name: name not in above)
+        delivery = Delivery(resolver, request._replace(serves_members=project.directory == project.root))
         outcomes = yield from resolver.resolve_all(visible(manifest, "run"))
         protected = {name for name, each in outcomes.items() if each.is_protected}
         names = [name for name in names if name not in protected]  # their writes were verified
@@ -142,7 +144,7 @@ def _deliver(
         own = Inheritance(os.environ, project).own
         if missing := [name for name in missing if name not in own]:
             warn(f"`fw run` still needs a value for {', '.join(missing)}; run `fw setup`")
-        yield from delivery.arrange(values)
+        yield from delivery.arrange({name: value for name, value in values.items() if name not in above})
     finally:
         resolver.close()
     return delivery.variables, manifest.declarations.keys() - set(names)

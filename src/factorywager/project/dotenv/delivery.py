@@ -264,7 +264,6 @@ class Delivery:
             values: those that are known already.
             plain: the variables that the program gets under their own names; this adjusts them.
         """
-        self._resolver.dotenv.watched += layout.watched
         if TOX in layout.table.loaders:
             self._tox_folders += [layout.table.directory, layout.top]
         self.unset += [name for name in layout.table.variables if resolver.dotenv.is_stale(name)]
@@ -486,7 +485,7 @@ class Delivery:
     def _serve_member(self, member: Resolver) -> Flow[dict[str, str]]:
         """Serve one app; returns the values that need a plain variable."""
         request, layout, declared = self._request, member.dotenv.layouts[-1], member.manifest.declarations
-        self._resolver.dotenv.watched += member.project.present
+        self._resolver.dotenv.watched += [*member.project.present, *layout.watched]
         self.known.update(layout.table.variables)
         names = [
             name for name in layout.table.variables if request.admits(name) and declared[name].reaches(request.level)

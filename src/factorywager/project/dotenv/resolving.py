@@ -33,7 +33,7 @@ class DotenvSources:
         layouts: one for each table, from the repository's root down.
         by_name: the layout that governs each variable.  Values that are delivered as files have none.
         parts: the variables from which each stored template was built.
-        watched: the files that a delivery was made from.
+        watched: the files of the apps below that a delivery was made from.
     """
 
     def __init__(self, project: Project, environment: Mapping[str, str]) -> None:
