@@ -12,6 +12,7 @@ import pytest
 from harness.command_line import CommandLine
 from importing.workshop import (
     DJANGO,
+    NEXT,
     OTHER,
     SECRET,
     commit,
@@ -87,7 +88,7 @@ def test_the_example_wins_once_it_is_copied_over_an_imported_file(shop: CommandL
 
 
 def test_the_default_in_the_base_file_applies_once_the_local_line_is_gone(command: CommandLine) -> None:
-    import_files(command, {**PYTHON, ".env": EXAMPLE, ".env.local": f"DATABASE_URL={URL}\n"}, ".env.local")
+    import_files(command, {**NEXT, ".env": EXAMPLE, ".env.local": f"DATABASE_URL={URL}\n"}, ".env.local")
     write(command, {".env.local": ""})
     assert URL not in run_env(command).values()
 
