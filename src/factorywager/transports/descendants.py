@@ -79,7 +79,9 @@ def list_processes() -> Iterator[ProcessInfo]:
     if sys.platform == "linux":
         with suppress(OSError):
             yield from filter(None, (_read_process(int(name)) for name in os.listdir("/proc") if name.isdigit()))
-    elif sys.platform != "win32":
+    elif sys.platform == "win32":
+        yield from ()
+    else:
         for line in _run_ps("-A", "-o", "pid=,ppid=,pgid=,stat=,lstart="):
             with suppress(OSError, ValueError):  # it has ended
                 pid, parent, group, state, started = line.split(None, 4)
