@@ -173,7 +173,7 @@ def test_files_of_profiles_are_declared_and_stored_for_them(command: CommandLine
     port = {"type": "port", "required": ["production"], "secret": False, "chain": ["store", "env", "dotenv-of-profile"]}
     assert written["secrets"] == {"API_TOKEN": {}, "SENTRY_TOKEN": {"required": ["production"]}, "PORT": port}
     missing = command("run", "--profile", "production", "--", "true")
-    assert "`fw migrate .env.production --service " in missing.err
+    assert "`fw import .env.production` to move" in missing.err
     lines = re.findall(r"`fw (import [^`]*)`", done.err)
     assert [command(*line.split()).status for line in lines] == [0]
     for profile in written["profiles"]:
@@ -207,9 +207,21 @@ def test_init_and_run_name_the_file_that_has_the_values(command: CommandLine) ->
     (command.directory / ".env").write_text("API_TOKEN=made-up-1\nPORT=80\n")
     assert "run `fw import` to move the secrets out of .env.\n" in command("init").err
     done = command("run", "--", "true")
-    assert "`fw migrate --only API_TOKEN` to store the values from .env" in done.err
-    assert command("migrate", "--only", "API_TOKEN").status == 0
+    assert "`fw import .env` to move the values" in done.err
+    assert command("import", ".env").status == 0
+    assert "made-up-1" not in (command.directory / ".env").read_text()
     assert command("run", "--", "true").status == 0
+
+
+@pytest.mark.parametrize("declaration", ["{}", "{ secret = false }"])
+def test_the_advice_of_run_moves_a_value_that_looks_harmless(command: CommandLine, declaration: str) -> None:
+    (command.directory / ".env").write_text("REGION=north\n")
+    (command.directory / "factorywager.toml").write_text(
+        f'[project]\nname = "shop"\n[secrets]\nREGION = {declaration}\n'
+    )
+    (line,) = re.findall(r"`fw (import [^`]*)`", command("run", "--", "true").err)
+    assert command(*line.split()).status == 0
+    assert command("run", "--", "printenv", "REGION").out == b"north\n"
 
 
 def test_what_another_program_puts_into_a_file_is_not_demanded(command: CommandLine) -> None:
@@ -250,7 +262,7 @@ def test_what_symfony_writes_into_a_new_file_is_no_secret(command: CommandLine) 
         "To move the secrets in .env.local, run `fw import .env.local`."
         in command("migrate", "--replace", "--declare").err
     )
-    assert "`fw migrate .env.local --only DATABASE_URL` to store" in command("run", "--", "true").err
+    assert "`fw import .env.local` to move" in command("run", "--", "true").err
     assert command("migrate", "--replace", "--declare", ".env.local").status == 0
     done = command("run", "--", "printenv", "DATABASE_URL", "MAILER_DSN")
     assert (done.out, done.err) == (b"postgresql://app:made-up-1@127.0.0.1/app\nnull://null\n", "")
@@ -264,7 +276,7 @@ def test_migrate_names_the_file_that_has_the_secrets_instead(command: CommandLin
         "To move the secrets in .env.local, run `fw import .env.local`.\n"
     )
     missing = command("run", "--", "true").err
-    assert "`fw migrate .env.local --only API_TOKEN` to store the values from .env.local" in missing
+    assert "`fw import .env.local` to move" in missing
     assert command("migrate", "--replace", "--declare", ".env.local").status == 0
     assert command("run", "--", "printenv", "API_TOKEN", "PORT").out == b"made-up-token-1234567\n80\n"
 

@@ -50,18 +50,16 @@ def check(manifest: Manifest, outcomes: Mapping[str, ValueOutcome], *, at_run: b
     names = [each.name for each in [*missing, *invalid] if manifest.keeper(each.declaration) is not None]
     said = " ".join([spell_command(manifest, "setup"), *(names if len(names) <= _NAMED else ())])
     hint = f"run `{said}` to enter {'a value' if len(names) == 1 else 'the values'}" if names else None
-    own = manifest.profiles[-1]
-    of_profile = f"{_FILE}.{own}"
-    files = [(of_profile, [of_profile, "--service", f"{manifest.service}/{own}"])]
+    files = [f"{_FILE}.{manifest.profiles[-1]}"]
     if DEFAULT in manifest.profiles:  # the values of these files are stored for that profile
-        files += [(_OF_ONE_MACHINE, [_OF_ONE_MACHINE]), (_FILE, [])]
-    for file, taking in files:
+        files += [_OF_ONE_MACHINE, _FILE]
+    for file in files:
         # A value that is invalid in the file would be just as invalid in the store.
         in_file = [each.name for each in invalid if (each.source or "").endswith(f"{file})")]
         if written := _written(file, [name for name in names if name not in in_file]):
-            which = ["--all"] if len(written) > _NAMED else [word for name in written for word in ("--only", name)]
-            command = " ".join(["fw migrate", *taking, *which])
-            hint = f"run `{command}` to store the values from {file}"
+            which = " --all" if len(written) > _NAMED else "".join(f" --only {name}" for name in written)
+            is_detected = all(written.values()) and all(manifest.declarations[name].secret for name in written)
+            hint = f"run `fw import {file}{'' if is_detected else which}` to move the values to the store"
             break
     else:
         if names and not os.path.lexists(_FILE) and (other := find_in_main_work_tree(_FILE)) and _written(other, names):
@@ -93,17 +91,17 @@ def spell_command(manifest: Manifest, command: str) -> str:
     return f"fw {command} --profile {','.join(each for each in manifest.profiles if each != DEFAULT)}"
 
 
-def _written(file: str, names: Sequence[str]) -> list[str]:
-    """The variables among these whose values are in a file of the current directory that is no source."""
-    from ..formats.classification import is_value
+def _written(file: str, names: Sequence[str]) -> dict[str, bool]:
+    """The variables among these that have a value in a dotenv file, and whether that looks like a secret."""
+    from ..formats.classification import is_value, suspect
     from ..formats.dotenv import read_values
     from ..transports.files.reading import read_found
 
     try:
         values = read_values(read_found(file, 1 << 20), file, {}) if names else {}
     except (OSError, FactoryWagerError):
-        return []
-    return [name for name in names if is_value(name, values.get(name) or "")]
+        return {}
+    return {name: suspect(name, values[name]) is not None for name in names if is_value(name, values.get(name) or "")}
 
 
 def find_in_main_work_tree(path: str) -> str | None:
