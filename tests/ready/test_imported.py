@@ -58,10 +58,11 @@ def test_a_dotenv_file_that_appears_and_changes(shop: Ready) -> None:
     local.write_text("LOG_LEVEL=debug\n")
     assert _run(shop, served=True) == first
     local.write_text("LOG_LEVEL=debug\nSESSION_SECRET=development\n")
-    stopped = _run(shop, served=False)
-    assert (stopped.status != 0, stopped.out, ".env.development" in stopped.err) == (True, b"", True)
+    done = shop.refused("run", "--", "env")  # a worker writes no file
+    assert (done.status, ".env was updated" in done.err, "SESSION_SECRET" in _parse(done)) == (0, True, False)
+    assert _run(shop, served=True).out.count(_SECRET.encode()) == 1
     local.unlink()
-    assert _run(shop, served=True) == first
+    assert _parse(_run(shop, served=True))["SESSION_SECRET"] == _SECRET
 
 
 def test_a_reference_that_is_removed(shop: Ready) -> None:
@@ -69,6 +70,6 @@ def test_a_reference_that_is_removed(shop: Ready) -> None:
     (reference,) = re.findall(r"\$\{(\w+)\}", file.read_text())
     assert reference in _parse(_run(shop, served=True))
     file.write_text(re.sub(r"(?m)^DATABASE_URL=.*$", "DATABASE_URL=postgresql://localhost:5432/shop", file.read_text()))
-    done = _run(shop, served=False)  # `run` has a note to print
+    done = shop.refused("run", "--", "env")  # `run` has a note to print
     assert "DATABASE_URL" in done.err
     assert _URL not in _parse(done).values()

@@ -306,7 +306,7 @@ class Delivery:
                 text += f", and could not be read: {error.message}"
             if value is None:
                 if line.form != "reference":  # `_read_lines` reports those
-                    request.advise(text)
+                    request.advise(f"{text}; run `fw import` to declare it, or remove the line")
                 continue
             found[name] = value
             is_wanted = not is_callers and (

@@ -26,5 +26,7 @@ def describe_hiding_line(resolver: Resolver, variable: str) -> str | None:
     line = file.lines[variable]
     can_link = file is home and is_sample(layout, line) and not list_parts(line.text)
     fix = f"run `fw setup {variable}`" if can_link else "remove that line"
+    if file is home and not can_link and any(each.file_only for each in layout.loaders):
+        fix += f" and run `fw setup {variable}`"
     state = "set" if line.text.strip("'\"") else "empty"
     return f"{variable} is {state} in {file.format_place(variable)}, {hides}; {fix} to use it"

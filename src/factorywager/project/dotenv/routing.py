@@ -249,7 +249,7 @@ class Routing:
         loaders, parts = layout.loaders, collect_parts(layout, [line.name])
         is_built = bool(list_parts(line.text)) and not line.text.startswith("'")
         if not is_built and not is_sample(layout, line) and choose_form(layout, home, line.name, value).form != "value":
-            self._advise(
+            self._mention(
                 f"using the plaintext value of {line.name} in {_show(home)}, not a stored one; run "
                 f"`fw import {_show(home)}` to move it to the store"
             )

@@ -93,6 +93,10 @@ def read_settings(
             outcome = outcome._replace(status=ValueStatus.FAILED, problem=problem, error=failed.error)
         elif missing := next((each for each in absent if resolver.manifest.requires(declared[each])), None):
             outcome = outcome._replace(problem=f"it depends on {missing}, which has no value here")
+        elif text is None and is_unresolved(home.lines[name].text):
+            from ...model.op_references import describe_unresolved
+
+            outcome = outcome._replace(problem=describe_unresolved([name], os.path.relpath(source)))
         elif text is None:
             outcome = outcome._replace(problem=f"its line in {os.path.relpath(source)} has a reference, not a value")
         else:
