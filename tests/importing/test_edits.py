@@ -121,6 +121,21 @@ def test_resolve_follows_the_file(shop: CommandLine) -> None:
     assert (done.out.decode(), done.err) == ("sk_test_dummy\n", "")
 
 
+@pytest.mark.parametrize("value", ["", "sk_test_dummy"])
+@pytest.mark.parametrize("loader", [{}, PYTHON], ids=["no loader", "python-dotenv"])
+def test_the_file_of_the_selected_profile_decides(command: CommandLine, loader: dict[str, str], value: str) -> None:
+    files = {".env": f"STRIPE_KEY={OTHER}\n", ".env.production": f"STRIPE_KEY={SECRET}\n"}
+    import_files(command, loader | files, *files)
+    write(command, {".env.production": f"STRIPE_KEY={value}\n"})
+    assert export(command) == {"STRIPE_KEY": OTHER}
+    command.env["FACTORYWAGER_PROFILE"] = "production"
+    assert command("run", "--", "true").err == ""
+    assert set(run_env(command).values()) == {value}
+    assert export(command).get("STRIPE_KEY", "") == value
+    assert command("setup", "STRIPE_KEY", stdin=f"{SECRET}\n".encode()).status == 0
+    assert export(command) == {"STRIPE_KEY": SECRET}
+
+
 def test_a_value_that_is_built_from_an_edited_line_follows_it(command: CommandLine) -> None:
     import_files(command, {**PYTHON, ".env": f"DB_PASSWORD={SECRET}\nURL=postgres://app:${{DB_PASSWORD}}@db/x\n"})
     replace_line(command, "DB_PASSWORD", "DB_PASSWORD=changeme")

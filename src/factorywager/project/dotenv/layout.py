@@ -111,6 +111,7 @@ class Layout:
         self._folders = [folder for folder in folders if is_within(folder, table.directory)]
         self._contents = contents or {}
         self.ignored: str | None = None  # the real path of a file that this process serves itself
+        self.profiles: Sequence[str] = ()  # the selected ones, weakest first; set it before any other use
         self._sources: dict[str, str] = {}
 
     @cached_property
@@ -194,7 +195,10 @@ class Layout:
         return os.path.normpath(os.path.join(self.table.directory, relative))
 
     def find_home(self, name: str) -> DotenvFile | None:
-        """The strongest imported file that has a line for a variable in every mode; a moved secret's comes first."""
+        """The strongest imported file that has a line for a variable in every mode; a moved secret's comes first.
+
+        A value that the user has put in a secret's place in the file of a selected profile comes before that.
+        """
         return self._homes.get(name)
 
     def find_line(self, name: str) -> Line | None:
@@ -279,7 +283,10 @@ class Layout:
     def _homes(self) -> Mapping[str, DotenvFile]:
         files = [file for file in reversed(self.imported) if file.mode is None]
         moved = {name: file for file in files for name, line in file.lines.items() if line.form != "value"}
-        return {name: file for file in files for name in file.lines} | moved
+        chosen = [file for profile in self.profiles for file in reversed(self.imported) if file.mode == profile]
+        last = {name: file for file in chosen for name in self.table.variables if name in file.lines}
+        edited = {name: file for name, file in last.items() if not file.lines[name].is_moved and self.is_adopted}
+        return {name: file for file in files for name in file.lines} | moved | edited
 
     @cached_property
     def _files_by_name(self) -> Mapping[str, Sequence[DotenvFile]]:

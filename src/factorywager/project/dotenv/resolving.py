@@ -44,6 +44,8 @@ class DotenvSources:
         self._profiles = manifest.profiles
         top = top_of(project.root) or project.root
         self.layouts = [Layout(table, top, [here(), *manifest.members]) for table in manifest.dotenvs]
+        for layout in self.layouts:
+            layout.profiles = self._profiles
         self.watched: list[str] = []
         self.parts: dict[str, list[str]] = {}
         self.by_name = {
@@ -94,7 +96,7 @@ class DotenvSources:
         if layout is None or home is None or not is_deciding(layout, home.lines[name]):
             return None
         is_moved = any(name in file.lines and file.lines[name].is_moved for file in self._list_active(layout))
-        return None if is_moved else home  # the user chose the profile of that file
+        return None if is_moved and home.mode is None else home  # the user chose the profile of that file
 
     def find_disabled(self, name: str) -> DotenvFile | None:
         """The file in which the user has switched a secret off, by commenting its line out."""
@@ -121,10 +123,11 @@ class DotenvSources:
             return None
         if (off := self.find_disabled(name)) is not None:
             return f"it is commented out in {off.format_place(name)}"
-        files = [file for file in self._list_active(layout) if name in file.lines]
+        decider = self.find_decider(name)
+        files = [decider] if decider else [file for file in self._list_active(layout) if name in file.lines]
         if any(file.lines[name].is_moved or file.lines[name].text.strip("'\"") for file in files):
             return None
-        if self.find_decider(name) is None and (self._manifest.origin(name, "required") or not layout.has_own_file):
+        if decider is None and (self._manifest.origin(name, "required") or not layout.has_own_file):
             return None
         return f"it is empty in {files[0].format_place(name)}" if files else "your dotenv file does not use it"
 
