@@ -168,7 +168,7 @@ def test_another_branch_runs_commands_only_as_they_were_allowed(tmp_path):
 
 
 @pytest.mark.long
-def test_a_repository_that_anybody_can_write_in_a_shared_folder_is_not_used(tmp_path):
+def test_a_repository_planted_in_a_shared_folder_is_not_used(tmp_path):
     user = import_on_main(tmp_path, COMMENTS | DOTENV | {"src/app.py": ""})
     os.chmod(user.directory, 0o1777)
     os.chmod(user.directory / ".git", 0o777)

@@ -222,7 +222,7 @@ def test_a_line_counts_on_a_branch_whose_manifest_lacks_it(command: CommandLine,
     assert export(command)["STRIPE_KEY"] == SECRET
 
 
-def test_an_undeclared_line_gets_no_secret_of_another_project_and_no_dangerous_one(shop: CommandLine) -> None:
+def test_an_undeclared_line_gets_no_foreign_or_dangerous_secret(shop: CommandLine) -> None:
     service = read_manifest(shop)["project"]["service"]
     for name in ("fw://com.example.blog/token", f"fw://{service}/node-options"):
         assert shop("set", name, stdin=b"example").status == 0

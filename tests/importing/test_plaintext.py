@@ -7,6 +7,7 @@ from contextlib import chdir
 
 import pytest
 
+from factorywager.flow.blocking import run
 from factorywager.formats.classification import suspect
 from factorywager.migration.importing.plaintext import list_plaintext_warnings
 from factorywager.project.dotenv.file_names import is_example
@@ -27,7 +28,7 @@ def list_warnings(command: CommandLine) -> list[str]:
     folder, manifest = str(command.directory), read_manifest(command)
     table = DotenvTable(folder)._replace(variables=list(manifest["secrets"]), **manifest["dotenv"])
     with chdir(folder):
-        return list_plaintext_warnings(Layout(table, folder))
+        return run(list_plaintext_warnings(Layout(table, folder)))
 
 
 @pytest.mark.parametrize(

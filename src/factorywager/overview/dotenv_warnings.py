@@ -33,7 +33,7 @@ def find_dotenv_warnings(resolver: Resolver, *, offline: bool = False) -> Flow[l
             for layout in each.dotenv.layouts if each is resolver else each.dotenv.layouts[-1:]:
                 if not offline:
                     warnings += yield from find_hiding_lines(each, layout.table.variables)
-                warnings += list_plaintext_warnings(layout)
+                warnings += yield from list_plaintext_warnings(layout)
                 warnings += list_setter_warnings(layout)
                 warnings += list_reader_warnings(layout, survey(layout.top))
         finally:

@@ -124,7 +124,7 @@ def _import(session: Session, options: Options, named: Sequence[ValueFile], migr
     try:
         gathered = session.run(gather(named, services, Deadline(options.timeout)))
     except NotFoundError:
-        for text in describe_alternatives(os.curdir):
+        for text in session.run(describe_alternatives(os.curdir)):
             session.output.warning(text)
         raise
     if all(file.source.is_encrypted for file in gathered.files):

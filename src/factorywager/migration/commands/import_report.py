@@ -136,7 +136,7 @@ class ImportReport:
                 for each in plan.left
                 if not self._only and each.name not in self._without and not self._is_stuck(each)
             ]
-            yield from describe_leftovers(undecided, Layout(plan.table, self._gathered.survey.top))
+            yield from self._session.run(describe_leftovers(undecided, Layout(plan.table, self._gathered.survey.top)))
 
     def _describe_new_tables(self) -> Iterator[str]:
         """Releases before 1.4.0 reject ``[dotenv]``, and teammates may already use a committed manifest with one."""

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 from ...detection.heuristics import Look
 from ...detection.names import explains_random_value, named
 from ...errors import FactoryWagerError
-from ...flow import Deadline, blocking
+from ...flow import Deadline
 from ...formats.classification import CONFIGURATION, rate_randomness, suspect
 from ...model.reference import is_reference
 from ...model.shell import join_arguments
@@ -19,6 +19,7 @@ from ...project import value_files
 from ...project.dotenv.file_names import is_copy
 from ...project.dotenv.values import is_sample
 from ...transports.git import committed_at
+from ...transports.repositories import top_of
 from ..selection import looks_like
 from ..unparsed import unparsed_secrets
 from .cautions import join_names
@@ -27,6 +28,7 @@ from .finding import USUAL
 from .reading import ImportFile
 
 if TYPE_CHECKING:
+    from ...flow import Flow
     from ...project.dotenv.layout import Layout
     from ...project.value_files import ValueFile
 
@@ -39,12 +41,15 @@ _ALTERNATIVES: Final = (
 )
 
 
-def list_plaintext_warnings(layout: Layout) -> list[str]:
+def list_plaintext_warnings(layout: Layout) -> Flow[list[str]]:
     """One warning for each group of values that may be secrets.  It judges lines as `import` does."""
     folders, imported = _list_folders(layout), {file.path for file in layout.imported}
     paths = [file.path for file in layout.files if os.path.dirname(file.path) in folders]
     imported.update(layout.locate(name) for name in USUAL)
-    files = [file for path in paths if (file := _read_file(path, takes=path in imported)) is not None]
+    files = []
+    for path in paths:
+        if (file := (yield from _read_file(path, takes=path in imported))) is not None:
+            files.append(file)
     candidates = judge_files(files, layout)
     secrets = [each for each in candidates if not each.is_committed and _is_movable_secret(each, layout)]
     warnings = [
@@ -58,15 +63,33 @@ def list_plaintext_warnings(layout: Layout) -> list[str]:
             warnings.append(f"{file.shown} seems to have a secret in a comment or command ({where}); remove it by hand")
     # `import` has listed identifiers such as CLIENT_ID once; nothing would end a warning about them here
     rest = [each for each in candidates if each.reason or not _is_identifier(each)]
-    return [*warnings, *describe_leftovers(rest, layout)]
+    return warnings + (yield from describe_leftovers(rest, layout))
 
 
-def describe_leftovers(candidates: Sequence[Candidate], layout: Layout) -> Iterator[str]:
+def describe_leftovers(candidates: Sequence[Candidate], layout: Layout) -> Flow[list[str]]:
     """Warnings for what a bare `import` does not move: committed secrets, random settings, and other files.
 
     Args:
         candidates: the values that stay.
     """
+    warnings = list(_describe_values(candidates, layout))
+    for folder in _list_folders(layout):
+        warnings += _describe_copies(folder, layout)
+        warnings += yield from describe_alternatives(folder)
+    return warnings
+
+
+def describe_alternatives(folder: str) -> Flow[list[str]]:
+    """Warnings for the files of a folder that have secrets in place of a dotenv file."""
+    warnings = []
+    for name, format_name, advice in _ALTERNATIVES:
+        source = yield from _read_source(os.path.join(folder, name), format_name)
+        if source is not None and (names := [each.key for each in source.found if looks_like(source, each)]):
+            warnings.append(f"{source.given} has {join_names(names)} in plaintext; {advice}")
+    return warnings
+
+
+def _describe_values(candidates: Sequence[Candidate], layout: Layout) -> Iterator[str]:
     committed = [each for each in candidates if each.is_committed and _is_movable_secret(each, layout)]
     for file, names in _group_names(committed):
         yield (
@@ -79,17 +102,6 @@ def describe_leftovers(candidates: Sequence[Candidate], layout: Layout) -> Itera
             f"{join_names(names)} in {file.shown} {subject}; to move a secret that was missed, run "
             f"`{_format_import(file, names if len(names) == 1 else ['NAME'], is_setting=True)}`"
         )
-    for folder in _list_folders(layout):
-        yield from _describe_copies(folder, layout)
-        yield from describe_alternatives(folder)
-
-
-def describe_alternatives(folder: str) -> Iterator[str]:
-    """Warnings for the files of a folder that have secrets in place of a dotenv file."""
-    for name, format_name, advice in _ALTERNATIVES:
-        source = _read_source(os.path.join(folder, name), format_name)
-        if source is not None and (names := [each.key for each in source.found if looks_like(source, each)]):
-            yield f"{source.given} has {join_names(names)} in plaintext; {advice}"
 
 
 def _is_movable_secret(candidate: Candidate, layout: Layout) -> bool:
@@ -142,18 +154,20 @@ def _list_folders(layout: Layout) -> list[str]:
     return list(dict.fromkeys([layout.table.directory, *map(os.path.dirname, paths)]))
 
 
-def _read_file(path: str, *, takes: bool) -> ImportFile | None:
+def _read_file(path: str, *, takes: bool) -> Flow[ImportFile | None]:
     with suppress(FactoryWagerError):
-        if (source := _read_source(path, "dotenv")) is not None:
-            return ImportFile(path, source, (), blocking.run(committed_at(path, Deadline(_SECONDS))), takes)
+        if (source := (yield from _read_source(path, "dotenv"))) is not None:
+            in_git = top_of(os.path.dirname(path)) is not None
+            committed = (yield from committed_at(path, Deadline(_SECONDS))) if in_git else None
+            return ImportFile(path, source, (), committed, takes)
     return None
 
 
-def _read_source(path: str, format_name: str) -> ValueFile | None:
+def _read_source(path: str, format_name: str) -> Flow[ValueFile | None]:
     """``None`` for an encrypted file, a pipe, and a file that `import` would reject with its own message."""
     with suppress(FactoryWagerError):
         if os.path.isfile(path):
-            source = blocking.run(value_files.read(os.path.relpath(path), format_name, Deadline(_SECONDS)))
+            source = yield from value_files.read(os.path.relpath(path), format_name, Deadline(_SECONDS))
             return None if source.is_encrypted else source
     return None
 
