@@ -74,6 +74,8 @@ def test_answers_as_the_released_program_did(home: Place, release: str, name: st
 
         found = differences(expected, answers(check, run, home.home))
     found = [each for each in found if not _MESSAGE.search(each)]
+    if name == "import, run":  # DATABASE_URL is built in .env, and that line decides, so no source is tried any more
+        found = [each for each in found if not each.startswith("[2].json.variables[2].tried is []")]
     if name in _CODE:
         found = [each for each in found if ".content is " not in each]
     if found:
