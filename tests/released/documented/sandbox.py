@@ -20,6 +20,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
+from factorywager.project.dotenv.header import remove_header
 from harness.parts import require
 from released.place import MOUNT, environment
 from released.sessions import MANIFEST
@@ -201,7 +202,8 @@ def _describe_file(path: Path) -> str:
     if path.name == "factorywager.toml":
         return json.dumps(tomllib.loads(path.read_text()), sort_keys=True).replace('"', "")
     if _READ_FILES.search(path.name):
-        return f"{mode} {'as at the start' if path.read_text() == plan.DOTENV else repr(path.read_text())}"
+        text = remove_header(path.read_text().encode()).decode()  # a comment for people, like a message
+        return f"{mode} {'as at the start' if text == plan.DOTENV else repr(text)}"
     return mode
 
 
