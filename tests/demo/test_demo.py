@@ -22,6 +22,7 @@ from factorywager.demo.commands import demo, sandbox
 from factorywager.demo.commands.sandbox import ENTRIES, Sandbox
 from factorywager.errors import PlatformError
 from factorywager.model.ref import DEMO, VAULT
+from harness.bus import Bus
 from harness.command_line import CommandLine
 from harness.gnome_keyring import GnomeKeyring
 from harness.process import Process, eventually
@@ -50,9 +51,10 @@ def short(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.fixture
-def filled(keyring: GnomeKeyring) -> Iterator[GnomeKeyring]:
+def filled(keyring: GnomeKeyring, bus: Bus, command: CommandLine) -> Iterator[GnomeKeyring]:
     """A keyring with an entry of the user's, which is the only one at the end."""
     keyring.start()
+    command.env |= bus.variables  # it was made before the bus
     with keyring.raw() as raw:
         raw.create(bun_attributes("com.example", "token"), b"mine")
     yield keyring

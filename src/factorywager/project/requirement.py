@@ -57,9 +57,11 @@ def check(manifest: Manifest, outcomes: Mapping[str, ValueOutcome], *, at_run: b
         # A value that is invalid in the file would be just as invalid in the store.
         in_file = [each.name for each in invalid if (each.source or "").endswith(f"{file})")]
         if written := _written(file, [name for name in names if name not in in_file]):
-            which = " --all" if len(written) > _NAMED else "".join(f" --only {name}" for name in written)
+            which = ["--all"] if len(written) > _NAMED else [word for name in written for word in ("--only", name)]
             is_detected = all(written.values()) and all(manifest.declarations[name].secret for name in written)
-            hint = f"run `fw import {file}{'' if is_detected else which}` to move the values to the store"
+            hint = (
+                f"run `fw import {' '.join([file, *(() if is_detected else which)])}` to move the values to the store"
+            )
             break
     else:
         if names and not os.path.lexists(_FILE) and (other := find_in_main_work_tree(_FILE)) and _written(other, names):
