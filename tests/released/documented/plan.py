@@ -94,6 +94,7 @@ PROGRAMS: Final = (
     *("claude", "codex", "code", "pycharm", "jupyter"),
 )
 PROGRAM: Final = """#!/bin/sh
+[ "${0##*/} $1 $2" = "pnpm config get" ] && { grep -rhsF "$3=" ~/.config/pnpm ~/.npmrc | cut -d= -f2-; exit; }
 echo "${0##*/} $*"
 env | grep -E '^(API_TOKEN|DATABASE_PASSWORD|COLOUR|STRIPE_KEY|GITHUB_TOKEN)=' | sort
 """

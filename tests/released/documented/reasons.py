@@ -16,7 +16,7 @@ REASONS: Final = {
         rf"{_OLD}README\.md inside a project (\+.*STRIPE_KEY|-factorywager run)",
     ],
     "`rotate key` in a project": [
-        r"^a3c7766 docs/guides/rotate\.md.* inside a project .*(rotate (jwt|--undo|sign)|jwks)"
+        r"^(a3c7766|5e5f8d5) docs/guides/rotate\.md.* inside a project .*(rotate (jwt|--undo|sign)|jwks|jwt-sign)"
     ],
     "`migrate` in a project": [r"^6cf2ae4 .* inside a project .  ~/shop/\.env:"],
     "`migrate` of files from several folders": [
