@@ -232,6 +232,13 @@ def test_an_undeclared_line_gets_no_foreign_or_dangerous_secret(shop: CommandLin
     assert run_env(shop) == {"DATABASE_URL": URL, "STRIPE_KEY": SECRET}
 
 
+@pytest.mark.parametrize("line", ["# stripe_key=fw://SERVICE/stripe-key", "stripe_key=${FW_STRIPE_KEY_0A1B2C3D}"])
+def test_an_undeclared_line_gets_no_withheld_secret(shop: CommandLine, line: str) -> None:
+    line = line.replace("SERVICE", read_manifest(shop)["project"]["service"])
+    write(shop, {".env": f"{read(shop, '.env')}{line}\n"})
+    assert SECRET not in run_env(shop, "--except", "STRIPE_KEY").values()
+
+
 @pytest.mark.parametrize("line", ["STRIPE_KEY=test\n", "\ufeffexport STRIPE_KEY='test'\r\n"])
 def test_a_later_file_for_tests_keeps_its_value(shop: CommandLine, line: str) -> None:
     write(shop, {".env.test": line})

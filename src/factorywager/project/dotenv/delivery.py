@@ -285,7 +285,8 @@ class Delivery:
     def _serve_undeclared(self, resolver: Resolver, layout: Layout, plain: dict[str, str]) -> Flow[dict[str, str]]:
         """Read the secrets that were imported on another branch: the file has their lines, and this manifest has not.
 
-        A line can name only what a manifest could without `fw allow`: an entry of this project.
+        A line can name only what a manifest could without `fw allow`: an entry of this project.  The entries of
+        declared variables are left to their declarations, which may withhold them.
         """
         request, found = self._request, {}
         for line in resolver.dotenv.list_undeclared(layout):
@@ -293,6 +294,8 @@ class Delivery:
 
             name = line.name
             refs = [Ref(service, entry) for service in resolver.manifest.services for entry in (entry_name(name), name)]
+            declared = resolver.list_entries(resolver.manifest.declarations)
+            refs = [ref for ref in refs if ref not in declared]
             is_callers = request.callers_first and read_caller(layout, name, request.environment) is not None
             if line.form != "reference":
                 refs = [] if is_callers else _select_refs(line, refs)
