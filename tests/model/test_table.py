@@ -24,6 +24,7 @@ from .situations import (
     EditedFile,
     FarSide,
     Protected,
+    TeamFounder,
     World,
     make_value,
     name_entry,
@@ -228,3 +229,7 @@ def test_two_situations_at_once(draw, user, store, tmp_path, pytestconfig):
     """The run's seed draws the pairs; ``--share 100`` takes them all."""
     pairs = random.Random(f"{pytestconfig.option.seed} {store}").sample(PAIRS, len(PAIRS))
     check_table(pairs[draw % len(pairs)], user, store, tmp_path)
+
+
+def test_the_far_side_gets_the_teams_newer_value(user, store, tmp_path):
+    check_table([TeamFounder, FarSide], user, store, tmp_path)

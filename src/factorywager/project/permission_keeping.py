@@ -64,6 +64,6 @@ def _describe(project: Project, variable: str) -> dict[str, Any]:
         document[key] = {name: value for name, value in document[key].items() if name != variable}
     document["dotenv"] = [
         {**table, "variables": [name for name in table["variables"] if name != variable]}
-        for table in document["dotenv"]
+        for table in document.get("dotenv", ())
     ]
     return document

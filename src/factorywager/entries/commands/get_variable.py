@@ -6,7 +6,7 @@ import os
 from contextlib import closing
 from typing import TYPE_CHECKING
 
-from ...errors import NotFoundError
+from ...errors import AccessDeniedError, NotFoundError
 from ...model import Ref
 from ...model.ref import entry_name
 from ...model.reference import Reference
@@ -22,8 +22,13 @@ if TYPE_CHECKING:
 
 def find_in_project(session: Session, name: str, version: int | None) -> ReadValue:
     """The value that a name means in the current project; see `get.find`."""
-    own, declaration = naming.find_entry(session, name), naming.declared(session, name)
-    missing = None
+    declaration, missing = naming.declared(session, name), None
+    try:
+        own = naming.find_entry(session, name)
+    except AccessDeniedError:
+        if session.store != FORWARDED or version is not None or declaration is None or declaration.delivery == "never":
+            raise
+        own = None  # the entry is held back if the value came from elsewhere, such as the team file
     if version is None and declaration is not None and declaration.delivery != "never":
         try:
             if own is None or not _is_delivered_as_stored(session, name, declaration, own):
