@@ -44,7 +44,7 @@ def test_a_member_is_inserted_into_any_object(text: str) -> None:
         (_TEXT, ("a", "last"), _TEXT.replace('], // kept\n        "last": 1', "] // kept")),
         (_TEXT, ("a", "args", 1), _TEXT.replace('"y",', "")),
         ('{\n  "a": 1,\n  "b": 2\n}', ("a",), '{\n  "b": 2\n}'),
-        ('{"a":1 /*,*/,"b":2,"a":3}', ("a",), '{ /*,*/"b":2}'),
+        ('{"a":1 /*,*/,"b":2,"a":3}', ("a",), '{/*,*/"b":2}'),
     ],
 )
 def test_a_value_is_deleted_with_its_comma(text: str, path: tuple[str | int, ...], left: str) -> None:

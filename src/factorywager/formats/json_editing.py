@@ -87,6 +87,8 @@ def delete_value(text: str, path: Sequence[str | int]) -> str:
     rest = re.match(r"[ \t]*(\r?\n)?", text[last:])
     if rest and rest[1] and not text[line:first].strip():  # it has its lines to itself
         first, last = line, last + rest.end()
+    elif rest and after is not None:
+        last += len(rest[0].rstrip("\r\n"))  # the space that followed its comma
     text = text[:first] + text[last:]
     if before is not None:
         text = text[:before] + text[before + 1 :]

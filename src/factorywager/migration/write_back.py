@@ -224,7 +224,7 @@ def _find_marks(file: DotenvFile, folder: str) -> list[Mark]:
     assigned = {line.name for _, line in lines if line.form != "comment"}
     project, marks = file.project, []
     declared = {} if project is None else project.manifest.declarations
-    is_foreign = cache(lambda service: _is_foreign(project or load_project(folder), service))
+    is_foreign = cache(lambda service: is_foreign_service(project or load_project(folder), service))
     for number, line in lines:
         if line.form == "reference":
             mark = Mark(number, line.name, _list_declared(line, project))
@@ -243,7 +243,8 @@ def _find_marks(file: DotenvFile, folder: str) -> list[Mark]:
     return marks
 
 
-def _is_foreign(project: Project | None, service: str) -> bool:
+def is_foreign_service(project: Project | None, service: str) -> bool:
+    """Whether a file in this project, which may be a stranger's, has no right to a service's secrets."""
     if project is None:
         return False
     own = [*project.manifest.services, *(each.get("service") for each in project.manifest.sources.values())]

@@ -19,6 +19,7 @@ from ...project.inventory import take_inventory
 from ...transports.repositories import top_of
 from .. import notes
 from ..checkout import Checkout, find_checkout, open_resolver
+from ..config_write_back import plan_config_write_back, read_config_files
 from ..mark_values import MarkValues
 from ..mcp.configs import is_mcp_file
 from ..mcp.undoing import plan_mcp_write_back, read_mcp_files
@@ -141,11 +142,13 @@ def _write_files(writes: Sequence[WriteBack], report: UndoReport) -> None:
 def _read_files(
     checkout: Checkout, named: Sequence[str], contents: Mapping[str, bytes | None], known: Sequence[str] = ()
 ) -> list[DotenvFile]:
-    """The dotenv and MCP configuration files with their references; see `read_dotenvs`."""
-    others = [path for path in named if not is_mcp_file(path)]
+    """The dotenv files and the configuration files with their references; see `read_dotenvs`."""
+    configs = read_config_files([path for path in named or known if not is_mcp_file(path)], contents)
+    taken = {file.path for file in configs}
+    others = [path for path in named if not is_mcp_file(path) and os.path.realpath(path) not in taken]
     imported = [path for path in known if is_dotenv_name(os.path.basename(path))]
     dotenvs = read_dotenvs(checkout, others, contents, imported) if others or not named else []
-    return [*dotenvs, *read_mcp_files(checkout, named, contents, known)]
+    return [*dotenvs, *configs, *read_mcp_files(checkout, named, contents, known)]
 
 
 def _choose_journals(
@@ -229,7 +232,8 @@ def _plan_writes(
         delivered, old = values.delivered.get(file.path, {}), before.get(file.path)
         if not file.statements:
             if file.marks or (old and old.marks and not old.statements):
-                writes.append(plan_mcp_write_back(file, old, referred))
+                plan = plan_mcp_write_back if is_mcp_file(file.path) else plan_config_write_back
+                writes.append(plan(file, old, referred))
         else:
             loaders = find_loaders(file) if file.marks or delivered else []
             outdated = [] if old is None else mark_outdated(file, old, delivered, loaders, changed)
@@ -250,7 +254,9 @@ def _distrust_marks(file: DotenvFile, journals: Sequence[Journal[FileNote]]) -> 
 
 def _select_marks(file: DotenvFile, refs: Container[Ref]) -> DotenvFile:
     """The file with only the marks of these entries, which its own import has stored."""
-    return file._replace(marks=[mark._replace(is_foreign=False) for mark in file.marks if mark.places[0].ref in refs])
+    return file._replace(
+        marks=[mark._replace(is_foreign=False) for mark in file.marks if mark.places and mark.places[0].ref in refs]
+    )
 
 
 def _limit_marks(file: DotenvFile, service: str | None) -> DotenvFile:

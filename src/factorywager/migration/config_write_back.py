@@ -1,0 +1,76 @@
+"""Write stored values back in place of the references that `migrate --replace` left in a file of any format."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from ..errors import CorruptError, FactoryWagerError
+from ..formats.found import rewritten
+from ..model.reference import is_reference, parse
+from ..project import value_files
+from ..project.dotenv.file_names import is_dotenv_name
+from . import drafts
+from .checkout import load_project
+from .write_back import DotenvFile, Mark, Place, WriteBack, is_foreign_service
+
+if TYPE_CHECKING:
+    from ..model import Secret
+
+
+def read_config_files(paths: Sequence[str], contents: Mapping[str, bytes | None]) -> list[DotenvFile]:
+    """Those of these files that have another format than dotenv, with a mark for each reference and no statements.
+
+    Args:
+        contents: by path, the bytes to assume instead of a file's own.
+    """
+    files = []
+    for path in dict.fromkeys(os.path.realpath(each) for each in paths if not is_dotenv_name(os.path.basename(each))):
+        with suppress(FactoryWagerError):  # it must not stand in the way of undoing other files
+            source = value_files.parsed(contents.get(path) or drafts.read(path) or b"", path, {})
+            if source.format is not None and source.format.name != "dotenv":
+                references = [each for each in source.found if is_reference(each.value)]
+                marks = [_mark_reference(path, each.key, each.value) for each in references]
+                files.append(DotenvFile(path, source.raw, (), marks, None))
+    return files
+
+
+def plan_config_write_back(file: DotenvFile, before: DotenvFile | None, stored: Mapping[Place, Secret]) -> WriteBack:
+    """A file from `read_config_files`, with the stored values in place of its references.
+
+    Args:
+        before: the same file before undoing, with the marks whose restored values are to be replaced too.
+    """
+    file = file._replace(marks=[*file.marks, *(() if before is None else before.marks)])
+    found, changes, problems = value_files.parsed(file.raw, file.path, {}).by_key(), [], {}
+    for mark in file.marks:
+        if mark.is_foreign:
+            service = mark.places[0].ref.service
+            problems[mark.variable] = (
+                f"the secret belongs to another project (to use it anyway, add --service {service})"
+            )
+        elif not mark.places or mark.places[0] not in stored:
+            problems[mark.variable] = "not found in the store" if mark.places else "it is not a whole, current secret"
+        else:
+            try:
+                change = found[mark.variable], bytes(stored[mark.places[0]].bytes).decode()
+                is_written = bool([place.write(change[1]) for place in change[0].places])
+            except (KeyError, UnicodeDecodeError, FactoryWagerError):
+                is_written = False
+            if is_written:
+                changes.append(change)
+            else:
+                problems[mark.variable] = "the file's format cannot hold the value"
+    return WriteBack(file, rewritten(file.raw, changes), [each.key for each, _ in changes], problems)
+
+
+def _mark_reference(path: str, key: str, text: str) -> Mark:
+    try:
+        ref, store, field, version = parse(text)
+    except CorruptError:
+        return Mark(0, key, [])
+    if field is not None or version is not None:
+        return Mark(0, key, [])
+    return Mark(0, key, [Place(store, ref)], is_foreign_service(load_project(os.path.dirname(path)), ref.service))

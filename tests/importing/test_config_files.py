@@ -1,0 +1,50 @@
+"""`import --undo --all FILE` for the files that `migrate --replace` has changed, in any format."""
+
+from __future__ import annotations
+
+import pytest
+
+from .workshop import SECRET, read, write
+
+NEW = "n3w \"pass' $word;8Hq"
+
+
+@pytest.mark.parametrize("has_record", [True, False])
+@pytest.mark.parametrize(
+    ("name", "text", "entry"),
+    [
+        ("config.json", '{"db": {"password": "%s"}}\n', "db.password"),
+        ("config.yaml", "db:\r\n  password: %s  # staging\r\n", "db.password"),
+        ("config.toml", '[db]\npassword = "%s"\n', "db.password"),
+        ("config.fish", "set -gx DB_PASSWORD %s\n", "db-password"),
+        (".bashrc", "if true; then\n  export DB_PASSWORD=%s\nfi\n", "db-password"),
+    ],
+)
+def test_the_file_gets_the_current_value(command, name, text, entry, has_record):
+    write(command, {name: text % SECRET})
+    assert command("migrate", "--replace", "--service", "app.example", name).status == 0
+    assert command("set", "--service", "app.example", entry, stdin=NEW.encode()).status == 0
+    if not has_record:
+        assert command("migrate", "--forget", "--all").status == 0
+    done = command("import", "--undo", "--all", name)
+    assert done.status == 0, done.err
+    head, _, tail = text.partition("%s")
+    assert read(command, name).startswith(head.rstrip('"'))
+    assert read(command, name).endswith(tail.lstrip('"'))
+    assert command("migrate", "--service", "copy.example", name).status == 0
+    assert command("get", "--service", "copy.example", entry).out.decode() == f"{NEW}\n"
+
+
+def test_a_reference_that_has_no_value_is_named(command):
+    write(command, {"config.json": '{"password": "fw://app.example/gone"}'})
+    done = command("import", "--undo", "--all", "config.json")
+    assert (done.status, "password" in done.err + done.out.decode()) == (20, True)
+    assert "fw://app.example/gone" in read(command, "config.json")
+
+
+def test_a_projects_file_gets_no_secret_of_another_project(command):
+    assert command("set", "--service", "app.example", "token", stdin=SECRET.encode()).status == 0
+    manifest = '[project]\nname = "clone"\n'
+    write(command, {"factorywager.toml": manifest, "config.json": '{"password": "fw://app.example/token"}'})
+    assert command("import", "--undo", "--all", "config.json").status == 20
+    assert SECRET not in read(command, "config.json")
