@@ -68,7 +68,7 @@ def test_the_advice_removes_the_plaintext_and_every_tool_logs_in(machine: Isolat
         assert list_files(machine, findings) == laptop.find_plaintext() == set(laptop.secrets)
         assert len({(each["kind"], each["tool"]) for each in findings}) >= 20
         table = machine.run("fw", "checkup").out.decode()
-        cells = [re.split(" {2,}", line)[-1] for line in table.splitlines()]
+        cells = [re.split(" {2,}", line)[-1] for line in table.partition("\n\n")[0].splitlines()]
         commands = [each["command"] for each in findings if each["command"]]
         assert [cell for cell in cells if re.match(r"(cd|fw|chmod|ssh-keygen) |\w+=", cell)] == commands
 
@@ -86,7 +86,7 @@ def test_the_advice_removes_the_plaintext_and_every_tool_logs_in(machine: Isolat
         machine.check("bash", "-c", store, stdin=laptop.secrets[".pgpass"][0].encode())
         (machine.home / ".pgpass").unlink()
         login = laptop.logins["psql"]
-        laptop.logins["psql"] = login._replace(line=use.replace("psql …", login.line))
+        laptop.logins["psql"] = login._replace(line=use.replace("COMMAND", login.line))
         assert laptop.find_failed_logins("psql", moved=True) == {}
 
 

@@ -206,7 +206,8 @@ _DESCRIPTION_IN_YAML: Final = re.compile(
 )
 # <key>ApiToken</key><string>…</string>, <string name="api_token">…</string>, <AdminPassword><Value>…, <a><![CDATA[…
 _ELEMENT: Final = re.compile(
-    rb"(?:</(?:key|name)>\s{0,24}<\w{1,20}>|(?:[\"'][^<>\n]{0,60})?>\s{0,24}(?:<[Vv]alue>|<!\[CDATA\[)?\s{0,24})"
+    rb"(?:</(?:key|name)>\s{0,24}<\w{1,20}>|(?:[\"'][^<>\n]{0,60}| encoding=\"\w{1,12}\")?>"
+    rb"\s{0,24}(?:<[Vv]alue>|<!\[CDATA\[)?\s{0,24})"
     rb"(?P<bare>[^\s<>\]]{6,4000})"
 )
 _SETTER: Final = re.compile(rb"\(\s?" + _QUOTED_VALUE + rb"\s?\)")

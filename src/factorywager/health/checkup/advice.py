@@ -28,37 +28,40 @@ _INTEGRATED: Final = frozenset({"npm", "aws", "git", "docker", "cargo", "kubectl
 _RETRY: Final = "Run `fw checkup` again after you have changed that."
 _RUN_NPM: Final = "Then use `fw run npm …` whenever npm needs the token."
 _RUN_SHELL: Final = "Then open a new shell, and start programs that need these variables with `fw run -- COMMAND`."
-_AS_VARIABLE: Final = (
-    "Run `fw set --service logins {0}`, remove the secret here, and use `{1}=fw://logins/{0} fw run -- {2}`."
-)
+MANUAL: Final = "No automatic fix: "
 _IN_GENERAL: Final = (
-    "The tool reads this file itself. If it accepts the secret in a variable, store it with `fw set NAME` and pass it "
-    "with `fw run`. Otherwise, log out when you do not need it."
+    "If you no longer need the secret, delete it or log out. If its program can read it from a variable NAME, run "
+    "`fw set --service my.logins NAME`, delete it from the file, and use `NAME=fw://my.logins/NAME fw run -- COMMAND`."
 )
-_IN_PROFILE: Final = (
-    "Run `fw set --service shell NAME`, change the value to fw://shell/NAME, and use `fw run -- COMMAND`."
-)
-# For the tools that accept their secret in a variable: that variable and the program.
+_COMMITTED: Final = "The secret is committed, and stays in git's history. Revoke it and use a new one."
+# For the tools that accept their secret in a variable: that variable.
 _VARIABLES: Final = {
-    "twine": ("TWINE_PASSWORD", "twine …"),
-    "postgresql": ("PGPASSWORD", "psql …"),
-    "mysql": ("MYSQL_PWD", "mysql …"),
-    "glab": ("GITLAB_TOKEN", "glab …"),
-    "vault": ("VAULT_TOKEN", "vault …"),
-    "huggingface": ("HF_TOKEN", "COMMAND"),
+    "twine": "TWINE_PASSWORD",
+    "postgresql": "PGPASSWORD",
+    "mysql": "MYSQL_PWD",
+    "vault": "VAULT_TOKEN",
+    "huggingface": "HF_TOKEN",
+    "doctl": "DIGITALOCEAN_ACCESS_TOKEN",
+    "fly": "FLY_API_TOKEN",
+    "netlify": "NETLIFY_AUTH_TOKEN",
+    "hcloud": "HCLOUD_TOKEN",
+    "ngrok": "NGROK_AUTHTOKEN",
+    "pulumi": "PULUMI_ACCESS_TOKEN",
+    "sentryclirc": "SENTRY_AUTH_TOKEN",
 }
 _BY_TOOL: Final = {
-    "gh": "Run `gh auth logout`, then `gh auth login` while your keyring is unlocked. `gh auth token` still prints it.",
-    "netrc": (
-        "Tools read .netrc directly. Store each password with `fw set NAME` and remove its entry. "
-        'For curl, use `-u "USER:$(fw get NAME)"`; for git and pip, see `fw integrate`.'
-    ),
+    "gh": "With gh 2.26 or later, `gh auth token | gh auth login --with-token` moves the login to your keyring.",
+    "glab": "Run `glab auth login --use-keyring` to keep the login in your keyring.",
+    "vercel": 'Add "credStorage": "keyring" to the config.json beside this file. The next command moves the login.',
+    "wrangler": "Run `wrangler login --use-keyring` to keep the login in your keyring. Linux needs secret-tool for it.",
     "npm": (
-        "Run `fw set --service logins NAME`, replace the token with ${NPM_TOKEN}, "
-        "and use `NPM_TOKEN=fw://logins/NAME fw run -- npm …`."
+        "Run `fw set --service my.logins NPM_TOKEN`, replace the token with ${NPM_TOKEN}, "
+        "and use `NPM_TOKEN=fw://my.logins/NPM_TOKEN fw run -- npm …`."
     ),
     "git-config": "Remove the credentials from the URL or header, run `fw integrate git`, and log in when git asks.",
     "aws-cache": "These credentials expire. Delete the file to remove them now.",
+    "history": "Close the programs that write this history, then delete those lines. `fw checkup --json` lists them.",
+    "key": "Delete the key if you no longer need it. Otherwise, encrypt it if its program can ask for a passphrase.",
 }
 
 
@@ -74,7 +77,10 @@ def list_fixes(exposures: Sequence[Exposure], store_option: str = "", protected:
     with warnings.catch_warnings(action="ignore"):  # those of rehearsals
         # A tool's own file has the first claim to an entry.
         fixes = {each: adviser.choose_fix(each) for each in sorted(exposures, key=lambda each: not each.is_in_use)}
-    return [fixes[each] for each in exposures]
+    return [
+        fixes[each]._replace(steps=(*fixes[each].steps, _COMMITTED)) if each.is_committed else fixes[each]
+        for each in exposures
+    ]
 
 
 class _Adviser:
@@ -87,7 +93,9 @@ class _Adviser:
         if exposure.kind == "ssh-key":
             return _fix_key(exposure.files[0])
         if exposure.kind == "store":
-            return Fix(None, (f"Run `fw protect NAME{self._store}` for the secrets that would do the most harm.",))
+            return Fix(
+                None, (f"Run `fw protect fw://SERVICE/NAME{self._store}` for those that would do the most harm.",)
+            )
         if (steps := _find_steps(exposure)) is not None:
             return _make_manual(steps)
         if exposure.kind == "mcp":
@@ -143,7 +151,7 @@ class _Adviser:
         """Each file gets its own service, since two profiles may give one variable different values."""
         form = "dotenv" if exposure.kind == "dotenv" else "fish" if exposure.tool == "fish" else "shell"
         if exposure.tool == "powershell" or exposure.files[0].endswith("fish_variables"):
-            return _make_manual(_IN_PROFILE)
+            return _make_manual(_IN_GENERAL)
         prospect = _run_rehearsal(self._rehearsals.plan_migration(exposure, form, Deadline(_SECONDS)))
         commands = []
         for path in exposure.files:
@@ -154,19 +162,17 @@ class _Adviser:
         step = "Then load the file with `fw run --env-file FILE -- COMMAND`." if form == "dotenv" else _RUN_SHELL
         if exposure.tool == "direnv":
             step = "Then run `direnv allow`, and start programs that need these variables with `fw run -- COMMAND`."
-        return _settle_fix(Fix(" && ".join(commands), (step,)), prospect, _IN_PROFILE)
+        return _settle_fix(Fix(" && ".join(commands), (step,)), prospect, _IN_GENERAL)
 
     def _fix_login(self, exposure: Exposure) -> Fix:
         tool, path = exposure.tool or "", exposure.files[0]
         by_hand = _BY_TOOL.get(tool, _IN_GENERAL)
-        if tool in _VARIABLES:
-            by_hand = _AS_VARIABLE.format(tool, *_VARIABLES[tool])
         command, environment = f"fw integrate {tool}{self._store}", dict(os.environ)
-        if tool == "npm" and not exposure.is_in_use and sys.platform != "win32":  # a project's .npmrc
+        if tool == "npm" and not exposure.is_in_use and path.endswith(".npmrc") and sys.platform != "win32":
             command = f"NPM_CONFIG_USERCONFIG={quote_path(path)} {command}"
             environment["NPM_CONFIG_USERCONFIG"] = path
         elif tool not in _INTEGRATED or not exposure.is_in_use:
-            return _make_manual(by_hand)
+            return _make_manual(by_hand)._replace(variable=_VARIABLES.get(tool))
         prospect = _run_rehearsal(self._rehearsals.plan_integration(exposure, environment, Deadline(_SECONDS)))
         return _settle_fix(Fix(command, (_RUN_NPM,) if tool == "npm" else ()), prospect, by_hand)
 
@@ -174,11 +180,11 @@ class _Adviser:
 def _find_steps(exposure: Exposure) -> str | None:
     """The manual steps, if it takes no rehearsal to know that there is no command."""
     if exposure.kind == "environment":
-        return "Stop exporting them, open a new shell, and pass them with `fw run` instead."
-    if exposure.kind == "text" and exposure.tool not in _INTEGRATED:  # those may read a file that our parser rejects
-        return "Delete the secret from this file. To keep it, run `fw set NAME` first."
+        return "Fix the file that exports these variables, or unset them, and open a new shell."
     if exposure.kind == "dotenv" and not exposure.is_in_use:
         return "Delete this old copy if you no longer need it."
+    if exposure.kind in ("login", "text") and exposure.tool not in _INTEGRATED:
+        return None
     if not all(os.access(file, os.W_OK) for file in exposure.files):
         return "Make the file writable, then run `fw checkup` again."
     return exposure.obstacle
@@ -203,7 +209,7 @@ def _settle_fix(fix: Fix, prospect: Prospect, by_hand: str) -> Fix:
 
 
 def _make_manual(first: str, *more: str) -> Fix:
-    return Fix(None, (f"No automatic fix: {first}", *more))
+    return Fix(None, (MANUAL + first, *more))
 
 
 def _fix_key(path: str) -> Fix:

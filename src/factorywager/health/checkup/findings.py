@@ -15,7 +15,7 @@ class Exposure(NamedTuple):
     """One row: readable credentials that have one fix.
 
     Attributes:
-        kind: ``text`` is a secret in a comment or a command, or in a file that could not be parsed.
+        kind: ``text`` is a secret in a comment or a command, or in a file that no known tool reads.
         what: a few words for the table.
         files: absolute paths; several for the dotenv files of one project, none for the environment and the store.
         names: of the variables, keys or entries (as ``fw://`` references); safe to print.  ``line 3`` if there is none.
@@ -23,6 +23,7 @@ class Exposure(NamedTuple):
         is_in_use: false for an old copy of a dotenv file, and for a tool's file that is not where the user's own
             settings are, such as a project's ``.npmrc``.
         project: the folder of the project that the dotenv files belong to.
+        is_committed: whether the user's repository has one of the files, as it is now.
         obstacle: why `fw import` cannot move these MCP tokens, and what to do instead.
     """
 
@@ -33,6 +34,7 @@ class Exposure(NamedTuple):
     tool: str | None = None
     is_in_use: bool = True
     project: str | None = None
+    is_committed: bool = False
     obstacle: str | None = None
 
 
@@ -42,10 +44,12 @@ class Fix(NamedTuple):
     Attributes:
         command: one line for the user's shell; ``None`` if no command does it.
         steps: what to do by hand, instead of the command or after it.
+        variable: what NAME stands for in the steps, if the tool reads its secret from a known variable.
     """
 
     command: str | None
     steps: tuple[str, ...] = ()
+    variable: str | None = None
 
 
 class Gap(NamedTuple):

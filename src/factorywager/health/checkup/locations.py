@@ -1,4 +1,4 @@
-"""Where tools and shells keep credentials, on Linux, macOS and Windows."""
+"""The files that have a fix of their own, on Linux, macOS and Windows.  The general search finds the others."""
 
 from __future__ import annotations
 
@@ -29,58 +29,29 @@ class Source(NamedTuple):
 # platforms' folders for settings; `+` stands for a space; the last parts of a path may have a `*`.
 _TABLE: Final = """
 npm         npmrc     $NPM_CONFIG_USERCONFIG $npm_config_userconfig .npmrc
-pnpm        npmrc     $CONFIG/pnpm/rc Library/Preferences/pnpm/rc $LOCALAPPDATA/pnpm/config/rc $CONFIG/pnpm/auth.ini
-yarn        yaml      .yarnrc.yml
-yarn        text      .yarnrc
-bun         toml      .bunfig.toml $CONFIG/.bunfig.toml
 aws         aws       $AWS_SHARED_CREDENTIALS_FILE $AWS_CONFIG_FILE .aws/credentials .aws/config
 aws-cache   json      .aws/sso/cache/*.json .aws/cli/cache/*.json
 git         git-credentials  .git-credentials $CONFIG/git/credentials
 git-config  text      $GIT_CONFIG_GLOBAL .gitconfig $CONFIG/git/config
 docker      docker    $DOCKER_CONFIG/config.json .docker/config.json .dockercfg
-podman      docker    $REGISTRY_AUTH_FILE $CONFIG/containers/auth.json $XDG_RUNTIME_DIR/containers/auth.json
-helm        docker    $HELM_REGISTRY_CONFIG $CONFIG/helm/registry/config.json
-helm        docker    Library/Preferences/helm/registry/config.json
-helm        yaml      $HELM_REPOSITORY_CONFIG $CONFIG/helm/repositories.yaml Library/Preferences/helm/repositories.yaml
+podman      docker    $XDG_RUNTIME_DIR/containers/auth.json
 cargo       cargo     $CARGO_HOME/credentials.toml $CARGO_HOME/credentials .cargo/credentials.toml .cargo/credentials
 kubectl     kube      $KUBECONFIG .kube/config
 terraform   json      .terraform.d/credentials.tfrc.json $APPDATA/terraform.d/credentials.tfrc.json
 terraform   text      $TF_CLI_CONFIG_FILE .terraformrc $APPDATA/terraform.rc .tofurc
 pip         pip       $PIP_CONFIG_FILE $CONFIG/pip/pip.conf .pip/pip.conf $APPDATA/pip/pip.ini pip/pip.ini
 twine       pypirc    .pypirc
-poetry      toml      $POETRY_CONFIG_DIR/auth.toml $CONFIG/pypoetry/auth.toml
-uv          toml      $UV_CONFIG_FILE $CONFIG/uv/uv.toml $UV_CREDENTIALS_DIR/credentials.toml
-uv          toml      $XDG_DATA_HOME/uv/credentials/credentials.toml .local/share/uv/credentials/credentials.toml
-keyring     keyring   $XDG_DATA_HOME/python_keyring/keyring_pass.cfg .local/share/python_keyring/keyring_pass.cfg
+uv          toml      $UV_CONFIG_FILE $CONFIG/uv/uv.toml
 gh          gh        $GH_CONFIG_DIR/hosts.yml $CONFIG/gh/hosts.yml $APPDATA/GitHub+CLI/hosts.yml
 glab        yaml      $GLAB_CONFIG_DIR/config.yml $CONFIG/glab-cli/config.yml
 netrc       netrc     $NETRC .netrc _netrc
 postgresql  pgpass    $PGPASSFILE .pgpass $APPDATA/postgresql/pgpass.conf
 postgresql  pg-service  $PGSERVICEFILE .pg_service.conf $APPDATA/postgresql/.pg_service.conf
 mysql       mysql     .my.cnf $MYSQL_HOME/my.cnf
-gcloud      json      $GOOGLE_APPLICATION_CREDENTIALS $CLOUDSDK_CONFIG/application_default_credentials.json
-gcloud      json      $CONFIG/gcloud/application_default_credentials.json
-gcloud      json      $CLOUDSDK_CONFIG/legacy_credentials/*/adc.json $CONFIG/gcloud/legacy_credentials/*/adc.json
-gcloud      database  $CLOUDSDK_CONFIG/credentials.db $CONFIG/gcloud/credentials.db
-azure       text      $AZURE_CONFIG_DIR/msal_token_cache.json .azure/msal_token_cache.json
-azure       json      $AZURE_CONFIG_DIR/service_principal_entries.json .azure/service_principal_entries.json
+wrangler    toml      $CONFIG/.wrangler/config/*.toml Library/Preferences/.wrangler/config/*.toml
 vault       token     .vault-token
 huggingface token     $HF_TOKEN_PATH $HF_HOME/token $XDG_CACHE_HOME/huggingface/token .cache/huggingface/token
-rubygems    text      .gem/credentials $XDG_DATA_HOME/gem/credentials .local/share/gem/credentials
-bundler     bundler   $BUNDLE_USER_CONFIG .bundle/config
-composer    json      $COMPOSER_HOME/auth.json .composer/auth.json $CONFIG/composer/auth.json
-maven       text      .m2/settings.xml
-gradle      text      $GRADLE_USER_HOME/gradle.properties .gradle/gradle.properties
-nuget       text      .nuget/NuGet/NuGet.Config $APPDATA/NuGet/NuGet.Config
-rclone      rclone    $RCLONE_CONFIG $CONFIG/rclone/rclone.conf .rclone.conf
-s3cmd       ini       .s3cfg
-doctl       yaml      $CONFIG/doctl/config.yaml
-fly         yaml      .fly/config.yml
-pulumi      json      $PULUMI_HOME/credentials.json .pulumi/credentials.json
 vercel      json      .local/share/com.vercel.cli/auth.json $CONFIG/com.vercel.cli/auth.json
-stripe      toml      $CONFIG/stripe/config.toml
-claude      json      $CLAUDE_CONFIG_DIR/.credentials.json .claude/.credentials.json
-codex       json      $CODEX_HOME/auth.json .codex/auth.json
 sh          shell     .profile .bashrc .bash_profile .bash_login .bash_aliases .bash_exports .kshrc $BASH_ENV
 sh          shell     .zshrc .zshenv .zprofile .zlogin .zshrc.local .bashrc.local .bashrc.d/* .oh-my-zsh/custom/*.zsh
 sh          shell     $ZDOTDIR/.zshrc $ZDOTDIR/.zshenv $ZDOTDIR/.zprofile $ZDOTDIR/.zlogin $CONFIG/zsh/.zshrc
@@ -94,16 +65,19 @@ mcp         mcp       $CONFIG/Claude/claude_desktop_config.json $CONFIG/opencode
 mcp         mcp       $CONFIG/Code*/User/mcp.json $CONFIG/Code*/User/settings.json
 ssh         key       .ssh/* .ssh/*/*
 """
+# Variables that can move settings out of the home directory; the general search follows them.
+SETTINGS_VARIABLES: Final = """XDG_CONFIG_HOME XDG_DATA_HOME APPDATA HISTFILE REGISTRY_AUTH_FILE HELM_REGISTRY_CONFIG
+    HELM_REPOSITORY_CONFIG POETRY_CONFIG_DIR UV_CREDENTIALS_DIR GOOGLE_APPLICATION_CREDENTIALS CLOUDSDK_CONFIG
+    AZURE_CONFIG_DIR BUNDLE_USER_CONFIG COMPOSER_HOME GRADLE_USER_HOME RCLONE_CONFIG PULUMI_HOME CLAUDE_CONFIG_DIR
+    CODEX_HOME""".split()  # noqa: SIM905
 
 # Files that are recognized in any folder.
 _BY_NAME: Final = {
     ".npmrc": ("npm", "npmrc"),
-    ".yarnrc.yml": ("yarn", "yaml"),
     ".netrc": ("netrc", "netrc"),
     ".pypirc": ("twine", "pypirc"),
     ".pgpass": ("postgresql", "pgpass"),
     ".git-credentials": ("git", "git-credentials"),
-    ".env.keys": ("dotenvx", "text"),
     ".envrc": ("direnv", "shell"),
     **dict.fromkeys((".mcp.json", "mcp.json", "opencode.json", "opencode.jsonc"), ("mcp", "mcp")),
     **dict.fromkeys(("id_rsa", "id_dsa", "id_ecdsa", "id_ed25519"), ("ssh", "key")),

@@ -4,13 +4,17 @@ from __future__ import annotations
 
 import os
 import re
+import threading
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from functools import cache
 from typing import Final
 
-from ...detection.private_keys import list_keys
-from ...errors import FactoryWagerError
+from ...detection.heuristics import Look, look
+from ...detection.private_keys import inspect_key, list_keys
+from ...errors import FactoryWagerError, UnavailableError
 from ...formats import registry, sops
-from ...formats.classification import is_value, judged, suspect
+from ...formats.classification import is_public_name, is_value, judged, suspect
 from ...formats.found import Found
 from ...formats.names import shown_alone
 from ...migration.importing.finding import find_top
@@ -20,10 +24,12 @@ from ...migration.mcp.tokens import find_tokens
 from ...model.home import user_home
 from ...model.op_references import has_op_reference
 from ...model.plurals import format_count
-from ...scan.unknown import secrets_in
+from ...scan.copies import Hit
+from ...scan.unknown import Detector, secrets_in
 from ...transports.files.reading import text_of
 from .findings import Exposure, Gap, Kind
 from .locations import Source
+from .scope import is_code, is_likely
 
 _ENCRYPTED: Final = (
     b"\0GITCRYPT",
@@ -44,7 +50,22 @@ _ASSIGNMENTS: Final = tuple(
     )
 )
 _COMPUTED: Final = re.compile(r"""[($\[@&]|"[^"]*\$[\w({]|[A-Z][a-z]+-[A-Z][A-Za-z]+\Z""")
-_SIGNING_KEY: Final = re.compile(rb"(?im)^[ \t]*signingkey[ \t]*=.*")  # git's is the ID of a public key
+# Kinds of tokens that only identify an account, or that their issuers mean to be published.
+_PUBLIC_KINDS: Final = ("key id", "public key", "browser key")
+# Before a value: git's ID of a public key, and a variable that may be public.
+_NAME_BEFORE: Final = re.compile(rb"""(?:(?i:(signingkey))|(\w+))["']?[ \t]*[:=][ \t]*["']?\Z""")
+_FIREBASE: Final = re.compile(
+    rb"mobilesdk_app_id|GOOGLE_APP_ID|authDomain|messagingSenderId"
+)  # its API keys are public
+# Formats that are not read as such where no tool is known to read them; the detector judges those files.
+_GENERAL: Final = frozenset({"dotenv", "shell", "fish", "ini", "json", "yaml", "toml", "keepass", "1password"})
+_RECOVERY_CODES: Final = re.compile(r"(?i)(?:recovery|backup)[-_ ]?codes")
+_ONE_WORD: Final = re.compile(r"[^\s=:{<]+=*")
+_LOGIN_SIZE: Final = 4096  # bytes
+_SECRET_AFTER_ID: Final = re.compile(rb"[:,\s]+[A-Za-z0-9+/]{30,}")  # as in AWS's accessKeys.csv
+_SSH_KEYS: Final = (b"-----BEGIN OPENSSH ", b"PuTTY-")
+_ENGINE_SIZE: Final = 1024  # bytes from which the engine is worth its start
+_ENGINE_LOCK: Final = threading.Lock()  # an abandoned worker may wake up
 # Variables of desktops, terminals and prompts that only identify a session.
 _SESSION_VARIABLES: Final = ("XDG_", "STARSHIP_", "ITERM_", "WARP_", "KITTY_", "ATUIN_SESSION", "SECURITYSESSIONID")
 _IN_DATABASE: Final = re.compile(rb'"(refresh_token|private_key)": ?"[^"]')  # gcloud keeps JSON in SQLite
@@ -52,12 +73,13 @@ _IN_DATABASE: Final = re.compile(rb'"(refresh_token|private_key)": ?"[^"]')  # g
 
 def examine_file(source: Source, raw: bytes) -> Iterator[Exposure | Gap]:
     """The exposures in a file.  One that cannot be parsed is searched as text, and is a gap if that finds nothing."""
-    if source.form == "unknown":  # a file that the user has specified
-        known = registry.recognize(source.path)
-        form = "mcp" if is_mcp_file(source.path) else known.name if known else "key" if list_keys(raw) else "text"
-        source = source._replace(form=form)
+    if source.form == "unknown":
+        yield from _examine_unknown(source, raw)
+        return
     if source.form == "key":
-        if any(key.protection == "none" for key in list_keys(raw)):
+        if not (keys := list_keys(raw)):
+            yield from _examine_text(source._replace(tool="other"), raw)
+        elif any(key.protection == "none" for key in keys):
             yield Exposure("ssh-key", "key without a passphrase", (source.path,), tool=source.tool)
         return
     if raw.startswith(_ENCRYPTED) or sops.is_encrypted(raw):
@@ -71,6 +93,59 @@ def examine_file(source: Source, raw: bytes) -> Iterator[Exposure | Gap]:
             if lines
             else Gap(source.path, error.message.removeprefix(source.path).lstrip(":, "))
         )
+
+
+def _examine_unknown(source: Source, raw: bytes) -> list[Exposure]:
+    """A file of the general search, or one that the user has specified."""
+    if raw.startswith(_SSH_KEYS):
+        return _examine_as(source._replace(tool="ssh"), "key", raw)
+    if raw.startswith(b"SQLite format") and is_likely(os.path.basename(source.path)):
+        return _examine_as(source, "database", raw)
+    if "\0" in text_of(raw[:1024]) or raw.startswith(_ENCRYPTED) or sops.is_encrypted(raw):
+        return []
+    known = registry.recognize(source.path)
+    if known is not None and known.name not in _GENERAL and (known.name != "csv" or b"assword" in raw[:300]):
+        if rows := _examine_as(source, known.name, raw):
+            return rows
+    elif b"mcp" in raw and is_mcp_file(source.path) and (rows := _examine_as(source, "mcp", raw)):
+        return rows
+    return _examine_text(source, raw)
+
+
+def _examine_text(source: Source, raw: bytes) -> list[Exposure]:
+    name = os.path.basename(source.path)
+    lines = _find_lines(raw, is_strict=is_code(name))
+    if not lines and len(raw) <= _LOGIN_SIZE and (is_likely(name) or source.tool != "other"):
+        lines = _find_login(source.path, raw)
+    if not lines:
+        return []
+    if raw.startswith(b"-----BEGIN ") and list_keys(raw):
+        return [_describe(source._replace(tool="key"), "text", lines)._replace(what="private key")]
+    row = _describe(source, "text", lines)
+    return [row if source.tool in ("other", "history") else row._replace(kind="login")]
+
+
+def _examine_as(source: Source, form: str, raw: bytes) -> list[Exposure]:
+    """The exposures in a file that may have this format."""
+    return [row for row in examine_file(source._replace(form=form), raw) if isinstance(row, Exposure)]
+
+
+def _find_login(path: str, raw: bytes) -> list[str]:
+    """The lines whose secret only the file's name or structure shows, as in ``master.key``."""
+    name, text = os.path.basename(path).removesuffix(".txt"), text_of(raw).strip()
+    if _RECOVERY_CODES.search(name) and "." not in name:
+        return ["line 1"] if text else []
+    founds = [Found(name, text, 1)] if _ONE_WORD.fullmatch(text) else []
+    if (known := registry.recognize(path)) is not None and known.name in ("json", "yaml", "toml", "ini"):
+        with suppress(FactoryWagerError):  # nothing says that it must have this format
+            founds = known.read(raw, path, {})
+    is_login = is_likely(name) or b'"username"' in raw  # there, "key" is no index
+    least, lines = Look.PASSWORD if is_login else Look.RANDOM, set[int]()
+    for found in founds:
+        suspicion = suspect("api_key" if is_login and found.key.rpartition(".")[2] == "key" else found.key, found.value)
+        if suspicion is not None and suspicion.reason == "name" and look(found.value) >= least:
+            lines.add(found.line or 1)
+    return [f"line {line}" for line in sorted(lines)]
 
 
 def examine_environment(environment: Mapping[str, str]) -> list[Exposure]:
@@ -91,6 +166,7 @@ def _is_exported_secret(name: str, value: str) -> bool:
 
 def _examine_mcp(source: Source, raw: bytes) -> Iterator[Exposure]:
     if not is_mcp_file(os.path.realpath(source.path)) and not is_mcp_file(source.path):
+        yield from _examine_text(source._replace(tool="other"), raw)
         return
     by_obstacle: dict[str | None, list[str]] = {}
     for token in find_tokens(parse_config(raw, source.path)):
@@ -104,7 +180,7 @@ def _examine_values(source: Source, raw: bytes) -> Iterator[Exposure]:
     kind = _KINDS.get(source.form, "login")
     founds: list[Found] = []
     if source.form == "text":
-        names = _find_lines(_SIGNING_KEY.sub(b"", raw))
+        names = _find_lines(raw)
     elif source.form == "token":
         names = ["token"] if is_value("token", text_of(raw)) else []
     elif source.form == "database":
@@ -121,7 +197,7 @@ def _examine_values(source: Source, raw: bytes) -> Iterator[Exposure]:
 
 
 def _is_secret(found: Found, kind: Kind) -> bool:
-    judgement = judged(found)
+    judgement = judged(found, example=kind == "dotenv")  # POSTGRES_PASSWORD=postgres is no secret
     if judgement.suspicion is None or has_op_reference(found.value):
         return False
     if judgement.stays:  # it is computed, so only a literal part can be secret
@@ -138,13 +214,58 @@ def _read_script(raw: bytes) -> Iterator[Found]:
             yield Found(shown_alone(match["name"]), match["value"].strip("\"'"), line)
 
 
-def _find_lines(raw: bytes, judged_already: Iterable[Found] = ()) -> list[str]:
-    """The lines that have a secret outside of these values: in a comment or an alias, for example."""
+def _find_lines(raw: bytes, judged_already: Iterable[Found] = (), *, is_strict: bool = False) -> list[str]:
+    """The lines that have a secret outside of these values: in a comment or an alias, for example.
+
+    Args:
+        is_strict: whether a value of no known shape must look generated, because the file is full of other words.
+    """
     data = text_of(raw).encode()
     values = [(found.line or 0, found.value.count("\n")) for found in judged_already]
     covered = {line for first, more in values for line in range(first, first + more + 1)}
-    lines = {data.count(b"\n", 0, hit.begin) + 1 for hit in secrets_in(data)}
+    lines = {
+        data.count(b"\n", 0, hit.begin) + 1
+        for hit in _detect_secrets(data)
+        if hit.revoke or not is_strict or _looks_generated(data[hit.begin : hit.end])
+    }
     return [f"line {line}" for line in sorted(lines - covered)]
+
+
+def _looks_generated(value: bytes) -> bool:
+    return value.isascii() and look(value.decode()) >= Look.DRAWN
+
+
+def _detect_secrets(data: bytes) -> list[Hit]:
+    """What `fw scan --unknown` finds, without what is of no use to a thief."""
+    if len(data) >= _ENGINE_SIZE and (detector := _start_detector()) is not None:
+        with _ENGINE_LOCK:
+            hits = detector.search(data + b"\n", 0, len(data) + 1)
+    else:
+        hits = list(secrets_in(data))
+    harmless = {hit.begin for hit in hits if _is_harmless(data, hit)}
+    return [hit for hit in hits if hit.begin not in harmless]
+
+
+@cache
+def _start_detector() -> Detector | None:
+    try:
+        return Detector()
+    except UnavailableError:  # it is an extra
+        return None
+
+
+def _is_harmless(data: bytes, hit: Hit) -> bool:
+    if (key := inspect_key(data, hit.begin)) is not None:
+        return key.protection != "none"
+    if hit.kind.endswith(_PUBLIC_KINDS):
+        return _SECRET_AFTER_ID.match(data, hit.end) is None
+    if hit.kind == "Google API key" and _FIREBASE.search(data):
+        return True
+    before = _NAME_BEFORE.search(data, max(0, hit.begin - 100), hit.begin)
+    if before is None or before[1]:
+        return before is not None
+    name = before[2].decode()
+    return is_public_name(name) and suspect(name, data[hit.begin : hit.end].decode(errors="replace")) is None
 
 
 def _describe(source: Source, kind: Kind, names: Sequence[str]) -> Exposure:
@@ -152,9 +273,14 @@ def _describe(source: Source, kind: Kind, names: Sequence[str]) -> Exposure:
     if kind == "login":
         what = f"{source.tool.partition('-')[0]} credentials".removeprefix("other ")
     elif kind == "text":
-        what = f"secret on {names[0]}" if len(names) == 1 else f"secrets on {len(names)} lines"
+        what = f"secret on {names[0]}" if len(names) == 1 else _describe_lines(names)
     project = _find_project(os.path.dirname(source.path)) if kind == "dotenv" else None
     return Exposure(kind, what, (source.path,), tuple(names), source.tool, source.is_in_use, project)
+
+
+def _describe_lines(names: Sequence[str]) -> str:
+    numbers = ", ".join(name.removeprefix("line ") for name in names)
+    return f"secrets on lines {numbers}" if len(numbers) <= 10 else f"secrets on {len(names)} lines"
 
 
 def _find_project(folder: str) -> str:

@@ -21,30 +21,28 @@ from ...flow.progress import OnProgress, Progress
 from ...model.home import user_home
 from ...project.dotenv.layout import is_within
 from ...transports.files.reading import read_found
+from ...transports.repositories import top_of
+from .clones import Clone
 from .findings import Exposure, Gap, Kind
-from .locations import Source, list_locations, list_referenced, recognize_file
+from .locations import SETTINGS_VARIABLES, Source, list_locations, list_referenced, recognize_file
 from .reading import describe_names, examine_file
+from .scope import LONGEST, Scope
 
 _STALL_SECONDS: Final = 5.0
-_LONGEST: Final = 16 << 20  # bytes; ~/.claude.json can have several million
-
-# Dependencies, caches and test data, at any depth.
-_SKIPPED: Final = frozenset(
-    """node_modules bower_components site-packages dist-packages __pycache__ .git .hg .svn .venv .tox .nox .cache .yarn
-    .pnpm-store .next .nuxt .turbo .terraform .gradle .mypy_cache .ruff_cache Pods DerivedData testdata fixtures
-    __fixtures__""".split()  # noqa: SIM905
-)
-# Programs' data in the home directory; `locations` has the credentials in there.
-_SKIPPED_IN_HOME: Final = """Library AppData snap go/pkg .local/share .local/lib .local/state .local/pipx .npm .nvm .bun
-    .deno .volta .asdf .pyenv .rbenv .rvm .gem .sdkman .cargo .rustup .m2 .nuget .conda .android .wine .var .steam
-    .mozilla .Trash .oh-my-zsh .vscode/extensions .vscode-server .cursor/extensions .cursor-server .claude/plugins
-    miniconda3 anaconda3 miniforge3 micromamba""".split()  # noqa: SIM905
 
 
 class _Task(NamedTuple):
     path: str
     run: Callable[[], Iterator[_Task | Exposure | Gap]]
     is_late: bool = False  # links and other file systems come last, so that a slow one does not hide the rest
+
+
+class _Found(NamedTuple):
+    """A file in a listing: its folder's scope, its path without links if that is known, and the most bytes to read."""
+
+    scope: Scope
+    real: str | None
+    size: int
 
 
 class Searched(NamedTuple):
@@ -74,6 +72,8 @@ def search_files(
     search.tasks.extend(_Task(path, partial(search.admit, path)) for path in paths)
     for base, source in [] if home is None else list_locations(home, environment):
         search.tasks.append(_Task(base, partial(search.expand, base, source)))
+    for path in filter(os.path.isabs, (environment.get(name, "") for name in SETTINGS_VARIABLES)):
+        search.late.append(_Task(path, partial(search.add_settings, path)))
     search.finish(seconds, on_progress)
     return Searched(_merge_projects(search.exposures), sorted(set(search.gaps)), len(search.files), search.covers_home)
 
@@ -88,9 +88,8 @@ class _Search:
         self.covers_home = False
         self._paths = paths
         self._home = home
+        self._real_home = home and os.path.realpath(home)
         self._folders: set[str] = set()
-        homes = [] if home is None else [home, os.path.realpath(home)]
-        self._skipped = {os.path.normpath(os.path.join(each, name)) for each in homes for name in _SKIPPED_IN_HOME}
         self._lock = threading.Lock()
         self._worker: threading.Thread | None = None
         self._current = ("", 0.0)  # the worker's path, and when it began
@@ -159,7 +158,7 @@ class _Search:
         except (FileNotFoundError, NotADirectoryError):  # the argument is not repeated: it could be a secret
             which = f"PATH number {self._paths.index(path) + 1}" if len(self._paths) > 1 else "the path to check"
             raise NotFoundError(f"{which} does not exist", hint="specify a directory or a file") from None
-        self.covers_home |= self._home is not None and is_within(os.path.realpath(self._home), real)
+        self.covers_home |= self._real_home is not None and is_within(self._real_home, real)
         yield _Task(path, partial(self._start, path), is_late=True)
 
     def expand(self, base: str, pattern: Source) -> Iterator[_Task]:
@@ -171,59 +170,91 @@ class _Search:
         if self.covers_home or any(is_within(source.path, path) for path in self._paths):
             yield _Task(source.path, partial(self._read, source))
 
-    def _start(self, path: str) -> Iterator[_Task | Gap]:
-        status = os.stat(path)
+    def add_settings(self, path: str) -> Iterator[_Task]:
+        """Search where a tool's variable points, after the home directory."""
+        if self.covers_home:
+            yield _Task(path, partial(self._start, path, Scope(place=".config", levels=5, depth=1)), is_late=True)
+
+    def _start(self, path: str, settings: Scope | None = None) -> Iterator[_Task | Gap]:
+        status, real = os.stat(path), os.path.realpath(path)
         if stat.S_ISDIR(status.st_mode):
-            yield from self._list(path, os.path.realpath(path), status.st_dev)
-        elif not stat.S_ISREG(status.st_mode):
-            yield Gap(path, "not a regular file")
-        else:
+            top = top_of(real)
+            scope = settings or Scope(is_project=top is not None, clone=Clone(top) if top else None)
+            yield from self._list(path, real, status.st_dev, scope)
+        elif stat.S_ISREG(status.st_mode):
             source = recognize_file(*os.path.split(path)) or Source(path, "other", "unknown", is_in_use=False)
             yield _Task(path, partial(self._read, source))
+        elif settings is None:
+            yield Gap(path, "not a regular file")
 
-    def _list(self, folder: str, real: str, device: int) -> Iterator[_Task]:
+    def _list(self, folder: str, real: str, device: int, outer: Scope) -> Iterator[_Task]:
         if real in self._folders:
             return
         if (own_device := os.stat(folder).st_dev) != device:
-            yield _Task(folder, partial(self._list, folder, real, own_device), is_late=True)
+            yield _Task(folder, partial(self._list, folder, real, own_device, outer), is_late=True)
             return
         self._folders.add(real)
         with os.scandir(folder) as listing:
-            entries = list(listing)
-        for entry in entries:
-            name, path = entry.name, entry.path
+            entries = {entry.name: entry for entry in listing}
+        scope = (Scope(place="") if real == self._real_home else outer).inspect_folder(real, entries)
+        if scope is None:
+            return
+        for name, entry in entries.items():
+            path, place = entry.path, os.path.join(real, name)
             if entry.is_dir(follow_symlinks=False):
                 if name == ".git":
                     config = os.path.join(path, "config")
                     yield _Task(config, partial(self._read, Source(config, "git-config", "text", is_in_use=False)))
-                elif name not in _SKIPPED and path not in self._skipped:
-                    yield _Task(path, partial(self._list, path, os.path.join(real, name), device))
-            elif (source := recognize_file(folder, name)) is not None:
-                yield _Task(path, partial(self._read, source), is_late=entry.is_symlink())
-            elif entry.is_symlink() and folder in self._paths and name not in _SKIPPED and path not in self._skipped:
-                yield _Task(path, partial(self._follow, path, real), is_late=True)
+                elif (inner := scope.enter_folder(name)) is not None:
+                    yield _Task(path, partial(self._list, path, place, device, inner))
+                continue
+            is_link = entry.is_symlink()
+            if is_link and (folder in self._paths or scope.place) and (inner := scope.enter_folder(name)) is not None:
+                yield _Task(path, partial(self._follow, path, real, inner), is_late=True)
+            found = _Found(scope, None if is_link else place, LONGEST)
+            if (source := recognize_file(folder, name)) is None:
+                source = Source(path, scope.name_tool(name) or "other", "unknown", is_in_use=False)
+                found = found._replace(size=scope.limit_size(name, len(entries)))
+            if found.size:
+                yield _Task(path, partial(self._read, source, found), is_late=is_link)
 
-    def _follow(self, link: str, parent: str) -> Iterator[_Task]:
+    def _follow(self, link: str, parent: str, scope: Scope) -> Iterator[_Task]:
         """Search a folder that is linked at the top, such as ``~/code``, unless the link leads upwards."""
         real = os.path.realpath(link)
         if os.path.isdir(real) and not is_within(parent, real):
-            yield from self._list(link, real, os.stat(real).st_dev)
+            yield from self._list(link, real, os.stat(real).st_dev, scope)
 
-    def _read(self, source: Source) -> Iterator[_Task | Exposure | Gap]:
+    def _read(self, source: Source, found: _Found | None = None) -> Iterator[_Task | Exposure | Gap]:
+        scope, real, size = found or _Found(Scope(), None, LONGEST)
+        # Where no credentials are expected, a file that cannot be read is no gap: no program of this user can read it.
+        if size < LONGEST and not os.access(source.path, os.R_OK):
+            return
         status = os.stat(source.path)
-        real = os.path.realpath(source.path)
+        real = real or os.path.realpath(source.path)
         # A pipe, such as that of `fw env-file`, has no contents at rest, and opening it would wake its writer.
-        if real in self.files or not stat.S_ISREG(status.st_mode):
+        if real in self.files or not stat.S_ISREG(status.st_mode) or (size < LONGEST and status.st_size > size):
+            return
+        if status.st_size > LONGEST:
+            yield Gap(source.path, f"larger than {LONGEST >> 20} MB")
+            return
+        raw, clone = read_found(real, LONGEST), scope.clone
+        if clone is not None and (scope.is_sample or clone.is_foreign) and clone.is_committed(real, raw):
             return
         self.files.add(real)
-        if status.st_size > _LONGEST:
-            yield Gap(source.path, f"larger than {_LONGEST >> 20} MB")
-            return
-        raw = read_found(real, _LONGEST)
-        yield from examine_file(source, raw)
+        for row in examine_file(source, raw):
+            is_committed = clone is not None and clone.is_committed(real, raw)
+            yield row._replace(is_committed=is_committed) if isinstance(row, Exposure) else row
         for other in [] if self._home is None else list_referenced(source, raw, os.path.normpath(self._home)):
-            if not any(is_within(other.path, folder) for folder in self._skipped):  # such as nvm's own scripts
+            if other.form not in ("shell", "fish") or not self._is_installed(other.path):
                 yield from self._select(other)
+
+    def _is_installed(self, script: str) -> bool:
+        """Whether a sourced script belongs to someone else's clone, as nvm's does."""
+        top = top_of(os.path.dirname(script))
+        if top is None or not os.path.isfile(script):
+            return False
+        clone = Clone(top)
+        return clone.is_foreign and clone.is_committed(script, read_found(script, LONGEST))
 
 
 def _merge_projects(exposures: Sequence[Exposure]) -> list[Exposure]:
@@ -233,7 +264,8 @@ def _merge_projects(exposures: Sequence[Exposure]) -> list[Exposure]:
         key = each.project if each.kind == "dotenv" and each.is_in_use else each
         if (first := rows.get(key)) is not None:
             names = (*first.names, *each.names)
-            rows[key] = first._replace(files=(*first.files, *each.files), names=names, what=describe_names(names))
+            merged = first._replace(files=(*first.files, *each.files), names=names, what=describe_names(names))
+            rows[key] = merged._replace(is_committed=first.is_committed or each.is_committed)
         else:
             rows[key] = each
     return list(rows.values())

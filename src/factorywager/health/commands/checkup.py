@@ -1,8 +1,9 @@
 """Show what a malicious package could read, and how to fix it.
 
-Lists the plaintext credentials in your projects' .env files, MCP configuration files, shell profiles and tools' logins,
+Lists the plaintext credentials in your projects, tools' settings, shell profiles and histories, and other small files,
 SSH keys without a passphrase, secrets in the environment, and stored secrets that are not protected. Each row has the
-command that fixes it, or the manual steps. It changes nothing, never prompts and never prints a value.
+command that fixes it, or the manual steps. It changes nothing, never prompts and never prints a value. It skips most
+source code, dependencies, caches, and files that are committed in other people's repositories.
 
 With a PATH that does not contain your home directory, only the files in PATH are checked. The search stops after
 `--timeout` seconds.
@@ -18,7 +19,7 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
 from ...cli.options import CommonOptions, remaining
-from ...cli.output import BOLD, STDOUT, name_program, painted, shown
+from ...cli.output import BOLD, name_program, painted, shown
 from ...cli.results import Result
 from ...cli.session import Session
 from ...cli.statuses import FOUND, UNSEARCHED
@@ -28,9 +29,10 @@ from ...errors import ArgumentValueError, FactoryWagerError
 from ...model.home import user_home
 from ...model.plurals import format_count
 from ...model.ref import describe_store
-from ..checkup.advice import list_fixes
+from ..checkup.advice import MANUAL, list_fixes
 from ..checkup.findings import Exposure, Fix, Gap, shorten_path
 from ..checkup.reading import examine_environment
+from ..checkup.scope import NOT_SEARCHED
 from ..checkup.search import search_files
 from ..checkup.store import examine_store
 
@@ -72,6 +74,7 @@ def run(session: Session, options: Options) -> Result[Checkup]:
     notes = [f"Not checked: {shorten_path(gap.where)}: {gap.why}" for gap in gaps[:_MOST_GAPS]]
     if len(gaps) > _MOST_GAPS:
         notes.append(f"Not checked: {len(gaps) - _MOST_GAPS:,} more (see --json)")
+    notes.append(f"Not searched: {', '.join(NOT_SEARCHED)}. For those, run `fw scan --unknown PATH`.")
     return Result(
         lambda: {
             "paths": paths,
@@ -85,11 +88,12 @@ def run(session: Session, options: Options) -> Result[Checkup]:
                     "what": each.what,
                     "names": list(each.names),
                     "command": fix.command and name_program(fix.command),
-                    "steps": list(fix.steps),
+                    "steps": [step.replace("NAME", fix.variable or "NAME") for step in fix.steps],
                 }
                 for where, each, fix in rows
             ],
             "unchecked": [{"where": gap.where, "why": gap.why} for gap in gaps],
+            "not_searched": list(NOT_SEARCHED),
         },
         answer=_summarize(plaintext, files, is_complete=not gaps),
         text="\n".join(_format_table(rows)) if rows else None,
@@ -106,39 +110,34 @@ def _resolve_paths(given: Sequence[str]) -> list[str]:
 
 
 def _summarize(findings: int, files: int, *, is_complete: bool) -> str:
-    checked = f"{format_count(files, 'file')} checked"
+    checked = format_count(files, "file")
     if findings:
-        return f"Found plaintext credentials in {format_count(findings, 'place')} ({checked})."
-    return f"No plaintext credentials found ({checked}){'' if is_complete else ', but the checkup was incomplete'}."
+        return f"Found plaintext credentials in {format_count(findings, 'place')} ({checked} checked)."
+    return f"Found no plaintext credentials in the {checked} checked{'' if is_complete else '; some could not be'}."
 
 
 def _format_table(rows: Sequence[tuple[Sequence[str], Exposure, Fix]]) -> Iterator[str]:
-    """The table.  A command is never broken: if one does not fit beside its row, all fixes go below theirs."""
-    cells = [([shown(shorten_path(path)) for path in where], shown(each.what), fix) for where, each, fix in rows]
-    cells.insert(0, (["WHERE"], "WHAT", Fix("FIX")))
-    first = max(width(path) for where, _, _ in cells for path in where) + 2
-    second = max(width(what) for _, what, _ in cells) + 2
-    is_in_ui = "COLUMNS" in os.environ and os.isatty(2)  # `fw ui` reads stdout through a pipe
-    room = columns() if os.isatty(STDOUT) or is_in_ui else None
-    longest = max(30, *(width(fix.command or "") for _, _, fix in cells))
-    is_stacked = room is not None and first + second + longest > room
-    if room is not None and first + second > room:
-        first = max(room - second, 8)
-    indent = 4 if is_stacked else first + second
-    for number, (where, what, fix) in enumerate(cells):
+    """The table, and below it each manual step once.  A cell that does not fit starts a new line, and is not broken."""
+    room, notes = columns(), dict[str, int]()
+    cells = [(["WHERE"], "WHAT", ["FIX"])]
+    for where, each, fix in rows:
+        numbers = [str(notes.setdefault(step.removeprefix(MANUAL), len(notes) + 1)) for step in fix.steps]
         fixes = [shown(name_program(fix.command))] if fix.command else []
-        for step in fix.steps:  # as comments, so that nobody takes them for commands
-            text = shown(name_program(step))
-            fixes += [f"# {line}" for line in ([text] if room is None else wrapped(text, max(room - indent - 2, 20)))]
-        left = [_pad(where[0], first) + what, *where[1:]]
-        if is_stacked:
-            lines = [f"{left[0]} / FIX"] if number == 0 else [*left, *(" " * indent + line for line in fixes)]
-        else:
-            size = max(len(left), len(fixes))
-            pairs = zip(left + [""] * (size - len(left)), fixes + [""] * (size - len(fixes)), strict=True)
-            lines = [_pad(start, indent) + end if end else start for start, end in pairs]
+        if numbers:  # as a comment, so that nobody takes it for a part of the command
+            variable = f" (NAME is {fix.variable})" if fix.variable else ""
+            fixes.append(f"# {'then ' if fixes else ''}see note {' and '.join(numbers)}{variable}")
+        cells.append(([shown(shorten_path(path)) for path in where], shown(each.what), fixes))
+    first = 2 + max(size for where, _, _ in cells for path in where if (size := width(path)) <= room * 9 // 20)
+    second = first + 2 + max(size for _, what, _ in cells if (size := width(what)) <= room * 3 // 10)
+    for number, (where, what, fixes) in enumerate(cells):
+        lines = list(where)
+        for column, text in ((first, what), *((second, fix) for fix in fixes)):
+            start = next((each for each in (column, first) if each + width(text) <= room), 4)
+            if width(lines[-1]) + 2 > start:
+                lines.append("")
+            lines[-1] += " " * (start - width(lines[-1])) + text
         yield from (painted(line, BOLD) if number == 0 else line for line in lines)
-
-
-def _pad(text: str, size: int) -> str:
-    return text + " " * max(2, size - width(text))
+    if notes:
+        yield ""
+    for step, number in notes.items():
+        yield from wrapped(f"{number}. {shown(name_program(step))}", room, len(f"{number}. "))

@@ -56,6 +56,7 @@ class Checkup(TypedDict):
     files_checked: int
     findings: list[Exposed]
     unchecked: list[Unchecked]
+    not_searched: Annotated[list[str], Schema(description="the kinds of files that a checkup always skips")]
 
 
 class Machine(TypedDict):

@@ -1,0 +1,97 @@
+"""The notes below the table of `fw checkup`, run as they are printed."""
+
+from __future__ import annotations
+
+import json
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from harness.command_line import CommandLine
+
+pytestmark = pytest.mark.long
+
+VALUE = "q7Zk2Lm9Xw4Rt8Bv1Nc6Hy3Jd5Fs0PgA"
+
+
+@pytest.fixture
+def laptop(command: CommandLine) -> Path:
+    kept = ("HOME", "PATH", "LANG", "FACTORYWAGER_", "XDG_", "PYTHON")
+    command.env = {name: value for name, value in command.env.items() if name.startswith(kept)}
+    command.env["PATH"] = f"{Path(sys.executable).parent}:{command.env['PATH']}"
+    return Path(command.env["HOME"])
+
+
+def write_file(path: Path, text: str) -> None:
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(f"{text}\n")
+
+
+def list_commands(command: CommandLine) -> list[str]:
+    """The commands in the steps of the first row."""
+    return re.findall("`(.*?)`", " ".join(json.loads(command("checkup", "--json").out)["findings"][0]["steps"]))
+
+
+def run_line(command: CommandLine, line: str, given: str = "") -> subprocess.CompletedProcess[str]:
+    options = {"env": command.env, "cwd": command.env["HOME"], "input": given}
+    done = subprocess.run(["bash", "-c", line], capture_output=True, text=True, check=False, **options)
+    assert done.returncode == 0, done.stderr
+    return done
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "program", "variable"),
+    [
+        ("infra/terraform.tfvars", f'api_token = "{VALUE}"', "COMMAND", "NAME"),
+        (".netrc", f"machine a.internal login ada password {VALUE}", "COMMAND", "NAME"),
+        (".config/doctl/config.yaml", f"access-token: {VALUE}", "COMMAND", "DIGITALOCEAN_ACCESS_TOKEN"),
+        (".config/fish/fish_variables", f"SETUVAR --export API_TOKEN:{VALUE}", "COMMAND", "NAME"),
+        (".npm/old-npmrc", f"//npm.internal/:_authToken={VALUE}", "npm …", "NPM_TOKEN"),
+    ],
+)
+def test_a_stored_secret_reaches_its_program_outside_a_project(
+    name: str, text: str, program: str, variable: str, command: CommandLine, laptop: Path
+) -> None:
+    """`printenv` stands in for the program."""
+    write_file(laptop / name, text)
+    store, use = list_commands(command)
+    assert "generic" not in run_line(command, store, VALUE).stderr
+    (laptop / name).unlink()
+    assert run_line(command, use.replace(program, f"printenv {variable}")).stdout == f"{VALUE}\n"
+    assert command("checkup").status == 0
+
+
+def test_deleting_the_listed_lines_cleans_a_history(command: CommandLine, laptop: Path) -> None:
+    lines = ["ls", f"export API_TOKEN={VALUE}", "cd", f"mysql -p{VALUE}"]
+    write_file(laptop / ".bash_history", "\n".join(lines))
+    (listing,) = list_commands(command)
+    names = json.loads(run_line(command, f"{listing} || true").stdout)["findings"][0]["names"]
+    write_file(laptop / ".bash_history", "\n".join(x for at, x in enumerate(lines, 1) if f"line {at}" not in names))
+    assert (command("checkup").status, (laptop / ".bash_history").read_text()) == (0, "ls\ncd\n")
+
+
+def test_the_advice_for_the_store_names_a_secret_as_protect_takes_it(command: CommandLine, laptop: Path) -> None:
+    assert command("set", "--service", "a.b", "c", stdin=VALUE.encode()).status == 0
+    (line,) = list_commands(command)
+    run_line(command, line.replace("SERVICE", "a.b").replace("NAME", "c") + " --dry-run")
+
+
+def test_rows_fit_and_each_note_is_printed_once(command: CommandLine, laptop: Path) -> None:
+    for name in (".config/doctl/config.yaml", ".config/hcloud/cli.toml", f".config/{'long' * 12}/config", ".zshrc"):
+        write_file(laptop / name, f'api_token="{VALUE}"')
+    write_file(laptop / ".config/gh/hosts.yml", f"github.com:\n  oauth_token: {VALUE}")
+    table = command("checkup").out.decode()
+    assert max(map(len, table.splitlines())) <= 80
+    assert (table.count("fw set "), table.count("gh auth login")) == (1, 1)
+
+
+def test_a_clean_result_says_what_was_not_searched(command: CommandLine, laptop: Path) -> None:
+    write_file(laptop / "shop/server.log", f"api_token={VALUE}")
+    done = command("checkup")
+    assert (done.status, "files checked" in done.err, "logs" in done.err) == (0, True, True)
+    assert "logs" in json.loads(command("checkup", "--json").out)["not_searched"]
+    (line,) = re.findall("`(.*?)`", done.err)
+    assert "server.log" in run_line(command, line.replace("PATH", "shop") + " || true").stdout
