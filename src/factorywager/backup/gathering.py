@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Final, cast
 
 from ..errors import NotFoundError, StoreError
@@ -24,6 +24,7 @@ from ..stores.abilities import Former, Formers, HasFormer
 from ..stores.provider import is_native
 from ..stores.whole import Copies, WholeEntry
 from .lines import BackupEntry, Folder, Piece, is_users
+from .protected import find_exposing_runs, find_protected_refs, get_run
 from .records import ROOMS, RecordKind
 from .retention import hash_entry
 
@@ -91,7 +92,12 @@ class Gathering:
     def _records(self, name: str) -> Iterator[Piece]:
         room = RecordKind(self._operations, name)
         try:
-            for whole in run(room.snapshot()):
+            wholes: Iterable[WholeEntry] = run(room.snapshot())
+            if name == "integrations" and (wholes := list(wholes)):  # `fw protect` of 1.4.0 left these behind
+                pieces = [BackupEntry(whole, name) for whole in wholes]
+                exposing = find_exposing_runs(pieces, find_protected_refs(self._operations))
+                wholes = [whole for whole in wholes if get_run(whole.ref.name) not in exposing]
+            for whole in wholes:
                 if whole.present is None:
                     self.lost.append(f"one of the records of {name} cannot be read")
                 else:

@@ -3,24 +3,26 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ..errors import CorruptError
+from ..flow.blocking import run
 from ..ledger import records as ledger
+from ..ledger.exposure import ValueSearch, has_moved_login
+from ..model import Ref
 from ..model.secret import is_protected
 from ..protection.envelope import Envelope, encrypt_value
 from ..stores.abilities import Former
 from .lines import BackupEntry
 
 if TYPE_CHECKING:
-    from ..model import Ref, Secret
+    from ..model import Secret
+    from ..operations import Operations
     from ..protection.keys import KeyRecords
     from ..stores.whole import WholeEntry
-    from .file import Backup
-
-_SHORTEST = 6  # bytes; a shorter value occurs in unrelated files
+    from .lines import Piece
 
 
 def is_protected_entry(whole: WholeEntry | None) -> bool:
@@ -50,27 +52,38 @@ def encrypt_entry(whole: WholeEntry, like: Secret, keys: KeyRecords) -> WholeEnt
     return whole._replace(present=whole.present and encrypt(whole.present), former=[*map(encrypt, whole.former)])
 
 
-def find_exposing_runs(backup: Backup, protected: Collection[Ref]) -> set[str]:
-    """Return the IDs of the backup's runs that keep a now protected value in plaintext."""
-    values = [
-        bytes(each.value.bytes)
-        for piece in _list_entries(backup)
-        if not piece.room and piece.whole.ref in protected
-        for each in (*piece.whole.former, piece.whole.present)
-        if each is not None and len(each.value) >= _SHORTEST and not is_protected(each.value)
-    ]
-    exposing, encrypted = set(), set()
-    for piece in _list_entries(backup):
-        if not piece.room or piece.whole.present is None:
+def find_exposing_runs(pieces: Iterable[Piece], protected: Collection[Ref]) -> set[str]:
+    """Return the IDs of the runs among a backup's pieces that keep a now protected value in plaintext."""
+    values: list[bytes] = []
+    runs: dict[tuple[str, str], dict[str, bytes]] = {}
+    for piece in pieces:
+        if not isinstance(piece, BackupEntry) or (present := piece.whole.present) is None:
             continue
-        name, raw = piece.whole.ref.name, bytes(piece.whole.present.value.bytes)
-        if name.endswith(f"/kept/{ledger.PROTECTED_NAME}"):
-            encrypted.add(get_run(name))
-        elif any(value in raw for value in values) or (
-            name.startswith("journal/") and any(_is_named(ref, raw) for ref in protected)
-        ):
-            exposing.add(get_run(name))
-    return exposing - encrypted
+        if piece.room in ("migrations", "rotations", "syncs", "integrations"):
+            name = piece.whole.ref.name
+            key = "journal" if name.startswith("journal/") else name.partition("/")[2].removeprefix("kept/")
+            runs.setdefault((piece.room, get_run(name)), {})[key] = bytes(present.value.bytes)
+        elif not piece.room and piece.whole.ref in protected:
+            values += [
+                bytes(each.value.bytes) for each in (*piece.whole.former, present) if not is_protected(each.value)
+            ]
+    search = ValueSearch(values)
+
+    def is_exposing(room: str, records: Mapping[str, bytes]) -> bool:
+        journal = records.get("journal", b"{}")
+        if room != "integrations":
+            is_named = any(_is_named(ref, journal) for ref in protected)
+        else:
+            is_named = any(has_moved_login(json.loads(journal).get("items", ()), records, ref) for ref in protected)
+        return ledger.PROTECTED_NAME not in records and (is_named or search.occurs_in(records.values()))
+
+    return {identity for (room, identity), records in runs.items() if is_exposing(room, records)}
+
+
+def find_protected_refs(operations: Operations) -> set[Ref]:
+    """Return all protected entries of a store."""
+    services = {info.service for info in run(operations.list())}
+    return {Ref(service, name) for service in services for name in run(operations.find_protected(service))}
 
 
 def get_run(record: str) -> str:
@@ -81,8 +94,3 @@ def get_run(record: str) -> str:
 def _is_named(ref: Ref, journal: bytes) -> bool:
     # a sync has the service at the end of a longer text
     return json.dumps(ref.name).encode() in journal and json.dumps(ref.service)[1:].encode() in journal
-
-
-def _list_entries(backup: Backup) -> Iterable[BackupEntry]:
-    pieces = (piece for piece in backup.pieces() if isinstance(piece, BackupEntry))
-    return (piece for piece in pieces if piece.room in ("", "migrations", "rotations", "syncs", "integrations"))

@@ -32,7 +32,14 @@ from ..stores.whole import Copies, WholeEntry
 from .gathering import former_values
 from .lines import BackupEntry, Folder, Piece, is_users
 from .merging import Fate, is_superseded, merged
-from .protected import encrypt_entry, find_exposing_runs, get_run, is_protected_entry, is_reencrypted
+from .protected import (
+    encrypt_entry,
+    find_exposing_runs,
+    find_protected_refs,
+    get_run,
+    is_protected_entry,
+    is_reencrypted,
+)
 from .records import RecordKind
 
 if TYPE_CHECKING:
@@ -117,12 +124,9 @@ class Restoring:
 
     def _prepare_protection(self, store: Store, backup: Backup, keys: Sequence[WholeEntry]) -> None:
         """Restore the protection keys before any value that needs them, and find the runs to leave out."""
-        operations = self._operations
         own = self._read_keys()
-        if own.active or own.damaged:
-            services = {info.service for info in run(operations.list())}
-            protected = {Ref(each, name) for each in services for name in run(operations.find_protected(each))}
-            self.skipped_runs = find_exposing_runs(backup, protected) if protected else set()
+        if (own.active or own.damaged) and (protected := find_protected_refs(self._operations)):
+            self.skipped_runs = find_exposing_runs(backup.pieces(), protected)
         # a key that `fw protect --rekey` has replaced must not come back with its old passphrase
         replaced = {f"key-{key_id}" for record in own.active for key_id in record.retired}
         self._merge(store, PROTECTION, [each for each in keys if each.ref.name not in replaced])

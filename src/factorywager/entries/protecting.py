@@ -74,8 +74,8 @@ def plan_protection(operations: Operations, ref: Ref) -> Flow[Plan]:
         )
     readable = [each.value for each in (yield from _read_previous(operations, ref)) if not is_protected(each.value)]
     readable += [] if is_protected(value) else [value]
-    if not readable:
-        return Plan(ref, value, (), {}, is_leaked=False)
+    if not readable:  # 1.4.0 left the undo data of integrations behind
+        return Plan(ref, value, (), (yield from find_runs(operations, ref, ())), is_leaked=False)
     is_leaked = any(leak.ref == ref and not leak.is_revoked for leak in (yield from leaks.known(operations)))
     return Plan(ref, value, readable, (yield from find_runs(operations, ref, readable)), is_leaked)
 
@@ -97,6 +97,8 @@ def protect_entry(operations: Operations, plan: Plan) -> Flow[None]:
             raise operations.error(
                 PlatformError, "some readable versions could not be removed", ref, hint="run `fw protect` on it again"
             )
+    elif plan.runs:
+        yield from forget_runs(operations, ref, ())
     yield from renew_history(operations)
 
 

@@ -11,6 +11,7 @@ from ..errors import ArgumentValueError, ConflictError, PlatformError
 from ..flow import Flow
 from ..history import ROOM
 from ..ledger import leaks
+from ..ledger.exposure import SHORTEST, ValueSearch, has_moved_login, is_about
 from ..ledger.journal import Journal
 from ..ledger.ledger import Ledger
 from ..ledger.records import Records, Room
@@ -18,6 +19,7 @@ from ..ledger.sealed import KeyStore, SealedVault
 from ..migration.notes import MIGRATIONS
 from ..model import Ref, Secret
 from ..model.home import records_home
+from ..model.secret import is_protected
 from ..offline import Offline
 from ..operations import Operations
 from ..rotation.rotated import ROOM as ROTATIONS
@@ -25,8 +27,6 @@ from ..sync.applied import ROOM as SYNCS
 from ..tools.integrations.integrations import INTEGRATIONS
 
 ROOMS: Final[tuple[Room[Any], ...]] = (MIGRATIONS, ROTATIONS, SYNCS, INTEGRATIONS)
-
-_SHORTEST: Final = 6  # bytes; a shorter value stands in many files that have nothing to do with it
 
 UNREACHED: Final = (
     "the issuer still accepts the value until you revoke it",
@@ -135,7 +135,7 @@ def _visit_runs(
     operations: Operations, ref: Ref, values: Sequence[Secret], *, rehearsing: bool
 ) -> Flow[dict[str, list[str]]]:
     found = {}
-    for room in ROOMS:
+    for room in ROOMS if values else (INTEGRATIONS,):  # the others encrypt what they keep of a protected entry
         with closing(_Kept(operations, room)) as kept:
             yield from _find(operations, kept, ref, values, rehearsing=rehearsing)
             if kept.journals:
@@ -157,7 +157,8 @@ def runs_about(operations: Operations, ref: Ref) -> Flow[dict[str, int]]:
     for room in ROOMS:
         kept = _Kept(operations, room)
         try:
-            journals = [each for each in (yield from kept.records.journals()) if _is_about(each, room, ref)]
+            journals = yield from kept.records.journals()
+            journals = [each for each in journals if is_about(room.name, map(room.codec.encode, each.items), ref)]
         finally:
             kept.close()
         for journal in journals:
@@ -211,35 +212,22 @@ def _find(operations: Operations, kept: _Kept, ref: Ref, values: Sequence[Secret
     if journals and not rehearsing:
         kept.ledger = yield from kept.records.hold()
         journals = yield from kept.ledger.sweep(int(time.time()))
+    search = ValueSearch(bytes(value.bytes) for value in values if journals and not is_protected(value))
     for journal in journals:
-        if _is_about(journal, kept.room, ref) or (yield from _has_kept(kept.records, journal, values)):
-            _demand_finished(operations, kept.room, journal, ref)
-            kept.journals.append(journal)
-
-
-def _is_about(journal: Journal[Any], room: Room[Any], ref: Ref) -> bool:
-    for item in journal.items:
-        said = room.codec.encode(item)
-        names = [*said.get("names", ()), *(entry["name"] for entry in said.get("entries", ()))]
-        if said.get("service") == ref.service and ref.name in names:
-            return True
-        if room is SYNCS and said["name"] == ref.name and said["pairing"].endswith(f"/{ref.service}"):
-            return True
-    return False
-
-
-def _has_kept(records: Records[Any], journal: Journal[Any], values: Sequence[Secret]) -> Flow[bool]:
-    found = False
-    for kept in (yield from records.all_kept(journal)):
-        with kept.lease() as held:
-            found = found or any(contains_value(value, bytes(held)) for value in values)
-    return found
+        items = [kept.room.codec.encode(item) for item in journal.items]
+        if not is_about(kept.room.name, items, ref):
+            held = yield from kept.records.all_kept(journal)
+            has_moved = kept.room is INTEGRATIONS and has_moved_login(items, held, ref)
+            if not has_moved and not search.occurs_in(held.values()):
+                continue
+        _demand_finished(operations, kept.room, journal, ref)
+        kept.journals.append(journal)
 
 
 def contains_value(value: Secret, held: bytes) -> bool:
     """Return whether a value that is long enough to be recognized occurs in ``held``."""
     with value.bytes as view:
-        return len(view) >= _SHORTEST and bytes(view) in held
+        return len(view) >= SHORTEST and bytes(view) in held
 
 
 def renew_history(operations: Operations) -> Flow[None]:

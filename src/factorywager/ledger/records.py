@@ -214,13 +214,14 @@ class Records(Generic[Item]):
             values[own[name]] = yield from self._decrypt(journal, own[name], value)
         return values
 
-    def all_kept(self, journal: Journal[Item]) -> Flow[list[Secret]]:
-        """Everything that was kept with a run; what is encrypted stays so."""
+    def all_kept(self, journal: Journal[Item]) -> Flow[dict[str, bytes]]:
+        """Everything that was kept with a run, by name; what is encrypted stays so."""
         own = kept_name(journal, "")
         with self._explained():
             names = [info.name for info in (yield from self._read.list(SERVICE, self.terms()))]
             names = [name for name in names if name.startswith(own)]
-            return [*_whole((yield from self._read.get_many(SERVICE, names, self.terms()))).values()]
+            found = _whole((yield from self._read.get_many(SERVICE, names, self.terms())))
+        return {name.removeprefix(own): _bytes(value) for name, value in found.items()}
 
     def fingerprints(self) -> Flow[Fingerprints | None]:
         """Fingerprints under the records' key; ``None`` if there are no records yet.  Writes nothing.

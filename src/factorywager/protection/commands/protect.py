@@ -150,8 +150,8 @@ def _protect(session: Session, options: Options, refs: Sequence[Ref], others: Se
     changed = [plan for plan in plans if plan.readable]
     unreached = list_unreached(session, changed, others)
     left = [describe_place(each) for each in others if not each.is_protected]
-    if losses := _describe_losses(changed):
-        session.confirm(changed[0].ref, f"This deletes {losses}. Continue?")
+    if losses := _describe_losses(plans):
+        session.confirm(plans[0].ref, f"This deletes {losses}. Continue?")
     if not options.dry_run:
         for plan in plans:
             session.run(protect_entry(session.operations, plan))
@@ -159,6 +159,8 @@ def _protect(session: Session, options: Options, refs: Sequence[Ref], others: Se
     notes = [f"{options.done('added', 'add').capitalize()} the key {path}." for path in options.add_key]
     if already := [plan.ref for plan in plans if not plan.readable]:
         notes.append(f"Already protected: {_list_labels(session, already)}.")
+    if losses and not changed:
+        notes.append(f"{options.done('deleted', 'delete').capitalize()} {losses}.")
     if changed:
         deleted = f", and {'delete' if options.dry_run else 'deleted'} {losses}" if losses else ""
         labels = _list_labels(session, [plan.ref for plan in changed])
