@@ -87,7 +87,7 @@ class Keyring(KeyringBackend):
         """Delete a password.
 
         Raises:
-            PasswordDeleteError: the password does not exist, or could not be deleted.
+            PasswordDeleteError: the password does not exist, is protected, or could not be deleted.
         """
         if not self._run(self._passwords().delete(service, username or ""), PasswordDeleteError):
             raise PasswordDeleteError("password not found")

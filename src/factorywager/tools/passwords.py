@@ -15,8 +15,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from ..errors import ConflictError, StoreError
 from ..flow import Deadline, Flow
 from ..model import Ref, Secret
+from ..model.ref import typed
 from ..model.settings import is_sandboxed, knows_broker
 from ..operations import Operations, make_unlocker
 
@@ -118,10 +120,14 @@ class Passwords:
         """Remove a password, python-keyring's own entry too; whether there was one.
 
         Raises:
+            ConflictError: it is protected.
             StoreError: the store could not be written.
         """
         _check_place()
-        removed = yield from self._operations.delete(_ref(service, user))
+        ref = _ref(service, user)
+        if (yield from self._operations.find_protected(ref.service, [ref.name])):
+            raise reject_deletion(self._operations, ref)
+        removed = yield from self._operations.delete(ref)
         for entry in (yield from self._theirs(service, user)):
             removed |= yield from self._operations.delete_foreign(entry)
         return removed
@@ -131,6 +137,16 @@ class Passwords:
             return []  # python-keyring's entries have one
         there = yield from self._operations.list_foreign(service)
         return [entry for entry in there if entry.writer == _WRITER and user in (None, entry.name)]
+
+
+def reject_deletion(operations: Operations, ref: Ref) -> StoreError:
+    """Return the error for a tool that deletes a protected secret: its next login would be stored unprotected."""
+    return operations.error(
+        ConflictError,
+        "this secret is protected, so it was not deleted",
+        ref,
+        hint=f"to replace its value, run `fw set {typed(ref)}`; to remove it, run `fw delete {typed(ref)}`",
+    )
 
 
 def _check_place() -> None:

@@ -7,10 +7,11 @@ a project's makes git use another account.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from ...chain import verbs
-from ...errors import AmbiguousError, ArgumentValueError, LockedError, StoreError
+from ...errors import AmbiguousError, ArgumentValueError, CorruptError, LockedError, NotFoundError, StoreError
 from ...flow import Deadline, Flow
 from ...model import Ref, Secret
 from ...model.named_tuple import NamedTuple
@@ -246,10 +247,11 @@ def _store(
         return FoundCredential()
     place = question.places[0]
     name = entry_name(question.tool, place, question.user or "")
+    replaced = [entry for entry in entries if question.sole and entry.place == place and entry.name != name]
+    if (yield from operations.find_protected(service, [entry.name for entry in replaced])):
+        operations = operations.protecting()
     yield from operations.set(Ref(service, name), question.value)
-    if question.sole:
-        others = [entry for entry in entries if entry.place == place and entry.name != name]
-        yield from _delete(operations, service, others)
+    yield from _delete(operations, service, replaced)
     return FoundCredential()
 
 
@@ -259,11 +261,33 @@ def _erase(
     """Erase the value that the tool names and no other: a program that has been open for long may name an old one."""
     if question.value is None:
         own = [entry for entry in entries if question.user is None or entry.user == question.user]
+        for entry in own:
+            with suppress(CorruptError, NotFoundError):  # a damaged value, or a reference to nothing
+                if found := (yield from _read_erasable(operations, service, [entry])):
+                    found[1].wipe()
         return (yield from _delete(operations, service, own))
-    found = yield from _first(operations, service, entries)
+    found = yield from _read_erasable(operations, service, entries)
     if found is not None and _is_same(question, *found):
         return (yield from _delete(operations, service, [found[0]]))
     return None
+
+
+def _read_erasable(
+    operations: Operations, service: str, entries: Sequence[_Entry]
+) -> Flow[tuple[_Entry, Secret] | None]:
+    """`_first` without a prompt.
+
+    Raises:
+        ConflictError: the entry is protected, or refers to one that is.
+    """
+    try:
+        return (yield from _first(operations.locked(), service, entries))
+    except LockedError as error:
+        if not error.is_protected:
+            raise
+        from ..passwords import reject_deletion
+
+        raise reject_deletion(operations, Ref(error.service or service, error.name or entries[0].name)) from None
 
 
 def _delete(operations: Operations, service: str, entries: Sequence[_Entry]) -> Flow[FoundCredential | None]:
