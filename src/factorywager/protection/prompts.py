@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import closing, contextmanager, suppress
+from contextlib import ExitStack, closing, contextmanager, suppress
 from typing import Final, TypeVar
 
 from ..audit.identity import identity
@@ -44,7 +44,8 @@ def describe_request(names: Sequence[str], command: Sequence[str] = ()) -> str:
 class Person:
     """The user, who is told once what the questions are for. Use it in a ``with`` block.
 
-    While the block lasts, the deadlines that already exist stand still.
+    While the block lasts, the deadlines that already exist stand still. From the first message until its end, the
+    prompts of other processes wait, so that an answer belongs to the purpose above it.
 
     Args:
         purpose: see `describe_request`.
@@ -66,6 +67,7 @@ class Person:
         self._messages: list[str] = []  # for the next dialog
         self._notice: Pinentry | None = None
         self._pauses: list[pause_deadlines] = []
+        self._turn = ExitStack()
 
     def __enter__(self) -> Person:
         self._pauses.append(pause_deadlines())
@@ -75,6 +77,8 @@ class Person:
     def __exit__(self, *exception: object) -> None:
         self._pauses.pop().__exit__()
         self._close_notice()
+        if not self._pauses:
+            self._turn.close()
 
     @property
     def is_present(self) -> bool:
@@ -166,7 +170,8 @@ class Person:
 
     @contextmanager
     def _use_terminal(self, terminal: Prompts) -> Iterator[Prompts]:
-        with pause_deadlines():
+        with self:
+            self._turn.enter_context(terminal.reserve_terminal())
             if not self._is_announced:
                 self._is_announced = True
                 terminal.tell(f"{shown(self._purpose)}\n")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterator
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, nullcontext, suppress
 from typing import TYPE_CHECKING
 
 from ...errors import CanceledError, InteractionNotAllowedError
@@ -12,6 +12,7 @@ from ...flow import Deadline
 from ...model import Secret
 from ...model.locked import LockedBuffer
 from ..output import fitted, shown
+from .turns import take_turn
 
 if TYPE_CHECKING:
     from .unix import Terminal
@@ -40,7 +41,8 @@ class Prompts:
     def new_secret(self, question: str) -> Secret:
         """A hidden answer given twice; asked again until both agree, three times at most."""
         for _ in range(3):
-            first, second = self.secret(question), self.secret("Type it again")
+            with self.reserve_terminal():
+                first, second = self.secret(question), self.secret("Type it again")
             try:
                 if first == second:
                     return Secret(first.bytes)
@@ -98,6 +100,17 @@ class Prompts:
             terminal.say(text)
 
     @contextmanager
+    def reserve_terminal(self) -> Iterator[None]:
+        """Wait for the prompts of other processes, and keep them off the terminal while the block lasts."""
+        with take_turn(Deadline(_PATIENCE)) if self._allowed else nullcontext(False) as has_waited:
+            if has_waited:  # never on Windows
+                from .unix import Terminal
+
+                with suppress(OSError), closing(Terminal()) as terminal:
+                    terminal.restore_echo()
+            yield
+
+    @contextmanager
     def _terminal(self, question: str) -> Iterator[Terminal | Console]:
         terminal = _open() if self._allowed else None
         if terminal is None:
@@ -109,7 +122,7 @@ class Prompts:
                 f"{text} because prompts are disabled",
                 hint="run the command in a terminal, without --no-input or FACTORYWAGER_INTERACTIVE=0",
             )
-        with closing(terminal):
+        with closing(terminal), self.reserve_terminal():
             yield terminal
 
 

@@ -88,6 +88,20 @@ class Terminal:
         with suppress(termios.error):  # the terminal is gone
             termios.tcflush(self._descriptor, termios.TCIFLUSH)
 
+    def restore_echo(self) -> None:
+        """Undo the `Silence` of a process that was killed at its prompt. A raw mode has no ISIG, and stays."""
+        if sys.platform == "win32":
+            raise NotImplementedError
+        import termios
+
+        silenced = termios.ECHO | termios.ICANON | termios.IEXTEN
+        with suppress(termios.error):  # the terminal is gone
+            modes = termios.tcgetattr(self._descriptor)
+            if self.is_in_foreground and modes[3] & (silenced | termios.ISIG) == termios.ISIG:
+                modes[3] |= silenced
+                termios.tcsetattr(self._descriptor, termios.TCSAFLUSH, modes)
+                self.say("\n")
+
     def close(self) -> None:
         os.close(self._descriptor)
 
