@@ -24,6 +24,7 @@ from ..formats.age.identities import SshIdentity, read_identities
 from ..formats.age.keys import PrivateKey, Recipient
 from ..formats.age.plugins import PluginIdentity, PluginRecipient
 from ..formats.age.recipients import has_private_key, is_public_key, parse_recipient
+from ..formats.age.tagged import TaggedKey
 from ..stores.vault.passphrase_file import reveal_forms
 from ..transports.age_plugin import AgePlugin
 from ..transports.files.reading import FileKind, read_named
@@ -123,13 +124,15 @@ def _read_key_file(
 
 
 def _choose_recipient(identity: PluginIdentity, plugin: AgePlugin, person: Person) -> Recipient:
-    """Prefer the public key in the file's comment, unless it would need another plugin (``age1tag1…``)."""
+    """Prefer the public key in the file's comment: not every plugin can encrypt to an identity."""
     try:
         public = parse_recipient(identity.public)
     except ArgumentValueError:
         return plugin
     if not isinstance(public, PluginRecipient):
         return public
+    if public.plugin == "tag":
+        return TaggedKey(public.text)
     return AgePlugin(public, person) if public.plugin == identity.plugin else plugin
 
 

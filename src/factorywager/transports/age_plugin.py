@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 import re
 import threading
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import nullcontext, suppress
 from typing import Final, Protocol
 
@@ -109,6 +109,10 @@ class AgePlugin:
         """
         requests = [Stanza(("add-identity", self._key.text), b"")]
         requests += [Stanza(("recipient-stanza", "0", *each.arguments), each.body) for each in stanzas]
+        with self._dialog or nullcontext():  # one turn at the terminal for all attempts
+            return self._try_pins(requests)
+
+    def _try_pins(self, requests: Sequence[Stanza]) -> bytes | None:
         left = ATTEMPTS
         while True:
             self._typed = {}
@@ -138,7 +142,7 @@ class AgePlugin:
         command = Command([program, f"--age-plugin={mode}"], environment, os.path.dirname(program))
         results, errors = [], []
         patience = PATIENCE if self._dialog else UNATTENDED_PATIENCE
-        with self._dialog or nullcontext(), _Connection(self.name, command, patience) as connection:
+        with self._dialog or nullcontext(), _Connection(self.name, command, patience, self._clean) as connection:
             connection.send(*requests, _DONE)
             for (kind, *arguments), body in connection.receive():
                 if kind == wanted and arguments[:1] == ["0"]:
@@ -189,10 +193,11 @@ class AgePlugin:
 class _Connection:
     """The stanzas to and from a running plugin. Prompts do not count against its time limit."""
 
-    def __init__(self, name: str, command: Command, patience: float) -> None:
+    def __init__(self, name: str, command: Command, patience: float, clean: Callable[[bytes], str]) -> None:
         self._name = name
+        self._clean = clean
         try:
-            self._child = Child(command, given="pipe")
+            self._child = Child(command, given="pipe", complains=True)
         except PlatformError as error:
             raise UnavailableError.for_now(error.message, hint=f"reinstall {self._name}") from None
         self._deadline = Deadline(patience)
@@ -238,7 +243,8 @@ class _Connection:
             if size is None:
                 raise _fail(self._name, f"did not respond within {self._deadline.seconds:g} s")
             if not size:
-                raise _fail(self._name, "exited unexpectedly")
+                reason = self._clean(self._child.complaint.encode())
+                raise _fail(self._name, f"failed: {reason}" if reason else "exited unexpectedly")
             self._unread += chunk[:size]
             self._size += size
             if self._size > LONGEST_HEADER:

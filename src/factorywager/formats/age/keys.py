@@ -228,24 +228,25 @@ _GENERATOR: Final = (0x3B6A57B2, 0x26508E6D, 0x1EA119FA, 0x3D4233DD, 0x2A1462B3)
 
 
 def _bech32(kind: str, raw: bytes) -> str:
-    number, bits = int.from_bytes(raw) << 4, 8 * len(raw) + 4  # 32 bytes: padded to a multiple of 5 bits
+    padding = -8 * len(raw) % 5
+    number, bits = int.from_bytes(raw) << padding, 8 * len(raw) + padding
     data = [number >> at & 31 for at in range(bits - 5, -1, -5)]
     check = _polymod([*_expanded(kind), *data, *[0] * 6]) ^ 1
     return f"{kind}1{''.join(_SIGNS[each] for each in (*data, *(check >> 5 * at & 31 for at in range(5, -1, -1))))}"
 
 
-def decode_age_key(kind: str, text: str) -> bytes:
-    """Return the 32 bytes of an age key with this prefix.
+def decode_age_key(kind: str, text: str, size: int = 32) -> bytes:
+    """Return the bytes of an age key with this prefix.
 
     Raises:
-        ValueError: it is not what `_bech32` makes of 32 bytes.
+        ValueError: it is not what `_bech32` makes of ``size`` bytes.
     """
-    raw = bytes(32)
-    if text in (text.lower(), text.upper()) and len(text) == len(kind) + 59:
+    raw, padding = bytes(size), -8 * size % 5
+    if text in (text.lower(), text.upper()) and len(text) == len(kind) + 7 + (8 * size + padding) // 5:
         number = 0
         for sign in text.lower()[len(kind) + 1 : -6]:
             number = number << 5 | _SIGNS.index(sign)
-        raw = (number >> 4).to_bytes(32)
+        raw = (number >> padding).to_bytes(size)
     if _bech32(kind, raw) != text.lower():
         raise ValueError("bech32")
     return raw
