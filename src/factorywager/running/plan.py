@@ -99,7 +99,7 @@ def build_plan(resources: RunResources) -> RunPlan:
     if command.project is None and not request.env_file:
         warnings += _check_unread(parent)
     wish = Wish(request.env_file, request.only, request.besides, not request.no_inherit, given)
-    prepared, of_npm = _prepare(resources, command.argv[0], parent, wish, declared)
+    prepared, of_npm = _prepare(resources, command.argv, parent, wish, declared, warnings)
     if broker is not None or any("codex" in word for word in command.argv):
         from .shared_servers import avoid_codex_server
 
@@ -286,15 +286,26 @@ def _check_op(prepared: Prepared, argv: Sequence[str], files: Sequence[str], dec
 
 
 def _prepare(
-    resources: RunResources, program: str, parent: Mapping[bytes, bytes], wish: Wish, declared: DeclaredValues | None
+    resources: RunResources,
+    argv: Sequence[str],
+    parent: Mapping[bytes, bytes],
+    wish: Wish,
+    declared: DeclaredValues | None,
+    warnings: list[str],
 ) -> tuple[Prepared, bytes | None]:
     """The environment, and the configuration file that npm gets if the command is npm."""
-    session, broker, name = resources.session, resources.broker, os.path.basename(program)
+    session, broker, name = resources.session, resources.broker, os.path.basename(argv[0])
     if name in _NPM:
-        from .tool_files import named_by_tool  # costs 2 ms
+        from .tool_files import find_unneeded_logins, named_by_tool  # costs 2 ms
 
         of_tool = named_by_tool(parent)
         parent = {**parent, **of_tool}
+        if not wish.only and (skipped := session.run(find_unneeded_logins(session.operations, argv, of_tool))):
+            wish = wish._replace(besides=[*wish.besides, *skipped])
+            warnings.append(
+                f"skipped the protected {', '.join(sorted({*skipped.values()}))}; if a script needs it, start the "
+                f"npm command in that script with `fw run`"
+            )
         if wish.given is not None:
             wish = wish._replace(given=[*wish.given, *(os.fsdecode(each) for each in of_tool if each[:4] == b"npm_")])
     prepared = session.run(prepare(session.operations, parent, wish, declared))
@@ -308,4 +319,4 @@ def _prepare(
         prepared = session.run(without_values(prepared))
     if resources.request.contain:  # the file's path would lead nowhere there
         return prepared, None
-    return prepared, session.run(global_file(program, prepared))
+    return prepared, session.run(global_file(argv[0], prepared))

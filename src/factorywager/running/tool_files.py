@@ -9,14 +9,19 @@ instead, with the logins in it: pnpm 9 and 10 read it too, and programs go on wr
 from __future__ import annotations
 
 import os
+import re
 from base64 import b64decode, b64encode
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
+from itertools import takewhile
+from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from ..errors import AccessDeniedError, BestPracticeWarning, CorruptError, DeadlineError, PlatformError, warn
 from ..flow import Deadline, Flow
 from ..model.home import user_home
+from ..model.ref import HELPERS
+from ..model.reference import parse
 from ..tools.integrations import npm
 from ..transports.files.exchange import read_if_there
 from ..transports.files.reading import FileKind
@@ -24,6 +29,7 @@ from ..transports.processes import Command, Run, find
 from .preparation import OF_NPM, Prepared
 
 if TYPE_CHECKING:
+    from ..operations import Operations
     from ..transports.supervision.files import MemoryFiles
 
 _KIND: Final = FileKind("an npm configuration file", 1 << 20)
@@ -33,12 +39,48 @@ _GLOBAL: Final = b"npm_config_globalconfig"
 _PATIENCE: Final = 10.0  # seconds for npm to tell where a file is
 _QUIET: Final = {"npm_config_update_notifier": "false", "npm_config_logs_max": "0"}
 
+# The commands of npm 11 and pnpm 10 that send requests to a registry, with their aliases.
+_REGISTRY_COMMANDS: Final = re.compile(
+    r"access|add|add-?user|audit|author|bugs|cache|ci|cit|clean-install(-test)?|create|ddp|dedupe|deploy|diff|dist-tags?"
+    r"|dlx|docs|doctor|env|fetch|find(-dupes)?|home|hook|ic?|import|info|inn?it|ins?|inst(al?)?|isnt(al*)?|it|link|ln"
+    r"|(install|isntall)(-clean|-test|-ci-test)?|log(in|out)|org|outdated|owner|pack|patch(-commit|-remove)?|ping"
+    r"|profile|prune|r|rm|remove|repo|s|se|search|self-update|show|sit|stage|(un)?(deprecate|pub(lish)?|star)|stars"
+    r"|team|token|trust|un|uninstall|unlink|up|update|upgrade|v|view|whoami"
+)
+_SCRIPT_COMMANDS: Final = ("run", "run-script", "start", "stop", "restart", "test", "t", "exec", "x")
+
 
 def named_by_tool(parent: Mapping[bytes, bytes]) -> dict[bytes, bytes]:
     """The variables that npm's environment needs, each with a reference."""
     environment = {os.fsdecode(name): os.fsdecode(value) for name, value in parent.items()}
     listed, text = map(_text, npm.paths(environment, user_home() or os.devnull, os.path.lexists))
     return {name.encode(): reference.encode() for name, reference in npm.variables(listed, text).items()}
+
+
+def find_unneeded_logins(
+    operations: Operations, argv: Sequence[str], variables: Mapping[bytes, bytes]
+) -> Flow[dict[str, str]]:
+    """Return the protected entries of `named_by_tool`, by variable, if the command does not use a registry.
+
+    Otherwise the user would learn to approve a prompt that gives a publishing token to every development server.
+    """
+    if not variables or _uses_registry(argv):
+        return {}
+    refs = {name.decode(): parse(reference.decode()).ref for name, reference in variables.items()}
+    protected = yield from operations.find_protected(HELPERS, [ref.name for ref in refs.values()])
+    return {name: ref.name for name, ref in refs.items() if ref.service == HELPERS and ref.name in protected}
+
+
+def _uses_registry(argv: Sequence[str]) -> bool:
+    """Go by the first known word: options can have values, and pnpm runs a script by its name alone."""
+    words = [word for word in takewhile("--".__ne__, argv[1:]) if not word.startswith("-")]
+    known = (word for word in words if word in _SCRIPT_COMMANDS or _REGISTRY_COMMANDS.fullmatch(word))
+    command = "exec" if argv[0].endswith("px") else next(known, "run")
+    if command not in ("exec", "x"):
+        return command not in _SCRIPT_COMMANDS
+    program = next((word for word in argv[1:] if not word.startswith("-") and word != command), "")
+    folders = (Path.cwd(), *Path.cwd().parents)  # npm downloads a program that is in none of them
+    return not any(os.path.exists(folder / "node_modules" / ".bin" / program) for folder in folders)
 
 
 def _text(path: str) -> str:

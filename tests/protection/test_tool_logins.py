@@ -1,0 +1,183 @@
+"""A tool's protected credential stays protected: in undo data, through its logouts, and from npm's scripts."""
+
+from __future__ import annotations
+
+import json
+import os
+import sys
+import time
+from base64 import b64encode
+from contextlib import closing
+from pathlib import Path
+from urllib.parse import quote
+
+import pytest
+
+from factorywager.errors import ConflictError
+from factorywager.flow.blocking import run
+from factorywager.ledger.journal import Stage
+from factorywager.ledger.records import Records
+from factorywager.model import Secret
+from factorywager.model.ref import HELPERS
+from factorywager.operations import Operations
+from factorywager.running.tool_files import _uses_registry
+from factorywager.tools.integrations.integrations import INTEGRATIONS
+from factorywager.tools.passwords import Passwords
+from harness import protection
+from harness.command_line import CommandLine
+from harness.parts import require
+
+from .readers import answer_once, run_unasked
+from .shop import Shop
+
+long = pytest.mark.long
+TOKEN = "made/Up:12345@67890"
+AUTH = b64encode(f"dev:{TOKEN}".encode()).decode()
+# The tool, its entry, and what its file had. kubectl's stands for any encoding that no search recognizes.
+LOGINS = [
+    ("docker", HELPERS, "docker:dev@r.example", AUTH),
+    ("kubectl", HELPERS, "kubectl:admin", TOKEN[::-1]),
+    ("pnpm", HELPERS, "npm:r.example", TOKEN[::-1]),
+    ("pip", "r.example", "dev", f"https://dev:{quote(TOKEN, safe='')}@r.example/simple"),
+    ("docker", "com.example.renamed", "token", AUTH),
+]
+
+
+@pytest.fixture
+def shop(command: CommandLine) -> Shop:
+    return Shop(command)
+
+
+def record_released_run(shop: Shop, tool: str, text: str) -> None:
+    """Write the journal that `fw integrate` of 1.4.0 wrote."""
+    item = INTEGRATIONS.codec.decode({"tool": tool, "path": str(shop.directory / tool), "new": False})
+    with shop.open_store() as store, closing(Records.of(Operations(store), INTEGRATIONS)) as records:
+        with closing(run(records.hold())) as ledger:
+            journal = run(ledger.begin([item], {"0/before": Secret(text), "0/after": Secret("{}")}, int(time.time())))
+            run(ledger.reach(journal, Stage.DONE))
+
+
+def protect_login(shop: Shop, name: str, service: str = HELPERS) -> None:
+    with shop.open_store() as store:
+        protection.protect(store, service, name, TOKEN)
+
+
+@long
+@pytest.mark.parametrize(("tool", "service", "name", "text"), LOGINS)
+def test_protect_deletes_released_undo_data(shop: Shop, tool: str, service: str, name: str, text: str) -> None:
+    shop("set", "--service", service, name, value=TOKEN)
+    record_released_run(shop, tool, text)
+    record_released_run(shop, "cargo", "unrelated-settings")
+    shop.back_up("before.age")
+    shop.protect_stored("--service", service, name)
+    shop.back_up("after.age")
+    shop("vault", "restore", "before.age", "--key", "key")
+    assert shop.find_exposed(text, backups=("after.age",)) == []
+    assert shop.find_exposed("unrelated-settings")
+
+
+@long
+def test_purge_deletes_released_undo_data(shop: Shop) -> None:
+    shop("set", "--service", HELPERS, "docker:dev@r.example", value=TOKEN)
+    record_released_run(shop, "docker", AUTH)
+    shop("purge", "--service", HELPERS, "docker:dev@r.example", "--yes")
+    assert shop.find_exposed(AUTH) == []
+
+
+@long
+def test_undo_data_that_the_released_protect_left_is_not_backed_up_and_can_be_deleted(shop: Shop) -> None:
+    record_released_run(shop, "docker", AUTH)
+    protect_login(shop, "docker:dev@r.example")
+    shop.back_up("after.age")
+    assert "undo data of 1 integration" in shop("protect", "--service", HELPERS, "docker:dev@r.example", "--yes").err
+    assert shop.find_exposed(AUTH, backups=("after.age",)) == []
+
+
+@long
+def test_an_escaped_value_is_found_in_an_import_under_its_former_name(shop: Shop) -> None:
+    (shop.directory / ".env").write_text('API_TOKEN="madeUp12\\"34\\"56\\"78"\n')
+    shop("import", ".env", "--all")
+    shop("rename", "API_TOKEN", "NEW_TOKEN", "--yes")
+    shop.protect_stored("NEW_TOKEN")
+    assert shop.find_exposed('madeUp12\\"34') == []
+
+
+@long
+def test_git_keeps_a_rejected_password_without_a_prompt_and_says_how_to_replace_it(shop: Shop) -> None:
+    name = "git:https://dev@r.example"
+    protect_login(shop, name)
+    git = f"{require('git')[0]} -c 'credential.helper=!{sys.executable} -m factorywager helper git' credential"
+    script = f"echo url=https://dev@r.example | {git} fill | {git} reject"
+    screen = answer_once(shop.command, "-c", f"import os; os.system({script!r})").screen
+    assert f"`fw set --service {HELPERS} {name}`" in screen
+    shop("set", "--service", HELPERS, name, value="made-up-new-token")
+    assert shop.reveal(name, HELPERS) == "made-up-new-token"
+
+
+@long
+@pytest.mark.parametrize("is_reference", [False, True])
+@pytest.mark.parametrize(
+    ("name", "words", "text"),
+    [
+        ("git:https://dev@r.example", "git erase", "protocol=https\nhost=r.example\nusername=dev\n"),
+        ("docker:dev@r.example", "docker erase", "r.example"),
+        ("terraform:r.example", "terraform forget r.example", ""),
+        ("cargo:r.example", "cargo", '{"v":1,"kind":"logout","registry":{"index-url":"r.example"}}\n'),
+    ],
+)
+def test_a_logout_fails_and_deletes_nothing(shop: Shop, name: str, words: str, text: str, is_reference: bool) -> None:
+    if is_reference:
+        protect_login(shop, "token", "com.example.shop")
+        shop("set", "--service", HELPERS, name, value="fw://com.example.shop/token")
+    else:
+        protect_login(shop, name)
+    done = shop.command("helper", *words.split(), stdin=text.encode())
+    assert "protected, so it was not deleted" in done.err + done.out.decode()
+    assert done.status or b'"Err"' in done.out
+    shop("get", "--service", HELPERS, name, status=5)
+
+
+@long
+def test_a_docker_login_that_replaces_several_users_stays_protected(shop: Shop) -> None:
+    protect_login(shop, "docker:dev@r.example")
+    shop("set", "--service", HELPERS, "docker:r.example", value="made-up-for-any-user")
+    shop("helper", "docker", "store", value=json.dumps({"ServerURL": "r.example", "Username": "ci", "Secret": TOKEN}))
+    assert shop.reveal("docker:ci@r.example", HELPERS) == TOKEN
+
+
+@long
+def test_python_keyring_replaces_a_protected_password_but_does_not_delete_it(shop: Shop) -> None:
+    protect_login(shop, "dev", "r.example")
+    with shop.open_store() as store:
+        passwords = Passwords(Operations(store, strict=None))
+        with pytest.raises(ConflictError, match="protected"):
+            run(passwords.delete("r.example", "dev"))
+        run(passwords.set("r.example", "dev", Secret("made-up-new-token")))
+    assert shop.reveal("dev", "r.example") == "made-up-new-token"
+
+
+@long
+def test_npm_gets_a_protected_token_only_for_the_registry(shop: Shop) -> None:
+    (npm,) = require("npm")
+    Path(shop.command.env["HOME"], ".npmrc").write_text("//127.0.0.1:9/:_authToken=made-up-publishing-token\n")
+    shop.command.env |= {"npm_config_update_notifier": "false", "npm_config_registry": "http://127.0.0.1:9/"}
+    shop.command.env["PATH"] += f"{os.pathsep}{Path(sys.executable).parent}"
+    shop("integrate", "npm")
+    shop.protect_stored("--service", HELPERS, "npm:127.0.0.1:9")
+    show = "echo started; env; cat $npm_config_globalconfig; true"
+    package = {"name": "app", "version": "1.0.0", "scripts": {"dev": show, "prepack": show}}
+    (shop.directory / "package.json").write_text(json.dumps(package))
+    done = run_unasked(shop.command, "-m", "factorywager", "run", "--", npm, "run", "dev")
+    assert (done.status, "started" in done.screen, "made-up-publishing" in done.screen) == (0, True, False)
+    assert "skipped the protected npm:127.0.0.1:9" in done.screen
+    done = answer_once(shop.command, "-m", "factorywager", "run", "--", npm, "publish", "--dry-run", "--offline")
+    assert "_authToken=made-up-publishing-token" in done.screen
+
+
+def test_which_npm_commands_use_a_registry(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "node_modules/.bin").mkdir(parents=True)
+    (tmp_path / "node_modules/.bin/vite").touch()
+    monkeypatch.chdir(tmp_path)
+    local = "npm start,npm t,npm -w api run publish,npm ls,pnpm dev,pnpm --filter web dev,npx vite,npm exec -- vite"
+    remote = "npm i,npm ci,npm --tag next publish,npm whoami,pnpm -r publish,pnpm dlx vite,npx @acme/tool,pnpx tool"
+    assert [line for line in f"{local},{remote}".split(",") if _uses_registry(line.split())] == remote.split(",")
