@@ -7,12 +7,14 @@ import sys
 from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
 from factorywager.blocking import Secrets
 from factorywager.broker.commands.mcp import Options
 from factorywager.broker.commands.mcp_project import AgentProject
+from factorywager.broker.commands.mcp_tools import AgentTools
 from factorywager.cli.output import Output
 from factorywager.cli.reader import read
 from factorywager.errors import ArgumentValueError, CanceledError, LockedError
@@ -234,6 +236,8 @@ def test_mcp_runs_commands_without_protected_secrets(brokered: Shop) -> None:
         patch.chdir(brokered.directory)
         project = AgentProject(Output(), read(Options, ["--store", "vault"], "fw mcp"))
         now = project.now()
+        listed = AgentTools(project, Mock()).list_secrets()["result"]
+    assert [each["name"] for each in listed if each.get("protected")] == ["GITHUB_TOKEN"]
     assert now.stored["GITHUB_TOKEN"] is True
     with pytest.raises(ArgumentValueError, match="GITHUB_TOKEN is protected"):
         now.check_sendable("GITHUB_TOKEN")
@@ -305,6 +309,21 @@ def test_ui_marks_the_secret_and_prompts_to_show_it(command: CommandLine) -> Non
     terminal.expect(STRIPE)
     terminal.expect("Press Enter to return")
     terminal.type("\n")
+    terminal.expect("Done.")
+    terminal.type("q")
+    assert terminal.end() == 0
+
+
+def test_ui_hides_a_protected_value_without_a_key_press(command: CommandLine) -> None:
+    store_protected("com.factorywager.cli", "stripe-key", STRIPE)
+    program = (
+        "import runpy, factorywager.ui.value as v; v.SECONDS = 0; runpy.run_module('factorywager', None, '__main__')"
+    )
+    terminal = start(command, "-c", program, "ui", TERM="xterm")
+    terminal.expect("protected  ")
+    terminal.type("v")
+    answer(terminal)
+    terminal.expect(STRIPE)
     terminal.expect("Done.")
     terminal.type("q")
     assert terminal.end() == 0

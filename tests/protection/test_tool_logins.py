@@ -181,3 +181,13 @@ def test_which_npm_commands_use_a_registry(tmp_path: Path, monkeypatch: pytest.M
     local = "npm start,npm t,npm -w api run publish,npm ls,pnpm dev,pnpm --filter web dev,npx vite,npm exec -- vite"
     remote = "npm i,npm ci,npm --tag next publish,npm whoami,pnpm -r publish,pnpm dlx vite,npx @acme/tool,pnpx tool"
     assert [line for line in f"{local},{remote}".split(",") if _uses_registry(line.split())] == remote.split(",")
+
+
+@long
+@pytest.mark.parametrize(
+    ("typed", "name"), [("git:https://r.example", "git:https://dev@r.example"), ("npm:r.example", "npm:r.example")]
+)
+def test_a_login_is_protected_and_prompted_for_by_its_own_name(shop: Shop, typed: str, name: str) -> None:
+    shop("set", "--service", HELPERS, name, value=TOKEN)
+    shop.protect_stored(typed)
+    assert f"wants {name}" in answer_once(shop.command, "-m", "factorywager", "get", "--service", HELPERS, name).prompt

@@ -129,14 +129,14 @@ def find_login(operations: Operations, name: str) -> Flow[Ref | None]:
         AmbiguousError: the name has no user, and several users have credentials for that place.
     """
     tool = name.partition(":")[0]
-    wanted = place_and_user(tool, name) if tool in ANSWERED else None
+    wanted = place_and_user(tool, name) if tool in (*ANSWERED, "npm") else None
     if wanted is None:
         return None
     place, user = wanted
     stored = {info.name: place_and_user(tool, info.name) for info in (yield from operations.list(HELPERS))}
     matches = [each for each, at in stored.items() if at is not None and at[0] == place and user in ("", at[1])]
     if name in stored or not matches:
-        return Ref(HELPERS, name)
+        return Ref(HELPERS, name) if name in stored or tool != "npm" else None
     if len(matches) > 1:
         raise AmbiguousError(f"{name} matches {len(matches)} secrets", hint=f"specify one of: {', '.join(matches)}")
     return Ref(HELPERS, matches[0])

@@ -14,6 +14,7 @@ from ..cli.terminal.prompts import Prompts, is_in_foreground
 from ..errors import AuthenticationError, LockedError, PlatformError
 from ..flow.request import pause_deadlines
 from ..model import Secret
+from ..model.ref import HELPERS
 from ..model.settings import has_display
 from .pinentry import Pinentry, list_pinentries
 
@@ -33,7 +34,8 @@ def describe_request(names: Sequence[str], command: Sequence[str] = ()) -> str:
         command: the program that gets the secrets, with its arguments. The default is the name of this program.
     """
     program = " ".join(command) or os.path.basename(sys.argv[0] if sys.argv else "") or "python"
-    wanted = ", ".join(_shorten(name, 48) for name in names[:_MOST_NAMES]) or "the key of your protected secrets"
+    labels = (_shorten(name.removeprefix(f"{HELPERS}/"), 64) for name in names[:_MOST_NAMES])
+    wanted = ", ".join(labels) or "the key of your protected secrets"
     if len(names) > _MOST_NAMES:
         wanted += f" and {len(names) - _MOST_NAMES} more"
     parents = ", ".join(identity().get("parents", ()))

@@ -17,15 +17,17 @@ from textual.app import App, SuspendNotSupported
 from ..cli.reader import HelpWanted, read, split
 from ..cli.registry import NAMES, load
 from ..errors import ArgumentValueError, FactoryWagerError, PlatformError
+from ..flow import Deadline
 from ..model import Ref
 from ..overview.overview import Overview, with_copies
+from ..transports.files.descriptor import readable
 from ..transports.processes import Command
 from ..transports.start import run_at_terminal
 from .actions import ACTIONS, Selection, command_in, needs_person
 from .panel import CommandPanel, Question
 from .rows import Tone
 from .running import Running, arguments
-from .value import ValueView
+from .value import SECONDS, ValueView
 
 if TYPE_CHECKING:
     from ..cli.options import CommonOptions
@@ -196,7 +198,7 @@ class Commanding(App[None]):
             result = await loop.run_in_executor(self.source.thread, self.source.perform, words)
         except FactoryWagerError as error:
             if error.is_protected:  # the prompt needs the terminal
-                self.run_in_terminal(words)
+                self.run_in_terminal(words, shows_value=True)
             else:
                 panel.say(f"error: {error}", Tone.URGENT)
             return
@@ -210,7 +212,7 @@ class Commanding(App[None]):
         else:  # the cursor has moved on
             result.value.wipe()
 
-    def run_in_terminal(self, words: str) -> None:
+    def run_in_terminal(self, words: str, *, shows_value: bool = False) -> None:
         """Give the terminal to a command that asks questions there, on a screen that leaves nothing behind."""
         panel = self.query_one(CommandPanel)
         panel.start(words)
@@ -224,7 +226,9 @@ class Commanding(App[None]):
                     with suppress(KeyboardInterrupt):
                         signal.signal(signal.SIGINT, signal.default_int_handler)
                         _write("\nPress Enter to return. ")
-                        sys.stdin.readline()
+                        is_limited = shows_value and status == 0 and os.name != "nt"
+                        if not is_limited or readable([sys.stdin.fileno()], Deadline(SECONDS)):
+                            sys.stdin.readline()
                 finally:
                     _write(_FORMER_SCREEN)
                     signal.signal(signal.SIGINT, handler)

@@ -54,7 +54,8 @@ _SECRET: Final = _describe_object(
             "description": "whether the secret has a value; null if it could not be read",
         },
         "requests": {**_STRINGS, "description": "requests in which the secret may be used"},
-    }
+    },
+    protected={"type": "boolean", "description": "only the user can unlock it, so commands and requests lack it"},
 )
 _TOOLS: Final[tuple[dict[str, Any], ...]] = (
     {
@@ -83,6 +84,7 @@ _TOOLS: Final[tuple[dict[str, Any], ...]] = (
                 "output": {**_STRING, "description": "standard output and standard error, with secrets masked"},
             },
             timed_out=_TIMED_OUT,
+            skipped={**_STRINGS, "description": "protected secrets, which the command did not get"},
         ),
         "annotations": {"destructiveHint": True},
     },

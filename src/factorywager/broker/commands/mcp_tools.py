@@ -37,6 +37,7 @@ class AgentTools:
         return {
             "result": [
                 {"name": name, "stored": stored, "requests": [*map(str, declared[name].requests)]}
+                | ({"protected": True} if name in now.protected else {})
                 for name, stored in now.stored.items()
             ]
         }
@@ -48,10 +49,11 @@ class AgentTools:
             raise ArgumentValueError("`command` must not contain a NUL character")
         deadline, now = Deadline(timeout), self._project.now()
         status, output = run_program(self._project.behind(now, command), now.values, deadline, self._call.canceled)
+        result = {"status": status, "output": output} | ({"skipped": [*now.protected]} if now.protected else {})
         if status is not None:
-            return {"status": status, "output": output}
+            return result
         note = f"[timed out after {timeout:g} s and was stopped; {_MORE_TIME}]"
-        return {"status": _TIMED_OUT, "output": f"{output.rstrip()}\n{note}".lstrip("\n"), "timed_out": True}
+        return result | {"status": _TIMED_OUT, "output": f"{output.rstrip()}\n{note}".lstrip("\n"), "timed_out": True}
 
     def request(
         self,

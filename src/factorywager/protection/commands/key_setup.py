@@ -119,7 +119,8 @@ def _open_with_sheet(record: KeyRecord, keys: Sequence[PrivateKey]) -> PrivateKe
             continue
     raise AuthenticationError(
         "this recovery sheet does not unlock the protected secrets",
-        hint="use the latest sheet that `fw protect` showed; a backup's sheet is a different one",
+        hint="use the latest sheet that `fw protect` showed; a backup's sheet is a different one. If you restored "
+        "another computer's backup, there are two keys: run the command in a terminal, without --sheet",
     )
 
 

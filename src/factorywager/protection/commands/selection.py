@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from ...entries.labels import label_secret
 from ...errors import ArgumentValueError, FactoryWagerError, NotFoundError
+from ...forwarding.gathering import find_login
 from ...model import Ref
 from ...model.ref import describe_store, entry_name, is_reserved, is_variable
 from ...model.reference import holds_reference
@@ -32,7 +33,7 @@ def select_named(session: Session, names: Sequence[str]) -> list[Ref]:
                 f"{' for this profile' if session.settings.profiles else ''}",
                 hint=f"it is in {', '.join(each.description for each in places)}; `fw set {name}` stores your own",
             )
-        refs += (len(found) > 1 and _skip_references(session, found)) or found or [to_change(session, name)]
+        refs += (len(found) > 1 and _skip_references(session, found)) or found or [_find_entry(session, name)]
     for ref in refs:
         if is_reserved(ref.service):
             raise session.operations.error(ArgumentValueError, "FactoryWager's own entries cannot be protected", ref)
@@ -68,6 +69,14 @@ def list_other_places(session: Session, refs: Collection[Ref], *, is_project: bo
                 and each.kind not in ("prompt", "lease")  # these keep no value
             ]
     return []
+
+
+def _find_entry(session: Session, name: str) -> Ref:
+    """Return the secret of this name, or else a tool's credentials."""
+    ref = to_change(session, name)
+    if ":" not in name or session.has_named_service or session.run(session.operations.exists(ref)):
+        return ref
+    return session.run(find_login(session.operations, name)) or ref
 
 
 def _list_entries(session: Session, inventory: Inventory) -> dict[Ref, Place | None]:
