@@ -17,7 +17,7 @@ from ...model.settings import HOOK_STATE
 from .powershell_hook import POWERSHELL_SCRIPT
 from .quoting import fish_quoted, lines, nushell_quoted, sh_quoted
 
-# Before bash 4.4, `set -u` rejects an empty array.
+# `set -x` and `set -v` would print the values. Before bash 4.4, `set -u` rejects an empty array.
 _POSIX: Final = """\
 _factorywager_changed() {
   [[ $PWD == "$_factorywager_at" ]] || return 0
@@ -31,7 +31,8 @@ _factorywager_changed() {
   return 1
 }
 _factorywager_hook() {
-  local status_before=$?
+  local status_before=$? _factorywager_tracing=${-//[^xv]/}
+  set +xv
   if [[ -n $_factorywager_asks ]]; then
     eval "$(PROGRAM hook SHELL --unload)"
     _factorywager_asks=
@@ -40,6 +41,7 @@ _factorywager_hook() {
     eval "$(PROGRAM hook SHELL --update)"
     _factorywager_asks=
   fi
+  [[ -z $_factorywager_tracing ]] || set "-$_factorywager_tracing"
   return STATUS
 }
 _factorywager_asks= _factorywager_at= _factorywager_stamp= _factorywager_files=() _factorywager_absent=()
@@ -72,6 +74,7 @@ function _factorywager_changed
   return 1
 end
 function _factorywager_hook --on-event fish_prompt --on-variable PWD
+  set -l fish_trace
   if test -n "$_factorywager_asks"
     PROGRAM hook fish --unload | source
     set -g _factorywager_asks
@@ -137,7 +140,10 @@ $env.config.hooks.pre_prompt = ($env.config.hooks.pre_prompt? | default [] | app
 # For direnv's library (direnv-stdlib(1)): `use factorywager` in an .envrc.  direnv itself restores former values.
 _DIRENV: Final = """\
 use_factorywager() {
+  local _factorywager_tracing=${-//[^xv]/}
+  set +xv
   eval "$(FACTORYWAGER_PROFILE="${1-${FACTORYWAGER_PROFILE-}}" PROGRAM hook direnv --update)"
+  [[ -z $_factorywager_tracing ]] || set "-$_factorywager_tracing"
 }
 """
 

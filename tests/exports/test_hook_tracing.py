@@ -1,0 +1,29 @@
+"""A real shell that traces its commands does not print the values that the hook loads."""
+
+from __future__ import annotations
+
+import pytest
+
+from harness.command_line import CommandLine
+
+from .test_hook import _VALUE, _run, project  # noqa: F401
+
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("project")]
+
+
+@pytest.mark.parametrize(
+    ("shell", "tracing"),
+    [("bash", "set -x"), ("bash", "set -xv"), ("zsh", "set -xv"), ("fish", "set -g fish_trace 1")],
+)
+def test_tracing_shows_no_value_and_stays_on(shell: str, tracing: str, command: CommandLine) -> None:
+    script = f"cd work/p; FW allow; cd ..; {tracing}; cd p; prompt; printenv A; cd ..; prompt; true traced\n"
+    shown, errors = _run(shell, command, script)
+    assert shown == [_VALUE]
+    assert "made up" not in errors
+    assert "true traced" in errors.splitlines()[-1]
+
+
+def test_nor_does_an_envrc(command: CommandLine) -> None:
+    script = 'eval "$(FW hook direnv)"; cd work/p; FW allow; set -x; use_factorywager; printenv A\n'
+    shown, errors = _run("bash", command, "watch_file() { :; }; " + script)
+    assert (shown, "made up" in errors) == ([_VALUE], False)
