@@ -55,7 +55,12 @@ TABLES = {
     "Enpass, without a first line": (
         '"GitHub","Username","zoe","*Password","hunter-21","Website","https://a.example","*Security answer","blue"\n'
         '"Shop","Username","zoe","*Password","hunter-22","Website","","*Security answer","","a note"\n',
-        {"GitHub.Password": "hunter-21", 'GitHub."Security answer"': "blue", "Shop.Password": "hunter-22"},
+        {
+            "GitHub.Password": "hunter-21",
+            'GitHub."Security answer"': "blue",
+            "Shop.Password": "hunter-22",
+            "Shop.note": "a note",
+        },
     ),
     "Enpass, with a first line": (
         '"Title","Field","Value","Field","Value",".........","Note"\n"GitHub","Username","zoe","Password","hunter-21",""\n',

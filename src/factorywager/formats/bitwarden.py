@@ -12,9 +12,9 @@ from typing import Any, Final
 from . import json
 from .document import Document, joined, verified
 from .found import Found, ValueOrigin
-from .items import MISSING_ATTACHMENT, mark_seed
+from .items import MISSING_ATTACHMENT, mark_seed, title_accounts
 from .json_text import parsed
-from .nested import a_list, a_text, is_one, named
+from .nested import a_dict, a_list, a_text, is_one, named
 
 name = "bitwarden"
 
@@ -39,7 +39,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
         CorruptError: the file is not JSON, has no items, or is an encrypted export.
     """
     document = Document(raw, file)
-    leaves = list(json.leaves(document))
+    leaves = json.leaves(document)
     names = _names(document)
     # a hidden field has the type 1 (bitwarden/clients, FieldType)
     types = [leaf.key for leaf in leaves if _TYPE.search(leaf.key) and is_one(leaf.value)]
@@ -49,12 +49,13 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
     for leaf in leaves:
         if key := names(leaf.key):
             secret = True if leaf.key in hidden or _SECRET.search(leaf.key) else None
-            found = leaf._replace(key=key, title=None, secret=secret)
+            found = leaf._replace(key=key, title=None, short_title=None, secret=secret)
             if leaf.key.partition(".")[0] in trashed:
                 found = found._replace(origin=_TRASHED)
             elif _ATTACHMENT.match(leaf.key):
                 found = found._replace(origin=MISSING_ATTACHMENT)
             founds.append(mark_seed(found) if leaf.key.endswith("].login.totp") else found)
+    founds = title_accounts(founds, names.accounts)
     return verified(raw, founds, lambda changed: read_values(changed, file, environment))
 
 
@@ -74,6 +75,9 @@ class _Names:
 
     def __init__(self, items: list[Any]) -> None:
         self._items = named(a_text(item, "name") for item in items)
+        self.accounts = {
+            path: a_text(a_dict(item, "login"), "username") for path, item in zip(self._items, items, strict=True)
+        }
         self._fields = {
             f"{at}": named(a_text(field, "name") for field in a_list(item, "fields")) for at, item in enumerate(items)
         }

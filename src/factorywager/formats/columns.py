@@ -1,6 +1,6 @@
 """Find the names of a table's values, and the passwords among them.
 
-No exporter is known by name.  One column that is called a password, in any of many languages, or that the user names,
+One column that is called a password, in any of many languages, or that the user names,
 shows which line names the columns.  A row is named by its title, else by its site, else by its first column.
 
 Other tables have the names beside the values.  Enpass writes a row as ``TITLE,FIELD,VALUE,FIELD,VALUE``, with a ``*``
@@ -46,13 +46,19 @@ _PASSWORDS: Final = _names(
 # For tables without such a column: words in the headings of lists.
 _COLUMN_WORDS: Final = _words(
     "access account action alias api apikey app application archived arn auth category changed client code comment "
-    "console created credential credentials custom database date db dbname description domain dsn element email entry "
-    "env environment expires extra fields folder form group header host hostname http icon id item key last link "
-    "login mail mode modified name note notes origin otp owner pass passphrase passwd password path pin port private "
-    "profile project public realm region role scope secret secretkey section server service signin sign in site ssh "
-    "stage status string tag tags time title token totp type updated uri url used user userid username uuid value var "
-    "variable vault version webhook website benutzer benutzername dienst kennwort konto notiz notizen passwort wert"
+    "console created credential credentials custom data database date db dbname description domain dsn element email "
+    "entry env environment expires extra favorite fields folder form group header host hostname http icon id item key "
+    "last link login mail mode modified name note notes origin otp owner pass passphrase passwd password path pin port "
+    "private profile project public realm region role scope secret secretkey section server service signin sign in "
+    "site ssh stage status string tag tags time title token totp type updated uri url used user userid username uuid "
+    "value var variable vault version webhook website benutzer benutzername dienst kennwort konto notiz notizen "
+    "passwort wert"
 )
+# Only these may precede "password" where the header row is still in doubt: `MyPassword` is more likely a value.
+_QUALIFIERS: Final = _words("admin current initial master new old previous root temp temporary wifi")
+_QUESTIONS: Final = _words("has is no use uses needs require requires change reset show")  # `HasPassword` is a switch
+# 1Password 7 adds to the names of fields: `PIN(telephonePin)` on macOS, `2: PIN` on Windows.
+_DECORATION: Final = re.compile(r"(?<=\S)\(\w+\)\Z|\A(?:\S+ )?[0-9]+: ")
 _WORD: Final = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|[0-9]+|[^\sA-Za-z0-9_.:/()-]+")
 _LONGEST_NAME: Final = 40  # characters; no source but judgement
 _VALUES: Final = ("value", "secret value")
@@ -79,6 +85,19 @@ def is_password(name: str) -> bool:
     return has_known_words(name) and not _PASSWORDS.isdisjoint(words) and words[-1] in (*_PASSWORDS, "value")
 
 
+def strip_decoration(name: str) -> str:
+    """A column's name as the user saw it in the password manager."""
+    return _DECORATION.sub("", name)
+
+
+def _is_password_column(name: str, *, is_header: bool) -> bool:
+    """Like `is_password`, but also ``CurrentPassword``, and in a known header row ``base station password``."""
+    name = strip_decoration(name)
+    *before, last = [word.lower() for word in _WORD.findall(name)] or [""]
+    is_qualified = _QUESTIONS.isdisjoint(before) if is_header else _QUALIFIERS.issuperset(before)
+    return is_password(name) or (last in ("password", "passphrase", "pwd") and is_qualified and is_plain(name))
+
+
 def has_known_words(name: str) -> bool:
     """Whether a name is made of words that are usual in headings."""
     words = [word.lower() for word in _WORD.findall(name)]
@@ -97,13 +116,14 @@ def names_columns(cells: Sequence[str], chosen: Sequence[str] = ()) -> bool:
     Args:
         chosen: the names of columns that the user gave.
     """
-    names = [cell.strip() for cell in cells if cell.strip()]
-    if any(name.casefold() in chosen for name in names):
+    if any(cell.strip().casefold() in chosen for cell in cells if cell.strip()):
         return True
+    names = [strip_decoration(cell.strip()) for cell in cells if cell.strip()]
     if sum(map(has_known_words, names)) * 2 > len(names):
         return True
     looks = sum(has_known_words(name) or is_plain(name) for name in names)
-    return any(map(is_password, names)) and looks * 2 > len(names) and not any("://" in name for name in names)
+    has_password = any(_is_password_column(name, is_header=False) for name in names)
+    return has_password and looks * 2 > len(names) and not any("://" in name for name in names)
 
 
 class Columns(NamedTuple):
@@ -140,10 +160,11 @@ def columns(cells: Sequence[str], chosen: Sequence[str] = ()) -> Columns:
     names = [cell.strip() for cell in cells]
     numbers = {int(each) - 1 for each in chosen if each.isdecimal()}
     own = {at for at, name in enumerate(names) if name.casefold() in chosen or at in numbers}
-    passwords = frozenset(own | {at for at, name in enumerate(names) if is_password(name)})
+    passwords = frozenset(own | {at for at, name in enumerate(names) if _is_password_column(name, is_header=True)})
     # any other text is not shown, because it may be a value
     shown = [
-        name if at in passwords or has_known_words(name) or is_plain(name) else "" for at, name in enumerate(names)
+        name if at in passwords or has_known_words(name) or is_plain(strip_decoration(name)) else ""
+        for at, name in enumerate(names)
     ]
     lowered = [name.lower() for name in names]
     others = frozenset(at for at, name in enumerate(lowered) if name.endswith(("_element", " element")))
@@ -236,6 +257,8 @@ def labelled_lines(text: str) -> list[Labelled]:
         found = _LABELLED.fullmatch(line[0])
         if found is not None:
             begin, end = (line.start() + at for at in found.span("value"))
+            if made and made[0].label in _KIND:  # a program wrote it, so a space after the colon is part of the value
+                begin = line.start() + found.end("label") + 1
             is_secret = is_password(found["label"]) or says_secret(found["label"], found["value"]) is True
             made.append(Labelled(found["label"], begin, end, is_secret))
         elif line[0].strip():

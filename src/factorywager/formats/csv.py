@@ -11,10 +11,10 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from html import escape, unescape
 from typing import Final, NamedTuple
 
-from .columns import Columns, columns, first_of_pairs, folded, labelled_lines, labelled_pairs, names_columns, numbered
+from .columns import Columns, columns, first_of_pairs, labelled_lines, labelled_pairs, names_columns, numbered
 from .document import Document, Path, bounded, joined, verified
 from .found import Found
-from .items import mark_seed
+from .items import CARDS, SEEDS, find_account, fold_label, list_secret_labels, mark_seed, title_accounts
 from .nested import named
 from .table import Cell, Layout, settled, sketches
 
@@ -23,13 +23,14 @@ name = "csv"
 _ENTITY: Final = re.compile(r"&(?:amp|lt|gt|quot|apos|#0?39|#x27);")
 _MARKUP: Final = re.compile(r"[&<>]")
 _OF_LASTPASS: Final = frozenset({"grouping", "extra", "fav"})
-# A column for seeds shows a password manager's export, whose notes are secrets too.
-_SEEDS: Final = frozenset({"totp", "logintotp", "otp", "otpauth", "otpsecret", "otpurl", "onetimepassword"})
-_NOTES: Final = frozenset({"note", "notes", "extra"})
+# KeePass quotes every field, and escapes quotes and backslashes with a backslash (its KeePassCsv1x.cs).
+_OF_KEEPASS: Final = ("Account", "Login Name", "Password", "Web Site", "Comments")
 _HINT: Final = (
     "specify the password column by name (column=NAME) or number (column=3), or add a header row such as name,password"
 )
 _SPACED: Final = "the value starts or ends with a space, which is stored as part of it"
+_UNESCAPED: Final = "the file escapes backslashes, so each pair of them is read as one"
+_DOUBLED: Final = "the backslashes are stored as written, but KeePass doubles them in its exports; check this value"
 _ENCODED: Final = "the file was saved from a web page, so &amp; is read as &"
 
 
@@ -60,16 +61,24 @@ def read(raw: bytes, file: str, environment: Mapping[str, str], chosen: Sequence
         )
         for value in values
     ]
-    labels = [folded(str(value.path[-1])) for value in values]
-    if not _SEEDS.isdisjoint(labels):
-        founds = [_mark_item_field(found, label) for found, label in zip(founds, labels, strict=True)]
+    labels = [fold_label(next((part for part in value.path[:0:-1] if isinstance(part, str)), "")) for value in values]
+    if any(value.secret for value in values) or not (SEEDS | CARDS).isdisjoint(labels):
+        secrets = list_secret_labels(labels)
+        founds = [
+            _mark_item_field(found, label) if label in secrets else found
+            for found, label in zip(founds, labels, strict=True)
+        ]
+    rows: dict[Path, dict[str, str]] = {}
+    for value, label in zip(values, labels, strict=True):
+        rows.setdefault(value.row, {}).setdefault(label, "" if value.secret else value.field.text)
+    founds = title_accounts(founds, {row: find_account(fields) for row, fields in rows.items()})
     return verified(raw, founds, lambda changed: read_values(changed, file, environment, chosen))
 
 
 def _mark_item_field(found: Found, label: str) -> Found:
-    if label in _SEEDS and found.value.lower() not in ("yes", "no", "true", "false"):  # a list of who has 2FA
-        return mark_seed(found)
-    return found._replace(secret=True) if label in _NOTES else found
+    if found.value.lower() in ("yes", "no", "true", "false"):  # a list of who has 2FA
+        return found
+    return mark_seed(found) if label in SEEDS else found._replace(secret=True)
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str], chosen: Sequence[str] = ()) -> Mapping[str, str]:
@@ -94,6 +103,7 @@ class _Value(NamedTuple):
     write: Callable[[str], bytes]
     secret: bool | None
     remarks: tuple[str, ...] = ()
+    row: Path = ()  # the start of the path
 
 
 class _Table(NamedTuple):
@@ -109,15 +119,20 @@ def _values(document: Document, chosen: Sequence[str]) -> Iterator[_Value]:
     table = _table(document, chosen)
     if table is None:
         return
-    layout, rows = settled(document, table.layout, max(table.first - 1, 0))
+    is_keepass = table.columns is not None and set(table.columns.names).issuperset(_OF_KEEPASS)
+    is_escaped = is_keepass and f'"{_OF_KEEPASS[1]}"' in document.text  # a spreadsheet drops these quotes
+    layout, rows = settled(document, table.layout._replace(is_escaped=is_escaped), max(table.first - 1, 0))
+    doubling = (_UNESCAPED,) if layout.is_escaped else (_DOUBLED,) if is_keepass else ()
     rows = [row for row in rows[table.first :] if not _is_empty(document, row)]
     every = _of_pairs(rows, chosen) if table.columns is None else _of_columns(rows, table.columns)
     is_encoded = table.columns is not None and _is_encoded(document.text, table.columns)
     count = 0
-    for path, field, secret in every:
-        for value in _within(document, layout, path, field, secret):
-            bounded(value.path, count, document)
+    for row, column, field, secret in every:
+        for part in _within(document, layout, (*row, *column), field, secret):
+            bounded(part.path, count, document)
             count += 1
+            is_doubled = "\\\\" in document.text[part.field.begin : part.field.end]
+            value = part._replace(row=row, remarks=part.remarks + (doubling if is_doubled else ()))
             yield _decoded(value) if is_encoded else value
 
 
@@ -158,21 +173,21 @@ def _is_empty(document: Document, row: Sequence[Cell]) -> bool:
     return not any(field.text.strip() or document.text[field.begin : field.end].strip() for field in row)
 
 
-def _of_columns(rows: Sequence[Sequence[Cell]], head: Columns) -> Iterator[tuple[Path, Cell, bool | None]]:
+def _of_columns(rows: Sequence[Sequence[Cell]], head: Columns) -> Iterator[tuple[Path, Path, Cell, bool | None]]:
     names = named(head.names)
     titles = [head.row([field.text for field in row]) for row in rows]
     for title, (_, naming), row in zip(named(title for title, _ in titles), titles, rows, strict=True):
         for column, field in enumerate(row):
             if column != naming:
                 secret = True if column in head.passwords else False if column in head.others else None
-                yield (*title, *(names[column] if column < len(names) else (column,))), field, secret
+                yield title, names[column] if column < len(names) else (column,), field, secret
 
 
-def _of_pairs(rows: Sequence[Sequence[Cell]], chosen: Sequence[str]) -> Iterator[tuple[Path, Cell, bool | None]]:
+def _of_pairs(rows: Sequence[Sequence[Cell]], chosen: Sequence[str]) -> Iterator[tuple[Path, Path, Cell, bool | None]]:
     for title, row in zip(named(row[0].text for row in rows), rows, strict=True):
         every = labelled_pairs([field.text for field in row])
         for path, each in zip(named(each.label for each in every), every, strict=True):
-            yield (*title, *path), row[each.begin], each.secret or each.label.casefold() in chosen or None
+            yield title, path, row[each.begin], each.secret or each.label.casefold() in chosen or None
 
 
 def _within(document: Document, layout: Layout, path: Path, field: Cell, secret: bool | None) -> Iterator[_Value]:

@@ -62,6 +62,7 @@ class Found(NamedTuple):
         other_places: the places of ``others``, in a ``.env`` file.
         owner: the entry that the value belongs to, if the file's tool has services, too.
         title: a name that tells more than the key, for the entry: ``GitHub.password`` for ``items[3].login.password``.
+        short_title: the title without the account, if it has one; an earlier migration may have used that name.
 
     .. versionchanged:: 1.4
         `secret`, `beside`, `origin`, `others`, `other_places`, `owner` and `title` are new.
@@ -79,6 +80,7 @@ class Found(NamedTuple):
     owner: Owner | None = None
     title: str | None = None
     other_places: tuple[Slot, ...] = ()
+    short_title: str | None = None
 
     def __repr__(self) -> str:
         return f"Found({self.key!r}, line={self.line})"

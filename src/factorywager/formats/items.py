@@ -1,11 +1,19 @@
-"""The parts of a password manager's item that are more than a text: attachments and seeds of one-time codes."""
+"""What the items of all password managers share: accounts, notes, cards, attachments and seeds of one-time codes."""
 
 from __future__ import annotations
 
+import re
+from collections import Counter
+from collections.abc import Iterable, Mapping
 from typing import Final
 
 from ..errors import CorruptError
+from ..model.ref import entry_name
+from .columns import folded, strip_decoration
+from .document import Path, joined
 from .found import Found, ValueOrigin
+from .names import may_be_secret
+from .nested import named
 from .one_time import OneTimeCodes
 
 LONGEST_ATTACHMENT: Final = 32 << 10  # bytes: any key or certificate chain, but no documents
@@ -16,6 +24,62 @@ _LARGE: Final = ValueOrigin(
 )
 _BINARY: Final = ValueOrigin("a binary attachment; save it from your password manager", outside=True)
 _UNREAD: Final = "(attachment)"  # in the place of its content, because empty values are not reported
+
+# Labels of fields, as `fold_label` returns them.
+NOTES: Final = frozenset({"note", "notes", "extra", "comments", "additionalinfo"})
+SEEDS: Final = frozenset(
+    {"totp", "totpuri", "logintotp", "otp", "otpauth", "otpsecret", "otpurl", "onetimepassword", "twofasecret"}
+)
+CARDS: Final = frozenset({"cardnumber", "ccnumber", "cvc", "cvv", "verificationnumber", "securitycode"})
+_ACCOUNTS: Final = ("username", "loginusername", "itemusername", "loginname", "login", "user", "email", "itememail")
+_ITEM: Final = re.compile(r'(("(?:[^"\\]|\\.)*"|[^.\[]+)(?:\[[0-9]+\])?)')  # with and without its number
+
+
+def fold_label(label: str | int) -> str:
+    """The name of a field or column, for comparison: ``cardnumber`` for ``Card Number``."""
+    return folded(strip_decoration(str(label)))
+
+
+def list_secret_labels(labels: Iterable[str]) -> frozenset[str]:
+    """The labels, besides those of passwords, that hold secrets in an export with these labels."""
+    return NOTES | SEEDS | CARDS | {"pin"} | (set() if CARDS.isdisjoint(labels) else {"number", "code"})
+
+
+def find_account(fields: Mapping[str, str]) -> str:
+    """The user name among an item's values, which are given by `fold_label`; empty if it has none."""
+    return next(filter(None, map(fields.get, _ACCOUNTS)), "")
+
+
+def title_accounts(founds: list[Found], accounts: Mapping[Path, str], prefix: str = "") -> list[Found]:
+    """Tell items of the same name apart by their accounts: ``Gmail.alice.password`` for ``Gmail[0].password``.
+
+    Names that differ only in case count as the same, because their entries would.  Keys do not change.
+
+    Args:
+        founds: their titles, or else their keys, begin with the prefix and the path of their item.
+        accounts: the user name of each item, by the path that `named` gave it.
+    """
+    counts = Counter(entry_name(str(item[0])) for item in accounts)
+    paths = {
+        joined(item): joined((item[0], account) if _is_printable(account) else item[:1])
+        for item, account in accounts.items()
+        if isinstance(item[0], str) and counts[entry_name(item[0])] > 1
+    }
+    numbers = named(map(entry_name, paths.values()))
+    titles = {item: path + joined(number[1:]) for (item, path), number in zip(paths.items(), numbers, strict=True)}
+
+    def retitle(found: Found) -> Found:
+        short = found.title or found.key
+        match = _ITEM.match(short, len(prefix))
+        item = next((each for each in match.groups() if each in titles), "") if match else ""
+        title = prefix + titles.get(item, "") + short[len(prefix + item) :]
+        return found if title == short or may_be_secret(title) else found._replace(title=title, short_title=short)
+
+    return list(map(retitle, founds)) if titles else founds
+
+
+def _is_printable(account: str) -> bool:
+    return 0 < len(account) <= 100 and account.isprintable() and "://" not in account and not may_be_secret(account)
 
 
 def read_attachment(key: str, content: bytes | None, origin: ValueOrigin | None = None) -> Found:

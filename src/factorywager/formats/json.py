@@ -10,12 +10,12 @@ from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
 from . import manifests, terraform_state
-from .columns import is_password
 from .document import Document, Path, by_key, is_long, joined, quoted, repeated, verified
 from .found import Found
+from .items import title_accounts
+from .json_items import find_items
 from .json_text import parsed
-from .names import may_be_secret
-from .nested import UNKNOWN, NestedField, assigning, assignment, described, flattened, is_element, named, switched
+from .nested import UNKNOWN, assigning, assignment, described, flattened, is_element, switched
 
 name = "json"
 
@@ -34,7 +34,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
         CorruptError: the file is not JSON, or nested deeper or larger than any file of credentials.
     """
     document = Document(raw, file)
-    founds = terraform_state.read(document, manifests.read(list(leaves(document))))
+    founds = terraform_state.read(document, manifests.read(leaves(document)))
     return verified(raw, founds, lambda changed: read_values(changed, file, environment))
 
 
@@ -43,14 +43,15 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
     return manifests.read_values(scalars(Document(raw, file)))
 
 
-def leaves(document: Document) -> Iterator[Found]:
+def leaves(document: Document) -> list[Found]:
     """The same, before the places are proved; for formats that are JSON of a certain shape."""
     root, plain = parsed(document)
     values = flattened(root, document)
     spans = by_key(_leaves(plain), lambda leaf: joined(leaf.path))
     texts = {every[-1].path: values.get(key, "") for key, every in spans.items()}
     fields = described(texts, switched(root))
-    names = titles(texts, fields)
+    items = find_items(texts, fields)
+    founds = []
     for key, every in spans.items():
         if key not in values:
             continue
@@ -64,8 +65,9 @@ def leaves(document: Document) -> Iterator[Found]:
         line, beside = document.line(last.begin), last.name or field.name
         others = tuple(text for leaf in every[:-1] if (text := _text(document, leaf)) != values[key])
         remarks = tuple(_remarks(document, every))
-        title = names.get(last.path)
-        yield Found(key, values[key], line, places, remarks, field.secret, beside, others=others, title=title)
+        secret, title = last.path in items.secrets or field.secret, items.titles.get(last.path)
+        founds.append(Found(key, values[key], line, places, remarks, secret, beside, others=others, title=title))
+    return title_accounts(founds, items.accounts)
 
 
 def _text(document: Document, leaf: _Leaf) -> str:
@@ -134,55 +136,3 @@ def _leaves(text: str) -> Iterator[_Leaf]:
             is_candidate = what.startswith('"') and is_element(path)
             pair = assignment(tuple(path), json.loads(what)) if is_candidate else None
             yield _Leaf(tuple(path), *token.span(), None if pair is None else pair[0])
-
-
-_TITLES: Final = ("title", "name")
-_SITE: Final = re.compile(r"(?!fw:)[a-z][a-z0-9+.-]*://(?:[^\s/?#@:]*@)?(?P<host>[^\s/?#@]+)")
-_LONGEST: Final = 200  # characters; a longer text is no title
-
-
-def titles(values: Mapping[Path, str], fields: Mapping[Path, NestedField]) -> dict[Path, str]:
-    """A name for each login of a list, as ``GitHub.password``: by the title of its item, else by its site.
-
-    A key such as ``items[3].fields[1].value`` does not show whose password it is.  This is for the exports of password
-    managers: a value counts if the file marks it as a secret, or if it is a password in an element of a list that has
-    a site.
-
-    Args:
-        values: every text and number of a document.
-        fields: the fields beside them; see `nested.described`.
-    """
-    passwords = [
-        path for path in values if fields.get(path, UNKNOWN).secret or is_password(str(path[-1:] and path[-1]))
-    ]
-    if not passwords:
-        return {}
-    called: dict[Path, str] = {}
-    sites: dict[Path, str] = {}
-    for path, text in values.items():
-        if path and path[-1] in _TITLES and text and len(text) <= _LONGEST:
-            called.setdefault(_item(path[:-1]), text)
-        elif "://" in text and (site := _SITE.match(text)) is not None:
-            sites.setdefault(_item(path[:-1]), site["host"])
-    every: dict[Path, tuple[Path, NestedField]] = {}
-    for path in passwords:
-        field, item = fields.get(path, UNKNOWN), _item(path[:-1])
-        if field.secret:  # the nearest element is the field, and the item is around it
-            item = _item(item[:-1])
-        title = called.get(item) or sites.get(item)
-        if title and (field.secret or (item and item in sites)) and not may_be_secret(title):
-            every[path] = item, field
-    items = list(dict.fromkeys(item for item, _ in every.values()))
-    numbered = dict(zip(items, named(called.get(item) or sites[item] for item in items), strict=True))
-    names = {path: field.name or str(path[-1]) for path, (_, field) in every.items()}
-    # `az keyvault secret show` has the name of the secret beside its value, and no other title
-    return {
-        path: joined(numbered[item] if names[path] == called.get(item) else (*numbered[item], names[path]))
-        for path, (item, _) in every.items()
-    }
-
-
-def _item(path: Path) -> Path:
-    """The element of a list that holds this, or the document."""
-    end = next((end for end in range(len(path), 0, -1) if isinstance(path[end - 1], int)), 0)
-    return path[:end]

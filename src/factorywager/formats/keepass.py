@@ -14,9 +14,9 @@ from io import BytesIO
 from typing import Any, Final, NamedTuple
 
 from ..errors import AuthenticationError, CorruptError, TooLongError
-from .document import joined, needed
+from .document import Path, joined, needed
 from .found import Found, ValueOrigin
-from .items import read_attachment
+from .items import read_attachment, title_accounts
 from .keepass_placeholders import EntryFields, Placeholders, UnresolvedError
 from .keepass_seeds import SETTINGS, convert_seed, is_seed
 from .names import concealed
@@ -193,9 +193,15 @@ class _Content(NamedTuple):
     binaries: Sequence[bytes]
 
 
-def _of(entries: Sequence[Any], origin: ValueOrigin | None, content: _Content) -> Iterator[Found]:
+def _of(entries: Sequence[Any], origin: ValueOrigin | None, content: _Content) -> list[Found]:
     paths = named(".".join([*(part or "" for part in entry.path[:-1]), entry.title or ""]) for entry in entries)
-    for path, entry in zip(paths, entries, strict=True):
+    items = dict(zip(paths, entries, strict=True))
+    accounts = {path: content.entries[entry._element].fields.get("UserName", "") for path, entry in items.items()}
+    return title_accounts(list(_read_entries(items, origin, content)), accounts)
+
+
+def _read_entries(items: Mapping[Path, Any], origin: ValueOrigin | None, content: _Content) -> Iterator[Found]:
+    for path, entry in items.items():
         element = entry._element  # pykeepass's accessors put a field's name into an XPath, where quotes break it
         own = content.entries[element]
         protected = {each.findtext("Key") for each in element.iterfind("String/Value[@Protected='True']/..")}

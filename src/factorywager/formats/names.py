@@ -45,7 +45,9 @@ def concealed(founds: list[Found]) -> list[Found]:
     """
     keys = shown([found.key for found in founds])
     return [
-        found if keys[found.key] == found.key else found._replace(key=keys[found.key], remarks=(*found.remarks, HIDDEN))
+        found._replace(key=keys[found.key], remarks=found.remarks if found.title else (*found.remarks, HIDDEN))
+        if keys[found.key] != found.key
+        else found
         for found in founds
     ]
 

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 from ..errors import CorruptError, TooLongError
 from .document import Document, Path, bounded, has_surrogate, joined
 from .found import Found, ValueOrigin
-from .items import LONGEST_ATTACHMENT, mark_seed, read_attachment
+from .items import LONGEST_ATTACHMENT, find_account, fold_label, mark_seed, read_attachment, title_accounts
 from .names import shown_alone
 from .nested import a_dict, a_list, a_text, named
 
@@ -73,10 +73,15 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
     for state, every in items.items():
         within = () if state == _ACTIVE else (state,)
         origin = None if state in (_ACTIVE, _ARCHIVED) else ValueOrigin(f"the item is {state}", outside=True)
+        start, accounts = len(founds), dict[Path, str]()
         for title, item in zip(named(a_text(a_dict(item, "overview"), "title") for item in every), every, strict=True):
             details = a_dict(item, "details")
             seeds = {a_text(value, "totp") for value in _list_values(details)}
-            for path, value, secret in _fields(details):
+            fields = list(_fields(details))
+            accounts[title] = find_account(
+                {fold_label(path[-1]): value for path, value, secret in fields if not secret}
+            )
+            for path, value, secret in fields:
                 key = claim_key((*within, *title, *path))
                 if has_surrogate(value):
                     raise CorruptError(f"{file}: {shown_alone(key)} is not valid Unicode (unpaired surrogate)")
@@ -86,6 +91,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[Found]:
             for each in filter(None, attached):
                 key = claim_key((*within, *title, "attachments", a_text(each, "fileName") or "file"))
                 founds.append(read_attachment(key, files.get(a_text(each, "documentId")), origin))
+        founds[start:] = title_accounts(founds[start:], accounts, f"{joined(within)}." if within else "")
     return founds
 
 

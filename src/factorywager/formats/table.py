@@ -26,6 +26,7 @@ _BREAK: Final = re.compile(r"\r\n|\n|\r")
 _SEPARATOR: Final = re.compile(r"\s*\"?sep=(?P<delimiter>[^\r\n\"])\"?[^\S\r\n]*(?:\r\n|\n|\r)", re.IGNORECASE)
 _PLAIN: Final = re.compile(r"[^\s\"',;\t|\\]+")
 _SPACED_QUOTE: Final = re.compile(r" +\"")
+_QUOTES_HINT: Final = "check for an unclosed quote, and double any quote inside a field"
 _MOST_ABOVE: Final = 10  # rows that are looked at for the names of the columns
 
 
@@ -43,7 +44,7 @@ class Layout(NamedTuple):
     Attributes:
         begin: the position of its first row, after Excel's ``sep=;``.
         is_spaced: whether spaces around a field are no part of it, as in lists that people type.
-        is_escaped: whether quotes within quotes have a backslash, and are not doubled, as 1Password 7 writes them.
+        is_escaped: whether a backslash precedes each quote and backslash within quotes, as in KeePass and 1Password 7.
     """
 
     delimiter: str
@@ -68,20 +69,18 @@ class Layout(NamedTuple):
                 row = next(reader, None)
             except csv.Error:
                 line = document.line(self.begin) + (reader.line_num or 1) - 1
-                document.refuse_line(
-                    line, "invalid CSV", "check for an unclosed quote, and double any quote inside a field"
-                )
+                document.refuse_line(line, "invalid CSV", _QUOTES_HINT)
             if row is None:
                 return rows
             spans = next(places, [])
             if row:
                 # a field without a place gets an empty one, which `verified` drops
                 every = zip(row, chain(spans, repeat((0, 0))), strict=False)
-                rows.append([self._field(text, *span) for text, span in every])
+                rows.append([self._field(document, text, *span) for text, span in every])
 
     def read(self, written: str) -> str:
         """The text within quotes, without its escapes."""
-        return re.sub(r"\\(.)", r"\1", written, flags=re.DOTALL) if self.is_escaped else written.replace('""', '"')
+        return re.sub(r'\\(["\\])', r"\1", written) if self.is_escaped else written.replace('""', '"')
 
     def writer(self, *, is_quoted: bool) -> Callable[[str], bytes]:
         """Writes a field."""
@@ -103,8 +102,13 @@ class Layout(NamedTuple):
         escape = {"escapechar": "\\", "doublequote": False} if self.is_escaped else {}
         return {"delimiter": self.delimiter, "skipinitialspace": self.is_spaced, **escape}
 
-    def _field(self, text: str, begin: int, end: int) -> Cell:
+    def _field(self, document: Document, text: str, begin: int, end: int) -> Cell:
         """A field; its spaces at the end are no part of it if `is_spaced`."""
+        if self.is_escaped:  # `csv` drops every backslash, and accepts text after a closing quote
+            written = document.text[begin:end]
+            if not end or document.text[end : end + 1] not in ("", "\r", "\n", self.delimiter):
+                document.refuse(begin, "invalid CSV", _QUOTES_HINT)
+            return Cell(self.read(written[1:-1]) if written.startswith('"') else written, begin, end)
         if not self.is_spaced:
             return Cell(text, begin, end)
         return Cell(text.strip(" "), begin, max(begin, end - len(text) + len(text.rstrip(" "))))
@@ -184,16 +188,17 @@ def settled(document: Document, layout: Layout, head: int) -> tuple[Layout, list
     Raises:
         CorruptError: see `Layout.rows`.
     """
+    if layout.is_escaped:
+        with suppress(CorruptError):
+            return layout, layout.rows(document)
+        layout = layout._replace(is_escaped=False)  # another program has saved the file again
     try:
         rows = layout.rows(document)
     except CorruptError:
         spaced = layout._replace(is_spaced=True)
-        ways = (spaced, layout._replace(is_escaped=True)) if '\\"' in document.text else (spaced,)
-        for way in ways:
-            try:
+        for way in (spaced, layout._replace(is_escaped=True)) if '\\"' in document.text else (spaced,):
+            with suppress(CorruptError):
                 return way, way.rows(document)
-            except CorruptError:
-                continue
         raise
     if _is_typed(document, rows, head):
         layout = layout._replace(is_spaced=True)

@@ -24,6 +24,7 @@ from ..operations import Operations
 from ..project import other_names
 from ..project.dotenv.file_names import is_example
 from ..project.value_files import ValueFile
+from .earlier_entries import find_earlier_entries
 from .unparsed import unparsed_secrets
 
 _SHORTEST: Final = 8  # characters of a value that is in another one not by chance
@@ -116,7 +117,7 @@ def select(sources: Sequence[ValueFile], selection: Selection, service: str) -> 
 def settled(
     operations: Operations, service: str, chosen: Sequence[ChosenValue], named: Container[str]
 ) -> Flow[list[ChosenValue]]:
-    """The same values; one that has an entry under the name that version 1.3.8 gave it goes there again.
+    """The same values; one that an earlier migration stored under another name goes there again.
 
     Args:
         named: the variables whose entries the user has named.
@@ -127,14 +128,9 @@ def settled(
         one.found.key for one in chosen if one.found.key not in named and not (one.found.owner or one.found.title)
     ]
     names = yield from other_names.named_then(operations, service, variables)
-    titled = {
-        one.name: standard_names.name_of(service, one.found.key)
-        for one in chosen
-        if one.found.title and one.found.key not in named
-    }
-    if titled:  # an entry that has been made without the title stays the one of its value
-        force = yield from other_names.in_force(operations, service, titled)
-        chosen = [one._replace(name=force.get(one.name, one.name)) for one in chosen]
+    titled = {one.name: one.found for one in chosen if one.found.title and one.found.key not in named}
+    earlier = yield from find_earlier_entries(operations, service, titled, {one.name for one in chosen})
+    chosen = [one._replace(name=earlier.get(one.name, one.name)) for one in chosen]
     taken = {one.name for one in chosen}
     names = {variable: name for variable, name in names.items() if name not in taken}
     return [one._replace(name=names.get(one.found.key, one.name)) for one in chosen]
@@ -233,8 +229,8 @@ def _distinct(chosen: Sequence[ChosenValue]) -> list[str]:
 
 
 def _is_around(found: Found, distinct: Sequence[str]) -> bool:
-    """Whether one of these texts is in a variable's value; the items of a password manager have titles."""
-    return found.title is None and found.owner is None and any(text in found.value for text in distinct)
+    """Whether one of these texts is in a variable's value."""
+    return found.owner is None and any(text in found.value for text in distinct)
 
 
 def _around(

@@ -1,0 +1,69 @@
+"""`find_earlier_entries`: where an earlier migration stored the secrets of a password manager's items.
+
+An item's name depends on the export and on the release: ``Gmail.password`` becomes ``Gmail.alice.password`` beside a
+second account, and version 1.4 numbered the two.  Existing entries are never renamed, because programs know them.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Set
+
+from ..errors import AccessDeniedError, ArgumentValueError
+from ..flow import Flow
+from ..formats.found import Found
+from ..model import Secret
+from ..model.ref import entry_name
+from ..model.reference import is_reference
+from ..model.standard_names import name_of
+from ..operations import Operations
+
+
+def find_earlier_entries(
+    operations: Operations, service: str, titled: Mapping[str, Found], taken: Set[str]
+) -> Flow[dict[str, str]]:
+    """The existing entry for each value whose title names none; empty for a store that cannot be listed.
+
+    Numbers shift between exports, so an entry with the same value comes first, whatever its number.  Otherwise the
+    value gets its former name, if no other value has claimed that, so that a changed password is a conflict.
+
+    Args:
+        titled: the values, by the entries that their titles name.
+        taken: the entries of all values in this migration.
+    """
+    try:
+        stored = {info.name for info in (yield from operations.list(service))} if titled else set()
+    except (ArgumentValueError, AccessDeniedError):
+        return {}
+    free = stored - taken
+    groups: dict[str, list[str]] = {}
+    for name in sorted(free):
+        groups.setdefault(_strip_numbers(name), []).append(name)
+    former = {
+        name: [name_of(service, each) for each in (found.short_title, found.key) if each]
+        for name, found in titled.items()
+        if name not in stored and not is_reference(found.value)
+    }
+    stems = {_strip_numbers(each) for names in former.values() for each in names}
+    wanted = [each for stem in stems for each in groups.get(stem, ())]
+    if not wanted:
+        return {}
+    held = yield from operations.stored().get_readable(service, wanted)
+    earlier: dict[str, str] = {}
+    for name, names in former.items():
+        value = Secret(titled[name].value.encode(errors="surrogatepass"))
+        similar = (each for own in names for each in (own, *groups.get(_strip_numbers(own), ())))
+        if same := next((each for each in similar if each in free and held.get(each) == value), None):
+            earlier[name] = same
+            free.remove(same)
+    for secret in held.values():
+        secret.wipe()
+    for name, names in former.items():
+        if name not in earlier and (own := next((each for each in names if each in free), None)):
+            earlier[name] = own
+            free.remove(own)
+    return earlier
+
+
+def _strip_numbers(name: str) -> str:
+    return re.sub(r"\[[0-9]+\]", "", entry_name(name))
