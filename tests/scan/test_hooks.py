@@ -229,6 +229,7 @@ def test_no_module_of_the_work_tree_runs(hooked: Repository, name: str, tmp_path
 def test_hooks_go_where_git_looks_for_them(repository: Repository, tmp_path: Path) -> None:
     """`core.hooksPath` is relative to the top of each work tree, wherever git is called (git-config(1))."""
     repository.git("config core.hooksPath .githooks")
+    repository.write(".git/info/exclude", ".githooks\n")
     repository.write("below/f", _VALUE)
     done = repository.install(directory=repository.directory / "below")
     assert done.status == 0
@@ -266,38 +267,6 @@ def test_hooks_that_serve_other_repositories_are_announced(repository: Repositor
     assert "run in every repository" in done.err
     repository.write("f", _VALUE)
     assert repository.commit().status != 0
-
-
-# What husky 9.1.7 writes into `.husky/_`.
-_HUSKY = """#!/usr/bin/env sh
-n=$(basename "$0")
-s=$(dirname "$(dirname "$0")")/$n
-[ ! -f "$s" ] && exit 0
-export PATH="node_modules/.bin:$PATH"
-sh -e "$s" "$@"
-c=$?
-[ $c != 0 ] && echo "husky - $n script failed (code $c)"
-[ $c = 127 ] && echo "husky - command not found in PATH=$PATH"
-exit $c
-"""
-
-
-@pytest.mark.long
-def test_husky_runs_the_hooks(repository: Repository) -> None:
-    repository.git("config core.hooksPath .husky/_")
-    repository.write(".husky/_/h", _HUSKY)
-    for stage in STAGES:
-        repository.write(f".husky/_/{stage}", '#!/usr/bin/env sh\n. "$(dirname "$0")/h"')
-        (repository.directory / ".husky/_" / stage).chmod(0o755)
-    assert repository.install().status == 0
-    assert (repository.directory / ".husky/pre-commit").exists()
-    assert "husky" not in (repository.directory / ".husky/pre-commit").read_text()
-    repository.write(".gitignore", ".husky/_\n")
-    repository.write("f", _VALUE)
-    assert repository.commit().status != 0
-    repository.write("f", "fine")
-    done = repository.commit()
-    assert done.status == 0, done.err
 
 
 @pytest.mark.parametrize(

@@ -91,6 +91,7 @@ class Gathering:
         yield "leaks", self._leaks()
         yield "the team file", self._team()
         yield "the dotenv files", self._search_dotenv_files()
+        yield "the git hooks", self._check_git_hooks()
         yield "plaintext copies", self._copies()
         yield "usage", self._readers()
 
@@ -254,6 +255,12 @@ class Gathering:
             self._add(warnings=(yield from find_dotenv_warnings(resolver)))
         except ArgumentValueError as error:  # an app's manifest
             self.miss("the dotenv files", error)
+
+    def _check_git_hooks(self) -> Flow[None]:
+        from ..scan.hook import find_hook_warnings
+
+        found = yield from find_hook_warnings()
+        self._add(warnings=[*self.overview.warnings, *(f"{detail}; {hint}" for detail, hint in found)])
 
     def _copies(self) -> Flow[None]:
         """Search the paths that the user has named, and add what stands there."""

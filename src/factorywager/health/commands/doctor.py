@@ -20,6 +20,7 @@ from ...cli.session import Session
 from ...errors import CorruptError, FactoryWagerError
 from ...model.ref import describe_store
 from ...project.naming import list_twins
+from ...scan.hook import find_hook_warnings
 from ...stores.abilities import Diagnosis
 from .. import doctor
 
@@ -54,6 +55,8 @@ def run(session: Session, options: Options) -> Result[Examination]:
             report.sections.setdefault("project", []).append(
                 Diagnosis("note", "two spellings", detail, f"if you do not need {other.name}, run `{command}`")
             )
+    for detail, hint in session.run(find_hook_warnings()):
+        report.sections.setdefault("project", []).append(Diagnosis("problem", "git hooks", detail, hint))
     status = CorruptError.exit_status if report.damaged else 0
     if report.failure is not None:
         status = report.failure.exit_status

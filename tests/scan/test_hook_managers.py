@@ -1,0 +1,89 @@
+"""Hooks that git no longer runs, and hooks that are committed; with real git and husky, and a mock of lefthook."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import sys
+
+import pytest
+
+from factorywager.scan.hook import STAGES
+from harness.parts import require
+from harness.writers import peer
+
+from .hooked_repository import VALUE, Repository
+
+pytestmark = pytest.mark.long
+
+_STOPPED = "git no longer runs the hooks"
+
+
+def _report(repository: Repository) -> str:
+    """What `status` says about the hooks, which `doctor` must say too."""
+    status, doctor = (
+        json.loads(repository.command.shell(f"cd '{repository.directory}' && fw {name} --json").out)
+        for name in ("status", "doctor")
+    )
+    found = [f"{each['detail']}; {each['hint']}" for each in doctor["sections"].get("project", ())]
+    assert found == status["warnings"]
+    return "\n".join(found)
+
+
+def test_husky_takes_over_and_the_printed_line_brings_the_scan_back(hooked: Repository) -> None:
+    assert _report(hooked) == ""
+    husky = [*require("node"), peer("husky") / "bin.js"]
+    subprocess.run(husky, cwd=hooked.directory, env=hooked.command.env, check=True)
+    assert _STOPPED in _report(hooked)
+    done = hooked.install()
+    assert (done.status, os.listdir(hooked.directory / ".husky")) == (12, ["_"])
+    line = done.err[done.err.index("if command") :]
+    assert sys.prefix not in line
+    for stage in STAGES:
+        hooked.write(f".husky/{stage}", line)
+    assert (_report(hooked), hooked.install().status) == ("", 0)
+    path = f"{os.path.dirname(sys.executable)}:{os.defpath}"
+    hooked.write("f", VALUE)
+    assert hooked.commit(PATH=path).status != 0
+    hooked.write("f", "fine")
+    assert hooked.commit(VALUE, PATH=path).status != 0
+    assert hooked.commit(PATH=path).status == 0
+    hooked.write("f", "a teammate's")
+    done = hooked.commit(PATH=os.defpath)
+    assert (done.status, "not scanned" in done.err) == (0, True)
+
+
+@pytest.mark.parametrize("change", ["git config core.hooksPath /dev/null", "chmod -x .git/hooks/pre-push"])
+def test_hooks_that_are_turned_off_are_reported(hooked: Repository, change: str) -> None:
+    assert hooked.command.shell(f"cd '{hooked.directory}' && {change}").status == 0
+    assert _STOPPED in _report(hooked)
+
+
+def test_lefthook_counts_once_its_configuration_scans(hooked: Repository) -> None:
+    hook = hooked.directory / ".git/hooks/pre-commit"
+    hook.rename(f"{hook}.old")
+    hook.write_text('#!/bin/sh\ncall_lefthook run "pre-commit" "$@"\n')
+    hook.chmod(0o755)
+    configuration = "pre-commit:\n  commands:\n    secrets:\n      {}run: fw scan --hook pre-commit\n"
+    hooked.write("lefthook.yml", configuration.format("# "))
+    assert f"{_STOPPED} that scan for secrets (pre-commit)" in _report(hooked)
+    hooked.write("lefthook.yml", configuration.format(""))
+    assert (_report(hooked), hooked.install().status) == ("", 0)
+
+
+@pytest.mark.parametrize(
+    "setup",
+    ["git config core.hooksPath tools/hooks", "mkdir -p tools/hooks; rm -rf .git/hooks; ln -s ../tools/hooks .git"],
+)
+def test_nothing_is_written_into_a_tracked_directory(repository: Repository, setup: str) -> None:
+    assert repository.command.shell(f"cd '{repository.directory}' && {setup}").status == 0
+    done = repository.install()
+    assert (done.status, "add this line" in done.err) == (12, True)
+    assert not list(repository.directory.glob("tools/hooks/*"))
+
+
+def test_hooks_that_an_earlier_release_put_there_are_reported(hooked: Repository) -> None:
+    (hooked.directory / ".git/hooks").rename(hooked.directory / ".githooks")
+    hooked.git("config core.hooksPath .githooks")
+    assert "this machine's paths" in _report(hooked)
