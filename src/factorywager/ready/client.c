@@ -7,6 +7,7 @@
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <linux/keyctl.h>
 #include <poll.h>
 #include <signal.h>
@@ -73,6 +74,44 @@ static int wait_to_read(int descriptor) {
 
 /* --- the plain program ------------------------------------------------------------------------------------------- */
 
+static int exists(const char *root, const char *path) {
+    char whole[sizeof self + 64];
+    snprintf(whole, sizeof whole, "%s/%s", root, path);
+    return !access(whole, F_OK);
+}
+
+/* Whether a virtual environment's Python is gone, or is now a version that has no packages there. */
+static int has_lost_python(const char *root) {
+    char link[sizeof self + 32], target[PATH_MAX], packages[64], threaded[64];
+    int minor;
+    snprintf(link, sizeof link, "%s/bin/python", root);
+    if (!realpath(link, target)) return errno == ENOENT;
+    if (sscanf(strrchr(target, '/'), "/python3.%d", &minor) != 1) return 0;
+    snprintf(packages, sizeof packages, "lib/python3.%d", minor);
+    snprintf(threaded, sizeof threaded, "lib/python3.%dt", minor);
+    return !exists(root, packages) && !exists(root, threaded);
+}
+
+/* If an upgrade of Python has broken the virtual environment around this file, say how to repair it, and return 1. */
+static int report_lost_python(void) {
+    char root[sizeof self];
+    strcpy(root, self);
+    for (int i = 0; i < 2; i++) *(strrchr(root, '/') ?: root) = 0;
+    if (!exists(root, "pyvenv.cfg") || !exists(root, "bin/factorywager-plain") || !has_lost_python(root)) return 0;
+    fprintf(stderr, "error: the Python that FactoryWager was installed with is gone, probably after an upgrade (%s). "
+                    "Your secrets are safe: they are not kept there.\n", root);
+    const char *package = strrchr(root, '/') ? strrchr(root, '/') + 1 : root;
+    if (exists(root, "pipx_metadata.json"))
+        fprintf(stderr, "hint: run `pipx reinstall %s`\n", package);
+    else if (exists(root, "uv-receipt.toml"))
+        fprintf(stderr, "hint: run `uv tool install --force SOURCE`, with the path or URL that you installed from "
+                        "(see uv-receipt.toml in that directory)\n"); /* `uv tool upgrade` no longer finds it */
+    else
+        fprintf(stderr, "hint: in that directory, run `rm bin/python* && python3 -m venv .`, then install FactoryWager "
+                        "again with bin/pip, from the same source as before\n");
+    return 1;
+}
+
 /* Execute `factorywager-plain`, from this directory, or from that of the link through which we were found. */
 static void execute_plain(char **argv) {
     const char *places[] = {self, name};
@@ -95,6 +134,7 @@ static int plain(int argc, char **argv, const char *option, long long number) {
     }
     *next++ = (char *)name;
     for (int i = 1; i <= argc; i++) *next++ = argv[i];
+    if (report_lost_python()) return UNKNOWN;
     execute_plain(words);
     fprintf(stderr, "error: cannot run factorywager-plain, which must be in the same directory as %s\n", self);
     return UNKNOWN;

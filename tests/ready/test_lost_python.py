@@ -1,0 +1,43 @@
+"""The real client in a virtual environment, made by hand, whose Python an upgrade has removed or replaced."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from harness import ready_client
+
+pytestmark = [pytest.mark.long, pytest.mark.skipif(sys.platform != "linux", reason="the client is for Linux")]
+
+
+def test_the_error_names_the_repair(tmp_path: Path) -> None:
+    root, python = tmp_path / "factorywager", tmp_path / "python3.11"
+    (root / "lib/python3.11").mkdir(parents=True)
+    (root / "bin").mkdir()
+    (root / "pyvenv.cfg").touch()
+    (root / "bin/python").symlink_to(tmp_path / "python3")
+    (tmp_path / "python3").symlink_to(python)
+    ready_client.install(root / "bin")
+
+    def start(name: str, word: str) -> tuple[int, str]:
+        done = subprocess.run([root / "bin" / name, word], input="", capture_output=True, text=True, check=False)
+        return done.returncode, done.stderr
+
+    repairs = {
+        "pyvenv.cfg": "-m venv",
+        "uv-receipt.toml": "uv tool install",
+        "pipx_metadata.json": "pipx reinstall fac",
+    }
+    for mark, repair in repairs.items():
+        (root / mark).touch()
+        for name in ready_client.NAMES:
+            status, error = start(name, "list")
+            assert (status, repair in error, "secrets are safe" in error) == (126, True, True), error
+    python.touch()
+    assert start("fw", "--version") == (0, "")
+    (tmp_path / "python3").unlink()
+    (tmp_path / "python3").symlink_to(python.rename(tmp_path / "python3.12"))
+    assert "is gone" in start("fw", "--version")[1]
