@@ -76,6 +76,7 @@ def run(session: Session, options: Options) -> Result[Checked]:
         outcomes = session.run(current.resolver(session).predict_run(names))
         try:
             due = due_dates(session, outcomes)
+            warnings += _list_empty_secrets(outcomes)
             groups = list(map(str, manifest.broken_groups(_present(outcomes), names)))
             failure = _failure(session, outcomes)
             if failure is None and manifest.dotenvs:
@@ -151,6 +152,16 @@ def due_dates(session: Session, outcomes: Mapping[str, ValueOutcome]) -> dict[st
 
     now = datetime.now(UTC)
     return {name: each.said(now) for name, each in session.run(current.resolver(session).dates(outcomes)).items()}
+
+
+def _list_empty_secrets(outcomes: Mapping[str, ValueOutcome]) -> list[str]:
+    """Warnings for required secrets that are empty, which is how GitHub passes one that does not exist."""
+    return [
+        f"{name} is empty; check that your CI has this secret, or declare `min_length = 1` to make this an error"
+        for name, each in outcomes.items()
+        if each.status == "resolved" and each.declaration.secret and each.declaration.required
+        if each.value is not None and each.value.empty
+    ]
 
 
 def _present(outcomes: Mapping[str, ValueOutcome]) -> list[str]:

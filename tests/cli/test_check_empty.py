@@ -1,0 +1,16 @@
+"""`check` warns about the empty string that GitHub passes for a secret that does not exist."""
+
+from __future__ import annotations
+
+import pytest
+
+from harness.command_line import CommandLine
+
+pytestmark = pytest.mark.external
+
+
+def test_an_empty_required_secret_is_a_warning(command: CommandLine) -> None:
+    manifest = '[project]\nname = "com.example.p"\n[secrets]\nTOKEN = {}\nEXTRA = { required = false }\n'
+    (command.directory / "factorywager.toml").write_text(manifest)
+    done = command("check", env={"TOKEN": "", "EXTRA": ""})
+    assert (done.status, "TOKEN is empty" in done.err, "EXTRA" in done.err) == (0, True, False), done.err
