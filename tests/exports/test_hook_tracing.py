@@ -19,11 +19,11 @@ def test_tracing_shows_no_value_and_stays_on(shell: str, tracing: str, command: 
     script = f"cd work/p; FW allow; cd ..; {tracing}; cd p; prompt; printenv A; cd ..; prompt; true traced\n"
     shown, errors = _run(shell, command, script)
     assert shown == [_VALUE]
-    assert "made up" not in errors
+    assert "made" not in errors
     assert "true traced" in errors.splitlines()[-1]
 
 
 def test_nor_does_an_envrc(command: CommandLine) -> None:
     script = 'eval "$(FW hook direnv)"; cd work/p; FW allow; set -x; use_factorywager; printenv A\n'
     shown, errors = _run("bash", command, "watch_file() { :; }; " + script)
-    assert (shown, "made up" in errors) == ([_VALUE], False)
+    assert (shown, "made" in errors) == ([_VALUE], False)

@@ -73,9 +73,8 @@ def find_items(values: Mapping[Path, str], fields: Mapping[Path, NestedField]) -
         path: path[:4] for path in values if _is_proton_pass(path) and path[-1] == "totpUri" and values[path]
     }
     owners |= secrets
-    names = {
-        item: called.get(item) or sites.get(item) or "" for path in values if (item := owners.get(path)) is not None
-    }
+    ordered = (owners[path] for path in values if path in owners)
+    names = {item: called.get(item) or sites.get(item) or "" for item in ordered}
     names = {item: name for item, name in names.items() if name and not may_be_secret(name)}
     numbered = dict(zip(names, named(names.values()), strict=True))
     labels = {path: fields.get(path, UNKNOWN).name or str(path[-1]) for path, item in owners.items() if item in names}

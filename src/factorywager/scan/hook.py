@@ -156,7 +156,7 @@ def find_hook_warnings() -> Flow[list[tuple[str, str]]]:
         if top_of(os.getcwd()) is None:
             return []
         place = yield from _place()
-        return (yield Work(partial(_check, place), Deadline(_PATIENCE)))
+        return list((yield Work(partial(_check, place), Deadline(_PATIENCE))))
     except (OSError, FactoryWagerError):  # without a working git, there are no commits either
         return []
 
