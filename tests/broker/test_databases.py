@@ -70,8 +70,8 @@ def test_a_client_logs_in_with_a_placeholder(
     value = postgres.url(APP) + mode.format(postgres.authority.file)
     running = begun(value)
     done = psql(url(running, value), "select current_user, ssl from pg_stat_ssl where pid = pg_backend_pid()")
-    if (method, mode) == ("password", "?sslmode=disable"):
-        assert "requested an unsupported authentication method" in done.stderr
+    if method == "password" and "verify-full" not in mode:
+        assert (done.stdout, "add sslmode=verify-full&sslrootcert=FILE" in done.stderr) == ("", True)
         return
     assert done.stdout == f"app|{'f' if 'disable' in mode else 't'}\n", done.stderr
     running.stop()

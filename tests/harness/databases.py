@@ -66,6 +66,7 @@ class Database:
         if self._root is not None and not self._root.exists():
             pytest.skip(f"needs a server with {plugin}: run `.ci/databases`")
         self.folder = Path(tempfile.mkdtemp(prefix="database-"))
+        self.ca = f"{self.folder}/data/ca.pem"  # MySQL generates it
         (self.port,) = free_ports(1)
         # A server that starts removes the temporary tables of every other one in the same directory.
         self._environment = {"PATH": os.environ["PATH"], "TMPDIR": str(self.folder)}
@@ -101,10 +102,12 @@ class Database:
         shutil.rmtree(self.folder)
 
     def url(self, login: Login) -> str:
-        return f"{'mysql' if self.is_mysql else 'mariadb'}://{login.user}:{login.password}@127.0.0.1:{self.port}/"
+        place = f"{login.user}:{login.password}@127.0.0.1:{self.port}/"
+        return f"mysql://{place}?ssl-mode=VERIFY_CA&ssl-ca={self.ca}" if self.is_mysql else f"mariadb://{place}"
 
     def session(self, login: Login = ADMIN) -> MariaDB:
-        return MariaDB("127.0.0.1", self.port, login, TlsPolicy(TlsMode.PREFER), Deadline(PATIENCE))
+        policy = TlsPolicy(TlsMode.VERIFY_CA, self.ca) if self.is_mysql else TlsPolicy(TlsMode.PREFER)
+        return MariaDB("127.0.0.1", self.port, login, policy, Deadline(PATIENCE))
 
     def accept(self, *passwords: str) -> None:
         """Have it accept these passwords of the user, in the server's own words."""

@@ -48,6 +48,22 @@ class TestConformance(DriverConformance):
 
 @pytest.mark.long
 @pytest.mark.parametrize("server", _SMOKE, indirect=True)
+def test_an_unverified_mysql_server_is_rejected_before_the_change(server: Database) -> None:
+    """The server's cache lets the old password in without the plaintext, but it would not let the new one in."""
+    url = server.renew().partition("?")[0]
+    assert server.accepts(url)
+    ref = store("login", url)
+    task = Task(ref, "mariadb", server.options, overlap=0)
+    if server.is_mysql:
+        with pytest.raises(PlatformError, match=r"not trusted.* add ssl-mode=VERIFY_IDENTITY&ssl-ca=FILE"):
+            run(rotations().rotate(task))
+        assert (stored(ref), server.client(url)) == (url, True)
+    else:
+        assert run(rotations().rotate(task)).stage is Stage.DONE
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("server", _SMOKE, indirect=True)
 def test_rotated_and_taken_back(server: Database) -> None:
     first = server.renew()
     ref = store("login", first)

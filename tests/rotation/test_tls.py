@@ -99,6 +99,8 @@ def test_the_same_verdict_as_mariadbs_client(
     ("value", "url"),
     [
         ("jdbc:mysql://localhost:{port}/shop?user=app&password={password}&sslMode=VERIFY_IDENTITY", ""),
+        ("jdbc:mariadb://localhost:{port}/shop?user=app&password={password}&useSsl=true&serverSslCert={other}", ""),
+        ("jdbc:mariadb://localhost:{port}/shop?user=app&password={password}&useSsl=true", ""),
         ("Server=localhost;Port={port};User Id=app;Password={password};SslMode=VerifyFull", ""),
         ("DB_HOST=localhost:{port}\nDB_USER=app\nDB_PASSWORD={password}\nDB_SSL_CA={other}\n", ""),
         ('{{"host": "localhost", "port": {port}, "user": "app", "password": "{password}", "ssl": true}}', ""),
@@ -144,7 +146,7 @@ def redis(files: dict[str, str], tmp_path: Path) -> Iterator[int]:
         ("ssl_ca_certs={ca}", "--cacert {ca}", ""),
         ("ssl_ca_certs={other}", "--cacert {other}", "not trusted"),
         ("", "", "not trusted"),
-        ("ssl_cert_reqs=none", "--insecure", ""),
+        ("ssl_cert_reqs=none&ssl_ca_certs={ca}", "--insecure", ""),
         ("ssl_cert_reqs=CERT_REQUIRED", "", "not trusted"),
         ("ssl_cert_reqs=nope", "--nope", "unsupported value"),
     ],
@@ -157,6 +159,11 @@ def test_the_same_verdict_as_redis_cli(
     done = subprocess.run([*require("redis-cli"), "-u", url, *words, "PING"], capture_output=True, timeout=60)
     assert (done.stdout != b"PONG\n") is bool(error), done.stderr
     check_rotation(f"{url}?ssl_certfile={{cert}}&ssl_keyfile={{key}}&{options}".format(**files), error, capfd)
+
+
+def test_redis_gets_no_password_unverified(redis: int, capfd: pytest.CaptureFixture[str]) -> None:
+    url = f"rediss://default:made-up-4711@localhost:{redis}/0?ssl_cert_reqs=none"
+    check_rotation(url, "add ssl_ca_certs=FILE", capfd)
 
 
 def test_a_json_boolean_turns_tls_on_for_redis(redis: int, capfd: pytest.CaptureFixture[str]) -> None:

@@ -65,7 +65,7 @@ def test_without_its_extra_a_password_of_ed25519_names_it(monkeypatch: pytest.Mo
 
 
 class MySQL:
-    """A double of MySQL for one login by `caching_sha2_password`, as its ``sha2_password.cc`` conducts it.
+    """A double of MySQL for logins by `caching_sha2_password`, as its ``sha2_password.cc`` conducts it.
 
     Args:
         answer: to the right proof: 3 if the server has the password in its cache, 4 if the client must send it.
@@ -75,14 +75,14 @@ class MySQL:
         received: what the client sent last.
     """
 
-    def __init__(self, password: str, answer: bytes, context: ssl.SSLContext | None = None) -> None:
+    def __init__(self, password: str, answer: bytes, context: ssl.SSLContext | None = None, logins: int = 1) -> None:
         self.received = b""
         self._password = password
         self._answer = answer
         self._context = context
         self._listener = socket.create_server(("127.0.0.1", 0))
         self.port = self._listener.getsockname()[1]
-        self._thread = threading.Thread(target=self._serve)
+        self._thread = threading.Thread(target=lambda: [self._serve() for _ in range(logins)])
         self._thread.start()
 
     def stop(self) -> None:
@@ -96,7 +96,10 @@ class MySQL:
         connection.sendall(_packet(0, head + bytes(16) + b"A" * 12 + b"\0"))
         if self._context is not None:
             self._read(connection)
-            connection = self._context.wrap_socket(connection, server_side=True)
+            try:
+                connection = self._context.wrap_socket(connection, server_side=True)
+            except OSError:  # the client has rejected the certificate
+                return
         with connection:
             self._read(connection)
             challenge = b"made-up-challenge-20"
@@ -137,24 +140,23 @@ def test_a_password_that_mysql_has_in_its_cache_is_not_sent() -> None:
         log_in(MySQL("another", b"\3"))
 
 
-def test_mysql_gets_a_password_within_tls_only(tmp_path: Path) -> None:
-    server = MySQL("made-up", b"\4", Authority(tmp_path).server())
-    log_in(server)
-    assert server.received == b"made-up\0"
-    server = MySQL("made-up", b"\4")
-    with pytest.raises(PlatformError, match="its identity has not been verified"):
-        log_in(server)
-    assert server.received == b""
-
-
-def test_another_machine_gets_a_password_only_if_the_url_demands_tls(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+@pytest.mark.parametrize("mode", [TlsMode.PREFER, TlsMode.REQUIRE])
+def test_mysql_gets_a_password_only_if_its_certificate_verifies(
+    mode: TlsMode, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("factorywager.rotation.wire.mariadb_session.is_here", lambda host: False)
-    server = MySQL("made-up", b"\4", Authority(tmp_path).server())
-    with pytest.raises(PlatformError, match="its identity has not been verified"):
+    authority = Authority(tmp_path)
+    server = MySQL("made-up", b"\4", authority.server(), logins=2)
+    with pytest.raises(PlatformError, match="is not trusted"):
+        log_in(server, mode=mode)
+    assert b"made-up" not in server.received
+    monkeypatch.setenv("SSL_CERT_FILE", str(authority.file))
+    server = MySQL("made-up", b"\4", authority.server(), logins=2)
+    log_in(server, mode=mode)
+    assert server.received == b"made-up\0"
+
+
+def test_mysql_gets_no_password_without_tls() -> None:
+    server = MySQL("made-up", b"\4")
+    with pytest.raises(PlatformError, match="the connection has no TLS"):
         log_in(server)
     assert server.received == b""
-    server = MySQL("made-up", b"\4", Authority(tmp_path).server())
-    log_in(server, mode=TlsMode.REQUIRE)
-    assert server.received == b"made-up\0"

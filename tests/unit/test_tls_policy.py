@@ -13,7 +13,7 @@ from factorywager.transports.database_tls.policy import TlsMode, TlsPolicy
 
 
 def read_policy(url: str, **environment: str) -> TlsPolicy:
-    engine = next(name for name in ("postgresql", "mysql", "redis", "amqp") if url.startswith(name))
+    engine = next((name for name in ("postgresql", "redis", "amqp") if url.startswith(name)), "mysql")
     return read_tls_policy(engine, urlsplit(url), environment)
 
 
@@ -33,6 +33,13 @@ def read_policy(url: str, **environment: str) -> TlsPolicy:
         ("mysql://db/x?ssl-mode=REQUIRED&ssl-ca=ca.pem", TlsMode.REQUIRE, "ca.pem"),
         ('mysql://db/x?ssl={"rejectUnauthorized":false}', TlsMode.REQUIRE, None),
         ("mysql://db/x?tls=skip-verify", TlsMode.REQUIRE, None),
+        ("mysql://db/x?sslMode=trust&enabledTLSProtocols=TLSv1.2", TlsMode.REQUIRE, None),
+        ("mariadb+jdbc://db/x?useSsl=true&serverSslCert=ca.pem", TlsMode.VERIFY_FULL, "ca.pem"),
+        ("mariadb+jdbc://db/x?useSsl=true&trustServerCertificate=true", TlsMode.REQUIRE, None),
+        ("postgresql+jdbc://db/x?ssl=true&sslfactory=org.postgresql.ssl.NonValidatingFactory", TlsMode.REQUIRE, None),
+        ("postgresql://db/x?sslaccept=strict&sslcert=ca.pem", TlsMode.VERIFY_FULL, "ca.pem"),
+        ("rediss://cache/0?ssl_cert_reqs=none", TlsMode.VERIFY_FULL, None),
+        ("rediss://cache/0?ssl_check_hostname=false", TlsMode.VERIFY_FULL, None),
         ("redis://cache/0", TlsMode.DISABLE, None),
         ("redis://cache/0?ssl=true", TlsMode.VERIFY_FULL, None),
         ("rediss://cache/0?ssl=false&sslmode=disable", TlsMode.VERIFY_FULL, None),
@@ -68,11 +75,6 @@ def test_what_cannot_be_enforced_is_an_error_without_its_value(url: str) -> None
     with pytest.raises(ArgumentValueError) as caught:
         read_policy(url)
     assert "made-up-secret" not in f"{caught.value} {caught.value.hint}"
-
-
-def test_a_remote_server_gets_no_cleartext_password_over_opportunistic_tls() -> None:
-    assert not read_policy("postgresql://db/x").allows_cleartext_password(encrypted=True, local=False)
-    assert read_policy("postgresql://db/x?sslmode=require").allows_cleartext_password(encrypted=True, local=False)
 
 
 @pytest.mark.parametrize(

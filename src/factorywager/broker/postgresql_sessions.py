@@ -15,10 +15,10 @@ from typing import Final
 from ..errors import FactoryWagerError, PlatformError
 from ..transports.database_tls.context import create_tls_context
 from ..transports.database_tls.options import read_tls_policy
-from ..transports.database_tls.policy import TlsMode, TlsPolicy
-from ..transports.http_network import is_here
+from ..transports.database_tls.policy import TlsMode, TlsPolicy, UnverifiedServerError
 from ..transports.postgresql import messages
 from ..transports.postgresql.proof import PasswordProof
+from ..transports.sockets import tls_failure
 from .database import POSTGRESQL, Database
 from .refusal import Refusal
 from .routes import Routes, refusing
@@ -117,13 +117,17 @@ class PostgreSqlSessions:
         """
         with refusing(database.host):
             policy = read_tls_policy("postgresql", database.url, self._environment)
-            server = await self._connect(database, policy)
-            try:
-                async with asyncio.timeout(_PATIENCE):
-                    return server, await _logged_in(stream, _Peer(server), database, start, policy)
-            except BaseException:
-                server.break_off()
-                raise
+            while True:  # at most twice
+                server = await self._connect(database, policy)
+                encrypted = server.tls is not None
+                try:
+                    async with asyncio.timeout(_PATIENCE):
+                        return server, await _logged_in(stream, _Peer(server), database, start, policy)
+                except BaseException as error:
+                    server.break_off()
+                    if not isinstance(error, UnverifiedServerError):
+                        raise
+                policy = policy.require_verification(database.request, encrypted=encrypted)
 
     async def _connect(self, database: Database, policy: TlsPolicy) -> Stream:
         """A connection to the server, with TLS as the policy requires.
@@ -138,8 +142,10 @@ class PostgreSqlSessions:
                 return server
         except BaseException as error:
             server.break_off()
-            if policy.mode != TlsMode.PREFER or not isinstance(error, ssl.SSLCertVerificationError):
+            if not isinstance(error, ssl.SSLCertVerificationError):
                 raise
+            if policy.mode != TlsMode.PREFER:
+                raise policy.explain_unverified(tls_failure(error, database.host)) from None
         return await self._connect(database, policy._replace(mode=TlsMode.DISABLE))  # as libpq does
 
     async def _cancel(self, start: bytes) -> None:
@@ -176,12 +182,11 @@ async def _logged_in(
     Raises:
         OSError: the connection has ended.
         FactoryWagerError: the server wants another kind of login.
+        UnverifiedServerError: see `PasswordProof.answer`.
     """
-    channel = server.stream.tls
-    in_clear = policy.allows_cleartext_password(encrypted=channel is not None, local=is_here(database.host))
-    proof = PasswordProof(database.login, database.request, policy, channel, in_clear=in_clear)
+    proof = PasswordProof(database.login, database.request, policy, server.stream.tls, in_clear=True)
     await server.stream.write(messages.started(messages.named(start, database.login.user or "")))
-    key = b""
+    key = held = b""
     while True:
         kind, body = await server.message()
         if kind == messages.AUTHENTICATION and (answer := proof.answer(body)) is not None:
@@ -189,7 +194,11 @@ async def _logged_in(
             continue
         if not proof.is_accepted and kind not in messages.BEFORE_LOGIN:
             raise PlatformError(f"{database.request} started a session without completing authentication")
-        await client.write(messages.message(kind, body))
+        if kind == messages.VERSION:  # the client must get it only once, even if the login starts again
+            held = messages.message(kind, body)
+            continue
+        await client.write(held + messages.message(kind, body))
+        held = b""
         if kind == messages.KEY:
             key = body
         elif kind == messages.ERROR:

@@ -12,6 +12,7 @@ from typing import Final
 from ..transports.database_tls.context import create_tls_context
 from ..transports.database_tls.options import read_tls_policy
 from ..transports.database_tls.policy import TlsMode
+from ..transports.sockets import tls_failure
 from .database import REDIS, Database
 from .refusal import Refusal
 from .routes import Routes, refusing
@@ -72,7 +73,10 @@ class RedisSessions:
         if policy.mode != TlsMode.DISABLE:
             try:
                 with refusing(database.host):
-                    await server.secure(create_tls_context(policy), database.host)
+                    try:
+                        await server.secure(create_tls_context(policy), database.host)
+                    except ssl.SSLCertVerificationError as error:
+                        raise policy.explain_unverified(tls_failure(error, database.host)) from None
             except BaseException:
                 server.break_off()
                 raise

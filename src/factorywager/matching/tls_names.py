@@ -13,7 +13,7 @@ _ADO_MODE: Final = re.compile(r"(?i);\s*+ssl ?mode\s*+=|ssl ?mode\s*+=\s*+\w++\s
 _TLS_OPTION: Final = re.compile(
     r"(?:use|require|skip|noverify|attr|enabled?|disable)?(?:ssl|tls)|channelbinding|gssenc|requireauth|verify|encrypt\Z"
     r"|rejectunauthorized|(?:root|client|server|trust|trustserver|check|ca)?cert|ca(?:file|path)|keyfile"
-    r"|(?:trust|key)store|servernameindication"
+    r"|(?:trust|key)store|servernameindication|serversslcert"
 )
 
 

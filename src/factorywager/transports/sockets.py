@@ -166,7 +166,8 @@ class Stream:
             sock: Any = context.wrap_socket(self._socket, server_hostname=plain(self.host))
         except OSError as error:
             self.is_untrusted = isinstance(error, ssl.SSLCertVerificationError)
-            raise self._explained(error) from None
+            failure = self._explained(error)
+            raise (policy.explain_unverified(failure.message) if self.is_untrusted else failure) from None
         sock.deadline = self._deadline
         self._reader.close()
         self._socket, self._reader = sock, sock.makefile("rb")

@@ -12,9 +12,10 @@ from typing import Final
 from urllib.parse import SplitResult
 
 from ...detection.login import Login
-from ...errors import ConflictError, PlatformError
+from ...errors import AuthenticationError, ConflictError, PlatformError, UnavailableError
 from ...flow import Flow
 from ...model import Secret
+from ...transports.database_tls.policy import TlsMode
 from ..driver import Facts
 from ..wire.mariadb import name
 from ..wire.mariadb_plugins import NATIVE, PLUGINS
@@ -65,6 +66,7 @@ class MariaDbAccount:
     Attributes:
         label: its name in SQL.
         kept: its passwords, as the server keeps them.
+        needs_cleartext: see `Plugin`.
         holds_two: whether it can have two at a time.  MariaDB 11.8 loses a connection with TLS if it asks a second time
             for the login ``parsec``, with any client.
     """
@@ -83,6 +85,7 @@ class MariaDbAccount:
             )
         self._name = plugin
         self._plugin = PLUGINS[plugin]
+        self.needs_cleartext = self._plugin.needs_cleartext
         self.holds_two = plugin != "parsec"
         self.kept = [kept for _, kept in ways if kept]
 
@@ -199,6 +202,16 @@ class MariaUser(ServerDriver):
                         f"{account.label} has no password, and setting one would add a new way to log in",
                         hint=f"to use a password, set one with `set password for {account.label}` and store it first",
                     )
+                if account.needs_cleartext:
+                    self._verify_servers(old)
+
+    def _verify_servers(self, value: str) -> None:
+        """Fail before the change if no login could follow it.  Until then, the server's cache hides the problem."""
+        for url in self.places(value):
+            host, port, policy = url.hostname or "", url.port or self.port, self.tls_policy(url)
+            policy = policy.require_verification(f"{host}:{port}", encrypted=policy.mode != TlsMode.DISABLE)
+            with suppress(AuthenticationError, UnavailableError):
+                MariaDB(host, port, self.login(value), policy, self.deadline).close()
 
     def _revoke(self, value: str, valid: str, sessions: bool) -> None:
         password, ended = self.login(valid).password, self.login(value).password

@@ -13,6 +13,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from ...errors import PlatformError, UnavailableError
+from ...transports.database_tls.policy import UnverifiedServerError
 
 if TYPE_CHECKING:
     from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
@@ -49,12 +50,14 @@ class Plugin(NamedTuple):
             salt and the cost.
         form: such a text.
         salt: where its salt is.
+        needs_cleartext: whether the first login after a change of the account sends the password itself.
     """
 
     answer: Callable[[str, LoginChallenge], bytes | None]
     hashed: Callable[[str, str], str]
     form: str = ""
     salt: tuple[int, int] = (0, 0)
+    needs_cleartext: bool = False
 
     def keeps(self, password: str, kept: str) -> bool:
         """Whether the server keeps this text of this password."""
@@ -169,13 +172,10 @@ def _plain(password: str, asked: LoginChallenge) -> bytes:
     """The password itself, which the server hashes.
 
     Raises:
-        PlatformError: the server may not see it: there is no TLS, or it could be any server.
+        UnverifiedServerError: the server may not see it: there is no TLS, or it could be any server.
     """
     if not asked.private:
-        raise PlatformError(
-            "the server asks for the plaintext password, but its identity has not been verified",
-            hint="add ?sslmode=verify-full&sslrootcert=FILE to the URL; sslmode=require does not verify the server",
-        )
+        raise UnverifiedServerError
     return password.encode() + b"\0"
 
 
@@ -225,8 +225,8 @@ PLUGINS: Final = MappingProxyType(
         NATIVE: Plugin(_native, _native_hashed),
         "ed25519": Plugin(_ed25519, _ed25519_hashed),
         "parsec": Plugin(_parsec, _parsec_hashed, "P0:", (3, 27)),
-        "caching_sha2_password": Plugin(_caching_sha2, _caching_sha2_hashed, "$A$005$", (7, 27)),
-        "sha256_password": Plugin(_plain, _sha256_hashed, "$5$", (3, 23)),
+        "caching_sha2_password": Plugin(_caching_sha2, _caching_sha2_hashed, "$A$005$", (7, 27), needs_cleartext=True),
+        "sha256_password": Plugin(_plain, _sha256_hashed, "$5$", (3, 23), needs_cleartext=True),
     }
 )
 """By their names in accounts; at a login, MariaDB puts ``client_`` before one of them."""

@@ -8,8 +8,7 @@ from typing import Final
 from ...detection.login import Login
 from ...errors import AuthenticationError, PlatformError, UnavailableError
 from ...flow import Deadline
-from ...transports.database_tls.policy import TlsMode, TlsPolicy
-from ...transports.http_network import is_here
+from ...transports.database_tls.policy import TlsMode, TlsPolicy, UnverifiedServerError
 from ...transports.sockets import ServerSession
 from . import mariadb as wire
 from .mariadb_plugins import PLUGINS, LoginChallenge, Plugin, native_answer
@@ -30,6 +29,12 @@ class MariaDB(ServerSession):
 
     def __init__(self, host: str, port: int, login: Login, policy: TlsPolicy, deadline: Deadline) -> None:
         self._number = 0
+        try:
+            super().__init__(host, port, deadline, partial(self._log_in, login, policy))
+            return
+        except UnverifiedServerError:
+            encrypted = self._stream.tls is not None
+        policy = policy.require_verification(self._stream.place, encrypted=encrypted)
         super().__init__(host, port, deadline, partial(self._log_in, login, policy))
 
     def query(self, text: str) -> list[list[str | None]]:
@@ -57,7 +62,6 @@ class MariaDB(ServerSession):
             self._stream.encrypt(policy)
         else:
             policy.check_unencrypted(self._stream.place)
-        in_clear = policy.allows_cleartext_password(encrypted=encrypted, local=is_here(self.host))
         proof = native_answer(login.password, greeting.challenge)
         self._send(wire.login(login.user or "", proof, encrypted=encrypted))
         plugin: Plugin | None = None
@@ -66,7 +70,7 @@ class MariaDB(ServerSession):
                 name, _, challenge = body[1:].partition(b"\0")
                 plugin, asked = (
                     PLUGINS.get(name.decode("ascii", "replace").removeprefix("client_")),
-                    LoginChallenge(challenge, in_clear),
+                    LoginChallenge(challenge, policy.verifies_server),
                 )
             elif plugin is not None:
                 asked = asked._replace(more=body.removeprefix(wire.GOES_ON))

@@ -18,15 +18,23 @@ _POSTGRESQL_URL_NAMES: Final = (
     "ssl",  # node-postgres, asyncpg, JDBC
     "sslaccept",  # Prisma
     *("ssl-mode", "ssl-root-cert", "ssl-ca", "ssl-cert", "ssl-key"),  # SQLx
-    *("channelBinding", "gssEncMode", "sslNegotiation"),  # JDBC
+    *("channelBinding", "gssEncMode", "sslNegotiation", "sslfactory"),  # JDBC
 )
+# The options that name a CA file, and the one that accepts a certificate for another host name.
+_CA_OPTIONS: Final = {
+    "postgresql": ("sslmode=verify-full&sslrootcert=FILE", "verify-ca instead"),
+    "mysql": ("ssl-mode=VERIFY_IDENTITY&ssl-ca=FILE", "VERIFY_CA instead"),
+    "redis": ("ssl_ca_certs=FILE", "ssl_check_hostname=false too"),
+    "amqp": ("cacertfile=FILE", "ssl_check_hostname=false too"),
+}
 
 
 class Dialect(NamedTuple):
-    """The kind of server, and the form in which its options were written."""
+    """The kind of server, the form in which its options were written, and the URL's scheme."""
 
     engine: str
     syntax: Syntax
+    scheme: str = ""
 
     @property
     def is_libpq(self) -> bool:
@@ -55,6 +63,14 @@ class Dialect(NamedTuple):
         if self.is_libpq:
             return text == "verify-full" or (self.syntax, name) == ("jdbc", "ssl")
         return self.engine == "mysql" and self.syntax != "jdbc" and text.lower() == "verify_identity"
+
+    def format_ca_advice(self) -> str:
+        """Return what to add to the URL so that the server's certificate verifies."""
+        options, for_other_host = _CA_OPTIONS[self.engine]
+        return (
+            f"to trust this server, add {options} to the URL, where FILE has the certificate of its CA "
+            f"(use {for_other_host} if the server's certificate is for another host name)"
+        )
 
     def explain_missing_ca(self, *, verifies_host: bool) -> ArgumentValueError:
         """The error for a mode that verifies the server, without a CA file.  The broker shows only its message."""

@@ -43,6 +43,7 @@ _MYSQL_MODES: Final = {  # in lower case
     "verify_ca": TlsMode.VERIFY_CA,
     "verify_identity": TlsMode.VERIFY_FULL,
     "skip-verify": TlsMode.REQUIRE,  # Go's driver
+    "trust": TlsMode.REQUIRE,  # MariaDB's Connector/J
 }
 _FLAGS: Final = {
     **dict.fromkeys(("true", "1", "yes", "on"), True),
@@ -59,7 +60,7 @@ _AUTH_METHODS: Final = frozenset({"password", "md5", "gss", "sspi", "scram-sha-2
 # The keys of the next two tables are normalized option names.
 _TEXTS: Final = {
     **dict.fromkeys(("sslrootcert", "rootcertificate", "sslca", "sslcapath", "sslcacerts", "sslcadata"), "ca"),
-    **dict.fromkeys(("cacertfile", "cafile", "capath", "attrsslca"), "ca"),
+    **dict.fromkeys(("cacertfile", "cafile", "capath", "attrsslca", "serversslcert"), "ca"),
     **dict.fromkeys(("sslcert", "sslcertfile", "certfile"), "cert"),
     **dict.fromkeys(("sslkey", "sslkeyfile", "keyfile"), "key"),
     **dict.fromkeys(("sslcrldir", "sslcrlpath"), "crl_dir"),
@@ -71,6 +72,8 @@ _CHOICES: Final[Mapping[str, tuple[str, Mapping[str, Any]]]] = {
     **dict.fromkeys(("sslrejectunauthorized", "tlsrejectunauthorized"), ("verify", _FLAGS)),
     **dict.fromkeys(("trustservercertificate", "noverifyssl"), ("verify", _NEGATED)),
     **dict.fromkeys(("sslverifyidentity", "sslcheckhostname"), ("verify_host", _FLAGS)),
+    "disablesslhostnameverification": ("verify_host", _NEGATED),
+    "sslfactory": ("verify", {"org.postgresql.ssl.nonvalidatingfactory": False}),
     "sslcertreqs": ("verify", _CERT_REQUIREMENTS),
     "sslaccept": ("verify", {"strict": True, "accept_invalid_certs": False}),
     "verify": ("verify", {"verify_peer": True, "verify_none": False}),
@@ -108,10 +111,13 @@ def read_tls_policy(engine: Engine, url: SplitResult, environment: Mapping[str, 
     defaults: Settings = {}
     for source, pairs in sources:
         defaults |= _parse_options(Dialect(engine, "url"), pairs, source)
-    dialect = Dialect(engine, next((each for each in get_args(Syntax) if url.scheme.endswith(f"+{each}")), "url"))
+    syntax: Syntax = next((each for each in get_args(Syntax) if url.scheme.endswith(f"+{each}")), "url")
+    dialect = Dialect(engine, syntax, url.scheme.partition("+")[0])
     own = _parse_options(dialect, options, "the connection string")
-    if url.scheme.partition("+")[0] in TLS_SCHEMES:
+    if dialect.scheme in TLS_SCHEMES:
         own["enable"] = True
+    if {"sslaccept", "sslcert"} <= dict(options).keys() and "cert" in own and not {"ca", "key"} & own.keys():
+        own["ca"] = own.pop("cert")  # that is what Prisma means by `sslcert`
     if "mode" not in own and (own.get("enable") or own.get("verify") or "ca" in own):
         # The URL asks for TLS, so a default mode may only make it stricter.
         own["mode"] = max(_choose_mode(engine, own), defaults.get("mode", TlsMode.DISABLE))
@@ -176,8 +182,9 @@ def _translate_option(dialect: Dialect, name: str, text: str) -> Iterator[tuple[
         for member, value in members.items():
             yield from _translate_option(dialect, f"ssl{normalize_name(member)}", str(value))
     elif name in _SWITCHES and text.lower() in _FLAGS:
-        # JDBC's useSSL=true does not verify the server.
-        yield "encrypt" if (dialect.engine, name) == ("mysql", "usessl") else "enable", _FLAGS[text.lower()]
+        # useSSL=true verifies the server in MariaDB's Connector/J, but not in MySQL's.
+        only_encrypts = (dialect.engine, name) == ("mysql", "usessl") and dialect[1:] != ("jdbc", "mariadb")
+        yield "encrypt" if only_encrypts else "enable", _FLAGS[text.lower()]
     elif name in _SWITCHES or name == "sslmode":
         yield "mode", _parse_mode(dialect, text)
     elif name in _TEXTS:
@@ -186,7 +193,7 @@ def _translate_option(dialect: Dialect, name: str, text: str) -> Iterator[tuple[
     elif name == "requireauth":
         if text:
             yield "auth_methods", _parse_auth_methods(text)
-    elif name == "tlsversion":
+    elif name in ("tlsversion", "tlsversions", "enabledtlsprotocols"):
         versions = [_choose(_VERSIONS, each.strip()) for each in text.split(",")]
         yield from (("min_version", min(versions)), ("max_version", max(versions)))
     else:
@@ -240,10 +247,10 @@ def _choose_mode(engine: str, settings: Settings, *, ca_implies_tls: bool = True
         mode = TlsMode.PREFER if engine in ("postgresql", "mysql") else TlsMode.DISABLE
     if settings.get("enable") or settings.get("encrypt"):
         mode = max(mode, TlsMode.REQUIRE)
-    if settings.get("enable") and engine in ("redis", "amqp") and settings.get("verify") is not False:
-        mode = max(mode, verified)  # their clients have no `sslmode` that could turn verification off
     if settings.get("verify") or settings.get("verify_host"):
         mode = max(mode, verified)
+    if mode >= TlsMode.REQUIRE and engine in ("redis", "amqp"):  # every login sends the password itself
+        return max(mode, verified) if "ca" in settings else TlsMode.VERIFY_FULL
     return mode
 
 
@@ -277,4 +284,5 @@ def _build_policy(dialect: Dialect, settings: Settings) -> TlsPolicy:
         settings.get("max_version"),
         settings.get("channel_binding", "prefer"),
         settings.get("auth_methods"),
+        dialect.format_ca_advice(),
     )

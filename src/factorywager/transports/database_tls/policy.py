@@ -18,6 +18,10 @@ class TlsMode(IntEnum):
     VERIFY_FULL = 4
 
 
+class UnverifiedServerError(Exception):
+    """A server asks for the password itself, and has not been verified; see `TlsPolicy.require_verification`."""
+
+
 class TlsPolicy(NamedTuple):
     """
     Attributes:
@@ -28,6 +32,7 @@ class TlsPolicy(NamedTuple):
         min_version, max_version: names of `ssl.TLSVersion` members.
         channel_binding: libpq's ``disable``, ``prefer`` or ``require``.
         auth_methods: the methods that libpq's ``require_auth`` allows; ``None`` allows all.
+        advice: what to add to the URL if the server's certificate does not verify.
     """
 
     mode: TlsMode
@@ -40,6 +45,7 @@ class TlsPolicy(NamedTuple):
     max_version: str | None = None
     channel_binding: str = "prefer"
     auth_methods: frozenset[str] | None = None
+    advice: str = ""
 
     def __repr__(self) -> str:
         return f"TlsPolicy({self.mode.name})"
@@ -53,9 +59,24 @@ class TlsPolicy(NamedTuple):
         if self.mode >= TlsMode.REQUIRE:
             raise PlatformError(f"{server} does not support TLS, but the connection settings require it")
 
-    def allows_cleartext_password(self, *, encrypted: bool, local: bool) -> bool:
-        """Whether a server may receive the password itself instead of a proof.
+    @property
+    def verifies_server(self) -> bool:
+        """Whether a server that completes the TLS handshake may receive the password itself instead of a proof.
 
-        Opportunistic TLS is not enough for a remote server: anyone on the network path could offer it.
+        Anyone can get a certificate from the system's CAs, so with those the host name must match.
         """
-        return encrypted and (local or self.mode >= TlsMode.REQUIRE or self.ca is not None)
+        return self.mode == TlsMode.VERIFY_FULL or (self.mode == TlsMode.VERIFY_CA and self.ca is not None)
+
+    def require_verification(self, server: str, *, encrypted: bool) -> TlsPolicy:
+        """Return the policy for a new connection to a server that needs the password itself.
+
+        Raises:
+            PlatformError: the last connection had no TLS.
+        """
+        if not encrypted:
+            raise self.explain_unverified(f"{server} needs the plaintext password, but the connection has no TLS")
+        return self if self.verifies_server else self._replace(mode=TlsMode.VERIFY_FULL)
+
+    def explain_unverified(self, reason: str) -> PlatformError:
+        """Return the error for a server that cannot be trusted.  It has no hint, which the broker could not show."""
+        return PlatformError(f"{reason}; {self.advice}" if self.advice else reason)

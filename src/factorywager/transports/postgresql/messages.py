@@ -18,7 +18,8 @@ ERROR: Final = b"E"
 READY: Final = b"Z"
 ROW: Final = b"D"
 KEY: Final = b"K"
-BEFORE_LOGIN: Final = (ERROR, b"N", b"v")  # may precede a login's success: errors, notices, the protocol's version
+VERSION: Final = b"v"  # NegotiateProtocolVersion
+BEFORE_LOGIN: Final = (ERROR, b"N", VERSION)  # may precede a login's success; "N" is a notice
 
 # The demands of an authentication message
 DONE: Final = 0

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 from ...detection.login import Login
 from ...errors import PlatformError
-from ..database_tls.policy import TlsPolicy
+from ..database_tls.policy import TlsPolicy, UnverifiedServerError
 from . import messages
 
 if TYPE_CHECKING:
@@ -29,7 +29,7 @@ class PasswordProof:
     Args:
         place: the server, for errors.
         channel: the TLS connection, if there is one.
-        in_clear: whether the server may get the password itself.
+        in_clear: whether the server may get the password itself, once it is verified.
 
     Attributes:
         is_given: whether the server has asked for a proof, and got it.
@@ -59,6 +59,7 @@ class PasswordProof:
         Raises:
             PlatformError: the server wants another kind of login, or one that the policy forbids.
             AuthenticationError: it cannot prove that it knows the password.
+            UnverifiedServerError: it asks for the password itself, and the policy has not verified it.
         """
         wanted, body = int.from_bytes(demand[:4]), demand[4:]
         if self._scram is not None and not self.is_given:
@@ -72,6 +73,8 @@ class PasswordProof:
                 self.is_accepted = True
                 return None
             case messages.WANTS_PASSWORD if self._in_clear:
+                if not self._policy.verifies_server:
+                    raise UnverifiedServerError
                 self.is_given = True
                 return messages.password(self._login.password.encode() + b"\0")
             case messages.WANTS_MD5:
