@@ -20,6 +20,8 @@ _LOOPBACK_ADDRESS: Final = re.compile(r"127(\.[0-9]{1,3}){3}")
 class HostPolicy:
     """The default policy, which lets every server pass."""
 
+    suggests_rules = True  # whether a refusal has the command that allows the server
+
     def passes(self, host: str, port: int) -> bool:
         """Whether a server that no rule names may be reached."""
         return True
@@ -50,8 +52,8 @@ class HostPolicy:
 class BlockedHost(Refusal):
     """The policy does not let the command reach a server."""
 
-    def __init__(self, server: str, why: str = "is not an allowed host") -> None:
-        super().__init__(403, f"{server} {why}", spell_host_command(server))
+    def __init__(self, server: str, why: str = "is not an allowed host", *, suggests_rule: bool = True) -> None:
+        super().__init__(403, f"{server} {why}", spell_host_command(server) if suggests_rule else "")
 
 
 def name_server(host: str, port: int) -> str:

@@ -137,7 +137,9 @@ class Routes:
         addresses = await resolve_public(host, port, has_proxy=proxy is not None)
         if addresses is None:
             server = await asyncio.to_thread(self._policy.record_blocked, host, port)
-            raise BlockedHost(server, "is on this machine or a private network")
+            raise BlockedHost(
+                server, "is on this machine or a private network", suggests_rule=self._policy.suggests_rules
+            )
         return addresses
 
     async def _open_any(self, addresses: Sequence[str], port: int) -> Stream:

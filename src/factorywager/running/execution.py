@@ -47,5 +47,5 @@ def _supervise(plan: RunPlan, program: Program, resources: RunResources) -> int:
     resources.close_files()
     resources.end_leases()
     if resources.broker is not None:
-        resources.broker.finish()
+        resources.broker.finish(status)
     return command.end(supervisor, status)

@@ -65,6 +65,7 @@ class Containment:
     network: PrivateNetwork
     _bubblewrap: str
     _mounts: Mounts
+    _suggests_rules = True  # see `HostPolicy`
 
     def __init__(self, option: str = "--contain") -> None:
         if sys.platform != "linux":
@@ -90,6 +91,7 @@ class Containment:
         Raises:
             ArgumentValueError: it would see too much, or could replace what it must not change.
         """
+        from .git.config import format_paths
         from .project import Workspace  # a run without a sandbox imports this package for `manifests`
 
         home = os.path.realpath(user_home() or "/")
@@ -107,6 +109,8 @@ class Containment:
         self._tools = ToolView(self._mounts, project.root, command, shared)
         self._mounts.hide_private_directories()
         self._workspaces[-1].protect()
+        if hidden := self._workspaces[-1].hidden:
+            return [*self._tools.warnings, f"other projects' files are hidden in the sandbox: {format_paths(hidden)}"]
         return self._tools.warnings
 
     def open_ports(self, project: Project, handed: Mapping[str, Any]) -> None:
@@ -140,4 +144,6 @@ class Containment:
         """Clean up after the command has ended, and return warnings for the user."""
         workspaces, self._workspaces = self._workspaces, []
         warnings = [text for workspace in workspaces for text in workspace.finish()]
-        return [*warnings, *summarize_network(self.network.sockets)] if workspaces else []
+        if workspaces:
+            warnings += summarize_network(self.network.sockets, suggests_rules=self._suggests_rules)
+        return warnings

@@ -50,7 +50,7 @@ def mount_network_files(authorities: str, environment: Mapping[bytes, bytes], mo
     return words
 
 
-def summarize_network(sockets: NetworkSockets) -> list[str]:
+def summarize_network(sockets: NetworkSockets, *, suggests_rules: bool = True) -> list[str]:
     """Warnings about the servers that the command could not reach."""
     if sys.platform == "win32":
         raise NotImplementedError
@@ -62,7 +62,7 @@ def summarize_network(sockets: NetworkSockets) -> list[str]:
     except ValueError:  # nothing was reported
         return warnings
     for server in report["blocked"][:_MOST_SHOWN]:
-        command = spell_host_command(server)
+        command = spell_host_command(server) if suggests_rules else ""
         warnings.append(f"the sandbox blocked {server}" + (f"; to allow it, run: {command}" if command else ""))
     if (count := len(report["blocked"]) - _MOST_SHOWN) > 0:
         more = f"{'over ' if report['more'] else ''}{count} more host{'s' if count > 1 else ''}"

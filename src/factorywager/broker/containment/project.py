@@ -9,7 +9,7 @@ from functools import partial
 from ...errors import FactoryWagerError, PlatformError
 from ...model.home import state_directory, user_home
 from . import manifests
-from .git.config import Config, Git, find_git, format_path
+from .git.config import Config, Git, find_git, format_path, format_paths
 from .git.layout import find_repository, list_git_directories
 from .git.policy import Policy
 from .git.private_copy import PrivateCopy
@@ -34,6 +34,9 @@ class Workspace:
 
     Args:
         files: the project's manifests.
+
+    Attributes:
+        hidden: the dotenv files of the repository's other projects, which `protect` has covered.
     """
 
     def __init__(self, mounts: Mounts, root: str, files: Sequence[str]) -> None:
@@ -51,6 +54,7 @@ class Workspace:
         self._copies: list[PrivateCopy] = []
         self._user_settings: Config = {}
         self._warnings: list[str] = []
+        self.hidden: list[str] = []
         self._is_started = False
         mounts.bind(self._top)
         if self._repository and not contains_path(self._top, self._repository.common):
@@ -178,10 +182,12 @@ class Workspace:
         ]
         own = [path for path in changed if path in self._files or path.endswith(".toml")]
         if own:
-            warnings.append(f"{_list_paths(own)} changed while the sandbox ran; review the change, then run `fw allow`")
+            warnings.append(
+                f"{format_paths(own)} changed while the sandbox ran; review the change, then run `fw allow`"
+            )
         if others := [path for path in changed if path not in own]:
             warnings.append(
-                f"{_list_paths(others)} changed while the sandbox ran; review the change before git or direnv runs it"
+                f"{format_paths(others)} changed while the sandbox ran; review the change before git or direnv runs it"
             )
         return warnings
 
@@ -233,7 +239,4 @@ class Workspace:
             path = f"{self._top}/{name}"
             if not contains_path(self._root, path) and os.path.isfile(path) and not os.path.islink(path):
                 self._mounts.cover(path, ("--ro-bind", os.devnull, path))
-
-
-def _list_paths(paths: Sequence[str]) -> str:
-    return ", ".join(map(format_path, paths[:5])) + (f" and {len(paths) - 5} more files" if paths[5:] else "")
+                self.hidden.append(path)

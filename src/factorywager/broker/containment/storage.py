@@ -55,6 +55,7 @@ class Storage:
         every = {*self._lasting, *_TEMPORARY}
         self._places = sorted(each for each in every if not any(contains_path(top, each) for top in every - {each}))
         self._is_attached = False
+        self._offers_move = kind != "install"  # what an install script writes there may be an attack
 
     def locate(self, path: str) -> str:
         """Return where a path in the sandbox is stored."""
@@ -109,7 +110,8 @@ class Storage:
         if not new:
             return []
         notes = [
-            f"{path} was written in the sandbox and exists only there; to move it out, run: {self.format_move(path)}"
+            f"{path} was written in the sandbox and exists only there"
+            + (f"; to move it out, run: {self.format_move(path)}" if self._offers_move else "")
             for path in new[:_MOST_NAMED]
         ]
         if more := new[_MOST_NAMED:]:

@@ -52,9 +52,7 @@ def load_cargo_settings(registries: Registries, root: str) -> set[Server]:
         server, token = parse_server(index), tokens.get(name)
         if server not in registries.servers:
             if token:
-                registries.warn_untrusted(
-                    "cargo's token", index, ".cargo/config.toml", "add it to ~/.cargo/config.toml"
-                )
+                registries.warn_untrusted("cargo's token", index, ".cargo/config.toml")
             continue
         if not token and cargo.PROGRAM in str(config):
             found = registries.stored.helper("cargo", (index, index.removeprefix("sparse+").rstrip("/")))

@@ -13,6 +13,8 @@ from ...errors import ArgumentValueError
 from ...model.named_tuple import NamedTuple
 from ...project.dotenv.file_names import is_dotenv_name, is_example
 from ...project.location import LOCAL, NAME, PYPROJECT
+from ..containment.git.committed import compare_with_head
+from ..containment.git.config import format_paths
 from ..containment.mounts import contains_path
 from .npm_settings import conceal_project_npmrc
 from .registries import Registries, remove_logins
@@ -39,6 +41,8 @@ _TOKEN: Final = re.compile(
     r"""(?:"[^"\n]*"|'[^'\n]*'|\$\{[^}\n]*\}|[^\s,}]+)"""
 )
 _GIT_SECRET: Final = re.compile(r"(?im)^[ \t]*(?:[#;].*|(?:extraheader|helper|\w*(?:token|pass\w*|secret))[ \t]*=.*)$")
+# The command has neither the variables nor the proxy that such settings name.
+_NEEDS_COVER: Final = re.compile(r"(?i)\$|proxy")
 # Other programs run these without being asked.
 _READ_ONLY: Final = frozenset({NAME, LOCAL, "factorywager.team", ".git", ".husky", ".githooks"})
 _NAMES: Final = frozenset(
@@ -52,24 +56,52 @@ class Covers(NamedTuple):
         replaced: the text that the command sees in place of each file, socket or pipe.
         read_only: files and directories that it cannot change.
         installed: the directories with installed packages, which are not searched.
+        packages: the ``package.json`` files.
+        dotenv_files: those that are empty for the command, but not outside.
+        modified: the committed files that git reports as modified, because they are replaced.
     """
 
     replaced: dict[str, str]
     read_only: list[str]
     installed: list[str]
+    packages: list[str]
+    dotenv_files: list[str]
+    modified: list[str]
+
+    def list_notes(self) -> list[str]:
+        """Name the files that may give a build another result than outside."""
+        kinds = {
+            "empty in the sandbox, so a build does not get their values": self.dotenv_files,
+            "changed in the sandbox to hide credentials, so git reports them as modified": self.modified,
+        }
+        return [f"these files are {text}: {format_paths(sorted({*paths}))}" for text, paths in kinds.items() if paths]
 
 
 def find_covers(root: str, others: Sequence[str], registries: Registries) -> Covers:
     """Search a project and the other directories that the command sees.  No link is followed out of them."""
-    covers = Covers({}, [*filter(None, [_find_hooks_directory(root)])], [])
+    covers = Covers({}, [*filter(None, [find_hooks_directory(root)])], [], [], [], [])
     for directory in map(os.path.realpath, others):
         _cover_directory(directory, covers, registries)
     _cover_directory(root, covers, registries)
+    _uncover_committed(root, covers, os.path.realpath(registries.home))
     return covers
+
+
+def _uncover_committed(root: str, covers: Covers, home: str) -> None:
+    """Show the files that equal their committed versions.  Builds need them, and take their version from git."""
+    files = [path for path in covers.replaced if contains_path(root, path) and "/.git/" not in path]
+    for path, is_same in compare_with_head(files, root, home).items():
+        if is_same and _has_settings(os.path.basename(path), path) and _NEEDS_COVER.search(read_text(path)):
+            covers.modified.append(path)
+        elif is_same:
+            del covers.replaced[path]
+            covers.read_only.append(path)  # other programs run some of them, such as .envrc
+    covers.dotenv_files[:] = [path for path in covers.dotenv_files if path in covers.replaced and read_text(path)]
 
 
 def _cover_directory(root: str, covers: Covers, registries: Registries) -> None:
     entries = [*_walk(root)]
+    covers.packages.extend(entry.path for entry in entries if entry.name == "package.json")
     for entry in entries:
         name = entry.name
         is_notable = name[0] == "." or name in _NAMES or "env" in name.lower() or "/.git/" in entry.path
@@ -89,10 +121,16 @@ def _cover_directory(root: str, covers: Covers, registries: Registries) -> None:
         elif _is_hidden(name, path):
             if (real := _resolve(root, path)) and not os.path.isdir(real) and not is_example(real):
                 covers.replaced[real] = "{}\n" if name.endswith(".json") else ""
+                if _is_dotenv(name):
+                    covers.dotenv_files.append(real)
         elif _has_settings(name, path) and (real := _resolve(root, path)):
             text = read_text(real)
             if (concealed := _conceal(path, text, registries)) != text:
                 covers.replaced.setdefault(real, concealed)
+    _cover_hard_links(entries, covers)
+
+
+def _cover_hard_links(entries: Sequence[os.DirEntry[str]], covers: Covers) -> None:
     linked = {found.st_ino: text for path, text in covers.replaced.items() if (found := os.lstat(path)).st_nlink > 1}
     if linked:
         covers.replaced.update({each.path: linked[each.inode()] for each in entries if each.inode() in linked})
@@ -136,12 +174,14 @@ def _resolve(root: str, path: str) -> str | None:
 
 
 def _is_hidden(name: str, path: str) -> bool:
+    return _is_dotenv(name) or name in _HIDDEN_NAMES or path.endswith(_HIDDEN_PATHS)
+
+
+def _is_dotenv(name: str) -> bool:
     lower = name.lower()
-    if "env" in lower or lower.startswith(".dev.vars"):
-        is_env = is_dotenv_name(name) or (lower.startswith(".env") and not lower.endswith(_CODE))
-        if is_env and not is_example(name):
-            return True
-    return name in _HIDDEN_NAMES or path.endswith(_HIDDEN_PATHS)
+    if "env" not in lower and not lower.startswith(".dev.vars"):
+        return False
+    return (is_dotenv_name(name) or (lower.startswith(".env") and not lower.endswith(_CODE))) and not is_example(name)
 
 
 def _has_settings(name: str, path: str) -> bool:
@@ -158,7 +198,7 @@ def _conceal(path: str, text: str, registries: Registries) -> str:
     return registries.conceal_urls(_TOKEN.sub(r'\1""', text))
 
 
-def _find_hooks_directory(root: str) -> str | None:
+def find_hooks_directory(root: str) -> str | None:
     """Return the directory in the project from which git runs hooks, if ``core.hooksPath`` names one."""
     with suppress(ValueError):
         if found := re.search(r'(?im)^\s*hookspath\s*=\s*"?([^"\n]+)', read_text(f"{root}/.git/config")):

@@ -41,6 +41,8 @@ class Downloads(HostPolicy):
         report: the descriptor from which `run` reads the blocked servers.
     """
 
+    suggests_rules = False  # a script chose the server
+
     def __init__(self, handed: Mapping[str, Any], report: int | None) -> None:
         self._hosts, self._report = handed["hosts"], report
         self._blocked: list[str] = []

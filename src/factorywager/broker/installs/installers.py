@@ -14,6 +14,7 @@ from ..containment.mounts import contains_path
 NODE, PYTHON, CARGO = "node", "python", "cargo"
 ECOSYSTEMS: Final = (NODE, PYTHON, CARGO)
 ARCHIVES: Final = (".whl", ".tgz", ".tar.gz", ".zip")
+OUTSIDE_SOURCE_HINT: Final = "make it a member of the project's workspace, or pack it into an archive in the project"
 
 _CONDAS: Final = ("conda", "mamba", "micromamba")
 _INPUT_OPTIONS: Final = re.compile(r"-[rcf]|--(?:find-links|(?:with-|build-)?(?:requirement|constraint|override)s?)")
@@ -103,7 +104,7 @@ def _check_sources(words: Sequence[str], writable: Collection[str]) -> None:
         if is_package and os.path.isdir(path) and not any(contains_path(e, os.path.realpath(path)) for e in writable):
             raise ArgumentValueError(
                 f"--sandbox cannot install from {path}: it is outside the project",
-                hint="make it a member of the project's workspace, or pack it and install the archive",
+                hint=OUTSIDE_SOURCE_HINT,
             )
 
 

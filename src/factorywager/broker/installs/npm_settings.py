@@ -212,7 +212,7 @@ def _conceal_project_login(registries: Registries, place: str, kind: str, value:
         return known  # it stays with the server that it has already
     is_customary = any(name in _CUSTOMARY.get(server, ()) for server in servers)
     if name.startswith(_OF_OTHERS) or not (is_customary or registries.servers.intersection(servers)):
-        registries.warn_untrusted(name, place.strip("/"), ".npmrc", "copy that line to ~/.npmrc")
+        registries.warn_untrusted(name, place.strip("/"), ".npmrc")
         return ""
     if secret.startswith("fw://"):
         secret = registries.stored.reference(secret) or ""

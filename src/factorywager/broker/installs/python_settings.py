@@ -117,4 +117,4 @@ def _load_uv_logins(registries: Registries, user_table: dict[str, Any], root: st
         if (server := parse_server(url)) in registries.servers:
             registries.variables[found[0]] = registries.add_login(environment[found[0]], server)
         elif found[2] == "PASSWORD":
-            registries.warn_untrusted(found[0], url, "configuration", "add the index to ~/.config/uv/uv.toml")
+            registries.warn_untrusted(found[0], url, "configuration")

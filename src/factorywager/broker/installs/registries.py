@@ -160,10 +160,12 @@ class Registries:
         if is_for_npm:
             self.npm_authorities.append(self.authorities[-1])
 
-    def warn_untrusted(self, variable: str, url: str, file: str, fix: str) -> None:
+    def warn_untrusted(self, variable: str, url: str, file: str) -> None:
+        """It does not say how to trust the registry, because an earlier install's script may have added it."""
         where = remove_logins(url).encode("unicode_escape").decode()
         self.warnings.append(
-            f"not sending {variable} to {where}: only the project's {file} names this registry; if you trust it, {fix}"
+            f"not sending {variable} to {where}: only the project's {file} names this registry; "
+            'see "Private registries" in docs/guides/sandbox.md'
         )
 
     def describe(self) -> dict[str, Any]:

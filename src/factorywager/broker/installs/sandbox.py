@@ -21,6 +21,7 @@ from ..containment.view import ToolView
 from ..environment import OWN_SERVERS
 from ..hosts import LOOPBACK_NAMES
 from .covers import find_covers
+from .differences import LIMITS, check_differences, list_skipped_hooks
 from .hard_links import InstalledFiles
 from .host_logins import load_git_logins, load_netrc
 from .installation import Installation
@@ -88,15 +89,23 @@ class _InstallView(ToolView):
             words += ["--ro-bind", files[text], path]
         return words
 
+    def _suggest_sharing(self, path: str) -> str:
+        return f"see {LIMITS}"  # `files` in a manifest does not apply
+
 
 class InstallSandbox(Containment):
     """See the module.
 
     Args:
         started: has the network.  It is created first, so that the broker can start while this module is loaded.
+
+    Attributes:
+        notes: how the result may differ from that outside; set by `prepare`.
     """
 
+    notes: list[str]
     _installed: InstalledFiles | None = None
+    _suggests_rules = False
 
     def __init__(self, started: Containment) -> None:
         vars(self).update(vars(started))
@@ -112,6 +121,8 @@ class InstallSandbox(Containment):
         store = _load_settings(installation, registries, hosts)
         repository = find_outer_repository(root, os.path.realpath(home))
         covers = find_covers(root, [*installation.environments, *repository], registries)
+        registries.warnings += check_differences(installation, covers.packages, registries.environment)
+        self.notes = [*covers.list_notes(), *(list_skipped_hooks(root) if NODE in installation.ecosystems else ())]
         registries.inputs += installation.inputs
         own = {f"{home}/{name}" for name in registries.home_files}
         mounts = self._mounts = _InstallMounts(own, _CLAIMED if installation.is_generic else _CLAIMED + _OF_OTHER_TOOLS)

@@ -22,6 +22,7 @@ _NAMES: Final = (  # noqa: SIM905 - a list would take a line for each
 ).split()
 _PATTERN: Final = re.compile(
     r"LC_\w+|(?:ASDF|MISE)_\w+_VERSION|(?:PY|NOD)ENV_VERSION|COREPACK_ENABLE_\w+|\w+_SKIP_\w*(?:DOWNLOAD|INSTALL)"
+    r"|POETRY_(?:INSTALLER|SOLVER|VIRTUALENVS_OPTIONS)_\w+"
 )
 # Of NODE_OPTIONS: others load files from outside.
 _MEMORY_OPTION: Final = re.compile(r"--max[-_](?:old|semi)[-_]space[-_]size=\d+")

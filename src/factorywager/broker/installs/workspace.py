@@ -43,6 +43,14 @@ def read_toml(path: str) -> dict[str, Any]:
         return {}
 
 
+def read_json(path: str) -> object:
+    """Like `read_toml`, for JSON."""
+    try:
+        return json.loads(read_text(path))
+    except (ValueError, RecursionError):
+        return {}
+
+
 def dig(document: object, *keys: str) -> Any:
     """Return the value below these keys, or ``None``."""
     for key in keys:
@@ -68,7 +76,7 @@ def find_root(directory: str, home: str, ecosystems: Collection[str]) -> str:
         packages = [each for each in (directory, *above) if os.path.isfile(f"{each}/{_MARKERS[ecosystem]}")]
         if packages:
             workspaces = (each for each in above if len(each) < len(packages[0]))
-            roots.append(next((each for each in workspaces if _has_member(each, packages[0], ecosystem)), packages[0]))
+            roots.append(next((each for each in workspaces if has_member(each, packages[0], ecosystem)), packages[0]))
     return min(roots, key=len)
 
 
@@ -91,7 +99,8 @@ def _list_parents(directory: str, home: str) -> Iterator[str]:
         yield directory
 
 
-def _has_member(workspace: str, package: str, ecosystem: str) -> bool:
+def has_member(workspace: str, package: str, ecosystem: str) -> bool:
+    """Whether the package in one directory belongs to the workspace in another."""
     if ecosystem == CARGO:  # path dependencies are members without being listed
         table = dig(read_toml(f"{workspace}/Cargo.toml"), "workspace")
         patterns = ["**", *(f"!{each}/**" for each in _list_texts(dig(table, "exclude")))] if table is not None else []
@@ -108,10 +117,7 @@ def _has_member(workspace: str, package: str, ecosystem: str) -> bool:
 def _list_node_members(workspace: str) -> list[str]:
     if found := re.search(r"(?ms)^packages:(.*?)(?=^\w|\Z)", read_text(f"{workspace}/pnpm-workspace.yaml")):
         return re.findall(r"""(?:^\s*-|[\[,])\s*["']?([^\s"',\]]+)""", re.sub("#.*", "", found[1]), re.MULTILINE)
-    try:
-        members = dig(json.loads(read_text(f"{workspace}/package.json")), "workspaces")
-    except (ValueError, RecursionError):
-        return []
+    members = dig(read_json(f"{workspace}/package.json"), "workspaces")
     return _list_texts(dig(members, "packages") or members)
 
 

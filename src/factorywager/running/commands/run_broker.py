@@ -257,8 +257,8 @@ class BrokeredRun:
             paths.append(FOREMAN_PRELOAD)
         return self._containment.around(program, paths)
 
-    def finish(self) -> None:
-        """Report what the user must know about the sandbox, after the command has ended."""
+    def finish(self, status: int = 0) -> None:
+        """Report what the user must know about the sandbox, after the command has ended with this wait status."""
         if self._containment is not None:
             for text in self._containment.finish():
                 self._session.output.warning(text)

@@ -6,7 +6,7 @@ import os
 import socket
 import sys
 from importlib.machinery import PathFinder
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, Final, TypeVar
 
 from ...broker.process import BrokerProcess
 from ...errors import ArgumentValueError, FactoryWagerError, PlatformError
@@ -27,6 +27,7 @@ if TYPE_CHECKING:
     from .run import Options
 
 T = TypeVar("T")
+_INTERRUPTED: Final = 130  # Ctrl-C, as shells and bubblewrap report it
 
 
 class SandboxedRun(BrokeredRun):
@@ -96,7 +97,16 @@ class SandboxedRun(BrokeredRun):
             seen = " and ".join([installation.root, *installation.environments]).replace(f"{home}/", "~/")
             gets = f"no secrets except {', '.join(options.give)}" if options.give else "no secrets"
             self._session.output.note(f"{os.path.basename(argv[0])} sees only {seen}, and gets {gets}")
+        for text in sandbox.notes:
+            self._session.output.note(text)
         return RunPlan(CommandInput(argv, Prepared(environment, {}, {}), ()), False, None, False, {}, (), ())
+
+    def finish(self, status: int = 0) -> None:
+        super().finish(status)
+        if (code := os.waitstatus_to_exitcode(status)) > 0 and code != _INTERRUPTED:
+            from ...broker.installs.differences import LIMITS
+
+            self._session.output.note(f"the command failed in the sandbox; see {LIMITS}")
 
     def _list_hosts(self) -> Sequence[str]:
         """Return the manifest's `hosts`, if the user has allowed it.  Nothing else in it counts."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import tempfile
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from functools import cache
 from shlex import join, quote
 from typing import Final
@@ -113,6 +113,10 @@ def format_path(path: str) -> str:
     except OSError:  # the command has removed the current directory
         return quote(path)
     return quote(path if relative.startswith(("..", "-")) else relative)
+
+
+def format_paths(paths: Sequence[str]) -> str:
+    return ", ".join(map(format_path, paths[:5])) + (f" and {len(paths) - 5} more files" if paths[5:] else "")
 
 
 def _list_edits(key: str, values: list[str]) -> list[list[str]]:
