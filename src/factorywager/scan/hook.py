@@ -146,6 +146,9 @@ def install(options: Sequence[str] = (), *, dry_run: bool = False) -> Flow[Insta
         Hooks for merges, messages and pushes too, and options.
     """
     place = yield from _place()
+    if os.path.exists(place.active) and not os.path.isdir(place.active):  # as with /dev/null
+        hint = "remove the core.hooksPath setting; `git config --show-origin core.hooksPath` shows where it is"
+        raise ConflictError(f"git runs no hooks, because {place.active} is not a directory", hint=hint)
     written, left = yield Work(partial(_write, place, options, dry_run), Deadline(_PATIENCE))
     return InstalledHook(written, left, str(place.directory) if place.shared else None)
 
@@ -266,10 +269,13 @@ def _reject_tracked(place: _Place, stages: Sequence[str], options: Sequence[str]
     if place.active != place.directory and not place.active.is_dir():
         return ConflictError(f"git runs no hooks, because {place.active} is missing", hint="run `npx husky` first")
     line = " ".join(['factorywager scan --hook "${0##*/}"', *map(shlex.quote, options), '-- "$@"'])
+    own = [stage for stage in stages if _MARK.encode() in _read(place.directory / stage)]
+    first = f"delete {', '.join(own)} (written by an earlier version), then " if own else ""
     new = "" if place.active != place.directory else " (a new hook must be executable and start with #!/bin/sh)"
     return ConflictError(
         f"no hooks were written, because {place.directory} is shared through git",
-        hint=f"add this line near the top of {', '.join(stages)} in that directory{new}: {_PORTABLE.format(line=line)}",
+        hint=f"in that directory, {first}add this line near the top of {', '.join(stages)}{new}: "
+        + _PORTABLE.format(line=line),
     )
 
 
