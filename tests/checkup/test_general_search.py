@@ -38,6 +38,12 @@ EXPOSED = {
     ".local/share/fish/fish_history": "- cmd: mysql -u root -p«a14» shop\n  when: 1766000000",
     ".psql_history": "ALTER USER shop WITH PASSWORD '«a14»';",
     ".python_history": "client = OpenAI(api_key='sk-proj-«a60»')",
+    ".mysql_history": "CREATE\\040USER\\040a\\040IDENTIFIED\\040BY\\040'«a14»';",
+    ".curlrc": 'user = "ada:«a16»"',
+    ".openai": "«a40»",
+    ".config/restic/password": "four words made up",
+    ".config/nvim/init.lua": 'api_key = "sk-proj-«a60»"',
+    ".config/io.datasette.llm/keys.json": '{"mistral": "«a32»"}',
     ".exports": "export NPM_TOKEN=npm_«a36»",
     ".zsh/work.zsh": "export JIRA_API_TOKEN=«a24»",
     ".local/bin/backup": "#!/bin/sh\ncurl -u admin:«a20» https://nas.internal/",
@@ -114,6 +120,11 @@ EXPOSED = {
 }
 HARMLESS = {
     ".bash_history": 'export GITHUB_TOKEN="$(gh auth token)"\ngit checkout «h40»\nssh-keygen -t ed25519',
+    ".zsh_history": ": 1:0;kubectl get secret db-creds-7f9c8d5b6 -o yaml\n: 1:0;gpg --recv-keys «h40»",
+    ".config/app/installation": "«h32»",
+    ".m2/settings.xml": "<password>{«a43»=}</password>",
+    ".config/sops/age/keys.txt": "AGE-PLUGIN-YUBIKEY-1«u30»",
+    "shop/config/credentials.yml.enc": "«a200»--«a16»--«a22»==",
     ".config/git/work": "[user]\n\tsigningkey = 3AA5C34371567BD2",
     ".config/app/config.json": '{"clientId": "«h32»", "machineId": "«h64»", "publicKey": "«a43»="}',
     ".config/google-chrome/First Run": "",
@@ -164,9 +175,10 @@ def laptop() -> Path:
     return Path(os.environ["HOME"])
 
 
-@pytest.mark.parametrize("engine_size", [0, 1 << 30], ids=["engine", "no engine"])
-def test_credentials_are_found_at_any_path(engine_size: int, laptop: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(reading, "_ENGINE_SIZE", engine_size)
+@pytest.mark.parametrize("has_engine", [True, False])
+def test_credentials_are_found_at_any_path(has_engine: bool, laptop: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    if not has_engine:
+        monkeypatch.setattr(reading, "_start_detector", lambda: None)
     write_files(laptop, EXPOSED)
     assert find_rows(laptop).keys() == EXPOSED.keys()
 

@@ -15,6 +15,7 @@ from harness.command_line import CommandLine
 pytestmark = pytest.mark.long
 
 VALUE = "q7Zk2Lm9Xw4Rt8Bv1Nc6Hy3Jd5Fs0PgA"
+REMOTE = {"url": "https://mcp.internal/", "headers": {"Authorization": f"Bearer {VALUE}"}}
 
 
 @pytest.fixture
@@ -49,6 +50,7 @@ def run_line(command: CommandLine, line: str, given: str = "") -> subprocess.Com
         (".netrc", f"machine a.internal login ada password {VALUE}", "COMMAND", "NAME"),
         (".config/doctl/config.yaml", f"access-token: {VALUE}", "COMMAND", "DIGITALOCEAN_ACCESS_TOKEN"),
         (".config/fish/fish_variables", f"SETUVAR --export API_TOKEN:{VALUE}", "COMMAND", "NAME"),
+        (".cursor/mcp.json", json.dumps({"mcpServers": {"a": REMOTE}}), "cursor", "NAME"),
         (".npm/old-npmrc", f"//npm.internal/:_authToken={VALUE}", "npm …", "NPM_TOKEN"),
     ],
 )
@@ -95,3 +97,13 @@ def test_a_clean_result_says_what_was_not_searched(command: CommandLine, laptop:
     assert "logs" in json.loads(command("checkup", "--json").out)["not_searched"]
     (line,) = re.findall("`(.*?)`", done.err)
     assert "server.log" in run_line(command, line.replace("PATH", "shop") + " || true").stdout
+
+
+def test_git_keeps_its_login_in_the_store_after_the_steps(command: CommandLine, laptop: Path) -> None:
+    """`git credential` does what git does after a login, and before the next one."""
+    run_line(command, f"git init -q shop && git -C shop remote add origin https://ada:{VALUE}@git.internal/shop")
+    (line,) = list_commands(command)
+    run_line(command, f"git -C shop remote set-url origin https://git.internal/shop && {line}")
+    run_line(command, "git credential approve", f"url=https://ada:{VALUE}@git.internal\n")
+    assert VALUE in run_line(command, "git credential fill", "url=https://git.internal\n").stdout
+    assert command("checkup").status == 0

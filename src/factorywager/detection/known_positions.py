@@ -163,6 +163,13 @@ DOCUMENTS: Final = (
         before=rf"{_LINE}(?:user|USER) ",
         least=Look.DRAWN,
     ),
+    Position(  # curl's own file
+        "password of a login",
+        ("user = ", "user="),
+        rf"\"?{_LOGIN_NAME}:{_BARE}",
+        before=rf"{_LINE}user ?= ?",
+        least=Look.DRAWN,
+    ),
     Position(
         "password of a login",
         ("chpasswd:",),

@@ -117,12 +117,13 @@ _WORDS_OF_PASSWORDS: Final = MarkedPattern(
     r"|correct|good|bad|other|another|first|second|string|data|login|app|client|service|server)+"
 )
 _HASH_OF_PASSWORD: Final = MarkedPattern(
-    r"\$[0-9a-z][0-9a-z-]{0,12}\$|pbkdf2[_:-]|\{(?i:ssha|sha|crypt|pbkdf2|scrypt|argon2|bcrypt)|SCRAM-SHA-|md5[0-9a-f]{32}\Z|\*[0-9A-F]{40}\Z"
+    r"(?:argon2:)?\$[0-9a-z][0-9a-z-]{0,12}\$|pbkdf2[_:-]|\{(?i:ssha|sha|crypt|pbkdf2|scrypt|argon2|bcrypt)|SCRAM-SHA-|md5[0-9a-f]{32}\Z|\*[0-9A-F]{40}\Z"
 )
 # Public keys and checksums, by their beginnings.
 _PUBLIC: Final = MarkedPattern(
     r"ssh-|ecdsa-|AAAA[BCE]3Nza|MII|MFkwEwYH|MHYwEAYH|MIGfMA0G|MCowBQYDK2|mQ[EIMG][NM]|mDME|xs[BFC][NM]|age1"
-    r"|pk_(?:live|test)_|pk\.eyJ|sha(?:1|256|384|512)[:-]|hmac-sha|data:|arn:|urn:"
+    r"|pk_(?:live|test)_|pk\.eyJ|sha(?:1|256|384|512)[:-]|hmac-sha|data:|arn:|urn:|phc_|AGE-PLUGIN-YUBIKEY-"
+    r"|2\.[A-Za-z0-9+/]{22}==\||\{[A-Za-z0-9+/]{43,}={1,2}\}"  # ciphertext of Bitwarden and Maven
 )
 _IDENTIFIERS: Final = MarkedPattern(
     r"(?i)v?[0-9]+\.[0-9]+\.[0-9]+[-.+][\w./+-]*"  # versions

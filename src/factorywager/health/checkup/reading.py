@@ -52,19 +52,24 @@ _ASSIGNMENTS: Final = tuple(
 _COMPUTED: Final = re.compile(r"""[($\[@&]|"[^"]*\$[\w({]|[A-Z][a-z]+-[A-Z][A-Za-z]+\Z""")
 # Kinds of tokens that only identify an account, or that their issuers mean to be published.
 _PUBLIC_KINDS: Final = ("key id", "public key", "browser key")
-# Before a value: git's ID of a public key, and a variable that may be public.
-_NAME_BEFORE: Final = re.compile(rb"""(?:(?i:(signingkey))|(\w+))["']?[ \t]*[:=][ \t]*["']?\Z""")
+_NAME_BEFORE: Final = re.compile(rb"""(\w+)["']?[ \t]*[:=][ \t]*["']?\Z""")
+# Up to the end of a value that only names something: a PGP key, or the secret in `kubectl get secret NAME`.
+_NAMING: Final = re.compile(
+    rb"""(?i:(?:signing|gpg|default|recv)[-_]?keys?["':= \t]+(?:0x)?(?:[0-9a-f]{16}|[0-9a-f]{40}))\Z"""
+    rb"|[a-z] secrets? [a-z0-9]+(?:-[a-z0-9]+)+\Z"
+)
 _FIREBASE: Final = re.compile(
     rb"mobilesdk_app_id|GOOGLE_APP_ID|authDomain|messagingSenderId"
 )  # its API keys are public
 # Formats that are not read as such where no tool is known to read them; the detector judges those files.
 _GENERAL: Final = frozenset({"dotenv", "shell", "fish", "ini", "json", "yaml", "toml", "keepass", "1password"})
 _RECOVERY_CODES: Final = re.compile(r"(?i)(?:recovery|backup)[-_ ]?codes")
+_PASSWORD_LIST: Final = re.compile(r"(?i)(?:.*[-_. ])?pass(?:word|phrase)s?")
+_HEX: Final = re.compile(r"[0-9A-Fa-f-]+")  # without a name, it is an ID
 _ONE_WORD: Final = re.compile(r"[^\s=:{<]+=*")
 _LOGIN_SIZE: Final = 4096  # bytes
 _SECRET_AFTER_ID: Final = re.compile(rb"[:,\s]+[A-Za-z0-9+/]{30,}")  # as in AWS's accessKeys.csv
 _SSH_KEYS: Final = (b"-----BEGIN OPENSSH ", b"PuTTY-")
-_ENGINE_SIZE: Final = 1024  # bytes from which the engine is worth its start
 _ENGINE_LOCK: Final = threading.Lock()  # an abandoned worker may wake up
 # Variables of desktops, terminals and prompts that only identify a session.
 _SESSION_VARIABLES: Final = ("XDG_", "STARSHIP_", "ITERM_", "WARP_", "KITTY_", "ATUIN_SESSION", "SECURITYSESSIONID")
@@ -114,8 +119,10 @@ def _examine_unknown(source: Source, raw: bytes) -> list[Exposure]:
 
 def _examine_text(source: Source, raw: bytes) -> list[Exposure]:
     name = os.path.basename(source.path)
+    if source.tool == "history":
+        raw = raw.replace(b"\\040", b" ")  # as libedit writes a space
     lines = _find_lines(raw, is_strict=is_code(name))
-    if not lines and len(raw) <= _LOGIN_SIZE and (is_likely(name) or source.tool != "other"):
+    if not lines and len(raw) <= _LOGIN_SIZE and not is_code(name) and (is_likely(name) or source.tool != "other"):
         lines = _find_login(source.path, raw)
     if not lines:
         return []
@@ -135,7 +142,11 @@ def _find_login(path: str, raw: bytes) -> list[str]:
     name, text = os.path.basename(path).removesuffix(".txt"), text_of(raw).strip()
     if _RECOVERY_CODES.search(name) and "." not in name:
         return ["line 1"] if text else []
-    founds = [Found(name, text, 1)] if _ONE_WORD.fullmatch(text) else []
+    is_list = _PASSWORD_LIST.fullmatch(name) is not None
+    if is_list and len(text.splitlines()) == 1 and is_value(name, text):
+        return ["line 1"]
+    words = [(word, at) for at, line in enumerate(text.splitlines(), 1) for word in line.split()]
+    founds = [Found(name, *each) for each in words if (is_list or len(words) == 1) and _ONE_WORD.fullmatch(each[0])]
     if (known := registry.recognize(path)) is not None and known.name in ("json", "yaml", "toml", "ini"):
         with suppress(FactoryWagerError):  # nothing says that it must have this format
             founds = known.read(raw, path, {})
@@ -143,7 +154,10 @@ def _find_login(path: str, raw: bytes) -> list[str]:
     least, lines = Look.PASSWORD if is_login else Look.RANDOM, set[int]()
     for found in founds:
         suspicion = suspect("api_key" if is_login and found.key.rpartition(".")[2] == "key" else found.key, found.value)
-        if suspicion is not None and suspicion.reason == "name" and look(found.value) >= least:
+        reasons = (
+            ("name", "random") if (is_login or found.key == name) and not _HEX.fullmatch(found.value) else ("name",)
+        )
+        if suspicion is not None and suspicion.reason in reasons and look(found.value) >= least:
             lines.add(found.line or 1)
     return [f"line {line}" for line in sorted(lines)]
 
@@ -237,7 +251,7 @@ def _looks_generated(value: bytes) -> bool:
 
 def _detect_secrets(data: bytes) -> list[Hit]:
     """What `fw scan --unknown` finds, without what is of no use to a thief."""
-    if len(data) >= _ENGINE_SIZE and (detector := _start_detector()) is not None:
+    if (detector := _start_detector()) is not None:
         with _ENGINE_LOCK:
             hits = detector.search(data + b"\n", 0, len(data) + 1)
     else:
@@ -261,11 +275,11 @@ def _is_harmless(data: bytes, hit: Hit) -> bool:
         return _SECRET_AFTER_ID.match(data, hit.end) is None
     if hit.kind == "Google API key" and _FIREBASE.search(data):
         return True
-    before = _NAME_BEFORE.search(data, max(0, hit.begin - 100), hit.begin)
-    if before is None or before[1]:
-        return before is not None
-    name = before[2].decode()
-    return is_public_name(name) and suspect(name, data[hit.begin : hit.end].decode(errors="replace")) is None
+    start, value = max(0, hit.begin - 100), data[hit.begin : hit.end].decode(errors="replace")
+    before = _NAME_BEFORE.search(data, start, hit.begin)
+    if before is not None and is_public_name(name := before[1].decode()):
+        return suspect(name, value) is None
+    return hit.revoke is None and _NAMING.search(data, start, hit.end) is not None
 
 
 def _describe(source: Source, kind: Kind, names: Sequence[str]) -> Exposure:

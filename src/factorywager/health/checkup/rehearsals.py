@@ -23,7 +23,7 @@ from ...migration.mcp.wrapping import Launcher
 from ...migration.migrations import Job
 from ...migration.selection import Selection, select
 from ...model.ref import HELPERS, Ref
-from ...model.reference import Reference, written
+from ...model.reference import Reference
 from ...model.settings import DEFAULT_SERVICE
 from ...model.standard_names import NAME_OF_VARIABLE
 from ...operations import Operations
@@ -153,8 +153,6 @@ class Rehearsals:
         entries |= {Ref(*account): password for account, password in change.passwords.items()}
         if (not exposure.is_in_use and _has_moved_registry(texts)) or not self._claim_entries(entries):
             return Prospect(False, ("Another file has credentials for the same server.",))
-        if stored := [written(ref) for ref in entries if self._is_stored(ref)]:
-            notes.append(f"If you have logged in again since the last time, first run `fw delete {stored[0]}`.")
         return Prospect(True, tuple(notes))
 
     def _is_stored(self, ref: Ref) -> bool:

@@ -33,7 +33,7 @@ _DEPENDENCIES: Final = re.compile(
 _MARKERS: Final = ("Web Data", "First Run", "cookies.sqlite", "pyvenv.cfg", "conda-meta", "CACHEDIR.TAG")
 # Among programs' settings: what they have downloaded, and their working data.
 _PROGRAM_DATA: Final = re.compile(
-    r"(?i).*caches?|.*extensions|.*storage|.*logs|_?te?mp|(?:install|version|toolchain|package|pkg|plugin|gem|venv)s?"
+    r"(?i).*caches?|.*extensions|(?!global).*storage|.*logs|_?te?mp|(?:install|version|toolchain|package|pkg|plugin|gem|venv)s?"
     r"|lib(?:64|exec)?|src|index|checkouts|repository|candidates|wrapper|store|runtimes?|sdk|marketplaces|history|indexeddb"
     r"|service worker|\.?trash|\.?steam|elpa"
     r"|\.wine|\.?mozilla|\.thunderbird|\.?factorywager|doc|man|icons|fonts|flatpak"
@@ -47,7 +47,7 @@ _SAMPLES: Final = re.compile(
 # Below the home directory: the folders in which each program has its own folder, and how deep they are searched.
 _SHARED: Final = {
     **dict.fromkeys((".config", ".local/share", ".local/state", ".var/app", "snap"), 6),
-    **dict.fromkeys(("Library/Application Support", "Library/Preferences", "AppData/Roaming", "AppData/Local"), 5),
+    **dict.fromkeys(("Library/Application Support", "Library/Preferences", "AppData/Roaming", "AppData/Local"), 6),
     **dict.fromkeys(("Library", "AppData", ".var"), 1),
     ".local": 3,
     ".cache": 2,
@@ -55,9 +55,13 @@ _SHARED: Final = {
 _TOOLS: Final = {"m2": "maven", "gem": "rubygems", "pypoetry": "poetry", "s3cfg": "s3cmd", "python_keyring": "keyring"}
 
 _LIKELY: Final = re.compile(
-    r"(?i)secret|cred|passw|token|auth(?!or)|key(?!board|map|bind|word)|login|account|codes|[._-]pass\b|\.(?:pem|tfstate)"
+    r"(?i)secret|cred|passw|token|auth(?!or)|key(?:s|file|pair)?(?![a-z])"
+    r"|login|account|codes|[._-]pass\b|\.(?:pem|tfstate)"
 )
-_SETTINGS: Final = re.compile(r"(?i)(?:\A|[._-])(?:config|conf|settings|env|local|prod|production)[._-]")
+_SETTINGS: Final = re.compile(
+    r"(?i)(?:\A|[._-])(?:config|conf|settings|env|local|prod|production)(?:[._-]|\Z)|\A\.|(?:rc|file)\Z"
+    r"|\.(?:jsonc?|ya?ml|toml|ini|cfg|cnf|properties|xml|plist|(?:ba|z|fi)?sh|ps1|tf|tfvars|hcl|ovpn|http|ipynb|bak)\Z"
+)
 _HISTORY: Final = re.compile(r"(?i).*hist(?:ory|file)?(?:\.(?:txt|jsonl?|bak|old))?")
 _CODE: Final = re.compile(
     r"(?i).*\.(?:[cm]?[jt]sx?|pyi?|rb|php|go|rs|java|kts?|scala|swift|dart|cs|c|h|[ch]pp|cc|mm?|exs?|erl|hs|ml|pl|pm|r"
@@ -65,12 +69,13 @@ _CODE: Final = re.compile(
 )
 _NEVER: Final = re.compile(
     r"(?i).*\.(?:log(?:\.\w+)?|jsonl|lock|sum|map|min\.js|d\.ts|s?css|less|html?|svg|pot?|snap|pub|crt|png|jpe?g|gif"
-    r"|webp|heic|ico|mp[34]|pdf|[ot]tf|woff2?|zip|gz|xz|jar|class|pyc|[oad]|so|dll|exe|wasm)|.*[-.]lock\.\w+"
+    r"|webp|heic|ico|mp[34]|pdf|[ot]tf|woff2?|zip|gz|xz|jar|class|pyc|[oad]|so|dll|exe|wasm|enc|gpg|age)"
+    r"|.*[-.]lock\.\w+"
     r"|known_hosts.*|authorized_keys|\.zcompdump.*|Local State|(?:Secure )?Preferences|TransportSecurity"
     r"|readme.*|changelog.*|test_.*|.*[._-](?:test|spec)\.(?:[cm]?[jt]sx?|py|go|rb)"
 )
-_CROWDED: Final = 1000  # files in a folder; more are data
-_SMALL: Final = 256 << 10  # bytes
+_CROWDED: Final = 200  # files in a folder; more are data
+SMALL: Final = 256 << 10  # bytes
 _LIKELY_SIZE: Final = 2 << 20
 LONGEST: Final = 16 << 20  # a history or ~/.claude.json can have several million
 
@@ -82,7 +87,7 @@ class Scope(NamedTuple):
         place: the path from the home directory, as long as it is that or a folder that programs share.
         tool: the program whose settings the folder has.
         levels: among settings, the number of levels that are still searched, with this one.
-        depth: the number of levels below its project, or else below the path to check.
+        depth: the number of levels below its project or its program's folder, or else below the path to check.
         is_project: whether it is in a project.
         is_sample: whether it is among a project's tests, examples or build output.
         clone: its git work tree.
@@ -109,7 +114,7 @@ class Scope(NamedTuple):
             return scope._replace(levels=levels, depth=0, is_project=True, is_sample=False)
         if not self.is_project and self.levels is None and any(map(is_project_file, names)):
             return scope._replace(depth=0, is_project=True)
-        return None if self.depth and any(marker in names for marker in _MARKERS) else scope
+        return None if (self.depth or self.tool) and any(marker in names for marker in _MARKERS) else scope
 
     def enter_folder(self, name: str) -> Scope | None:
         """The scope of a subfolder; ``None`` if it is not searched."""
@@ -125,7 +130,7 @@ class Scope(NamedTuple):
         if inner.levels is not None and (not inner.levels or _PROGRAM_DATA.fullmatch(name)):
             return None
         if inner.levels is not None and self.tool is None:
-            inner = inner._replace(tool=_name_tool(name))
+            inner = inner._replace(tool=_name_tool(name), depth=0)
         return inner._replace(is_sample=True) if self.is_project and _SAMPLES.fullmatch(name) else inner
 
     def limit_size(self, name: str, neighbors: int) -> int:
@@ -135,11 +140,11 @@ class Scope(NamedTuple):
         if self.is_sample or _NEVER.fullmatch(name) or is_example(name):
             return 0
         if is_likely(name):
-            return _SMALL if is_code(name) else _LIKELY_SIZE
-        if neighbors > _CROWDED and self.depth > 1:
+            return SMALL if is_code(name) else _LIKELY_SIZE
+        if neighbors > _CROWDED and self.depth > (0 if self.tool else 1):
             return 0
-        is_near = self.levels is None and self.depth <= (1 if self.is_project else 3)  # notes and scripts
-        return _SMALL if is_near or not is_code(name) or _SETTINGS.search(name) else 0
+        is_near = self.depth <= (1 if self.is_project or self.tool else 3)  # notes and scripts
+        return SMALL if is_near or _SETTINGS.search(name) or (self.is_project and "." not in name) else 0
 
     def name_tool(self, name: str) -> str | None:
         """The program that a file belongs to, if it is among settings."""

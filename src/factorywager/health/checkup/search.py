@@ -26,23 +26,25 @@ from .clones import Clone
 from .findings import Exposure, Gap, Kind
 from .locations import SETTINGS_VARIABLES, Source, list_locations, list_referenced, recognize_file
 from .reading import describe_names, examine_file
-from .scope import LONGEST, Scope
+from .scope import LONGEST, SMALL, Scope
 
 _STALL_SECONDS: Final = 5.0
+# Links and other file systems come late, so that a slow one does not hide the rest; unlikely files come last.
+_FIRST, _LATE, _LAST = range(3)
 
 
 class _Task(NamedTuple):
     path: str
     run: Callable[[], Iterator[_Task | Exposure | Gap]]
-    is_late: bool = False  # links and other file systems come last, so that a slow one does not hide the rest
+    rank: int = _FIRST
 
 
 class _Found(NamedTuple):
     """A file in a listing: its folder's scope, its path without links if that is known, and the most bytes to read."""
 
-    scope: Scope
-    real: str | None
-    size: int
+    scope: Scope = Scope()
+    real: str | None = None
+    size: int = LONGEST
 
 
 class Searched(NamedTuple):
@@ -69,19 +71,18 @@ def search_files(
     """
     home = user_home()
     search = _Search(paths, home)
-    search.tasks.extend(_Task(path, partial(search.admit, path)) for path in paths)
+    search.queues[_FIRST].extend(_Task(path, partial(search.admit, path)) for path in paths)
     for base, source in [] if home is None else list_locations(home, environment):
-        search.tasks.append(_Task(base, partial(search.expand, base, source)))
+        search.queues[_FIRST].append(_Task(base, partial(search.expand, base, source)))
     for path in filter(os.path.isabs, (environment.get(name, "") for name in SETTINGS_VARIABLES)):
-        search.late.append(_Task(path, partial(search.add_settings, path)))
+        search.queues[_LATE].append(_Task(path, partial(search.add_settings, path)))
     search.finish(seconds, on_progress)
     return Searched(_merge_projects(search.exposures), sorted(set(search.gaps)), len(search.files), search.covers_home)
 
 
 class _Search:
     def __init__(self, paths: Sequence[str], home: str | None) -> None:
-        self.tasks: deque[_Task] = deque()
-        self.late: deque[_Task] = deque()
+        self.queues = [deque[_Task]() for _ in (_FIRST, _LATE, _LAST)]
         self.exposures: list[Exposure] = []
         self.gaps: list[Gap] = []
         self.files: set[str] = set()
@@ -114,7 +115,7 @@ class _Search:
                 (path, began), now = self._current, time.monotonic()
                 if now > deadline:
                     self._worker = None
-                    left = len(self.tasks) + len(self.late)
+                    left = sum(map(len, self.queues))
                     why = f"timed out after {seconds:g} s with {left:,} paths to go; try `fw checkup --timeout 300`"
                     self.gaps.append(Gap(path, why))
                     return
@@ -131,14 +132,14 @@ class _Search:
                     return
                 for result in results:
                     if isinstance(result, _Task):
-                        (self.late if result.is_late else self.tasks).append(result)
+                        self.queues[result.rank].append(result)
                     elif isinstance(result, Gap):
                         self.gaps.append(result)
                     else:
                         self.exposures.append(result)
-                if not self.tasks and not self.late:
+                if not any(self.queues):
                     return
-                task = (self.tasks or self.late).popleft()
+                task = next(filter(None, self.queues)).popleft()
                 self._current = (task.path, time.monotonic())
             results = []
             try:
@@ -159,21 +160,21 @@ class _Search:
             which = f"PATH number {self._paths.index(path) + 1}" if len(self._paths) > 1 else "the path to check"
             raise NotFoundError(f"{which} does not exist", hint="specify a directory or a file") from None
         self.covers_home |= self._real_home is not None and is_within(self._real_home, real)
-        yield _Task(path, partial(self._start, path), is_late=True)
+        yield _Task(path, partial(self._start, path), rank=_LATE)
 
     def expand(self, base: str, pattern: Source) -> Iterator[_Task]:
         """Read the files at a known location."""
         for name in sorted(glob.glob(pattern.path, root_dir=base)) if "*" in pattern.path else [pattern.path]:
             yield from self._select(pattern._replace(path=os.path.normpath(os.path.join(base, name))))
 
-    def _select(self, source: Source) -> Iterator[_Task]:
+    def _select(self, source: Source, size: int = LONGEST) -> Iterator[_Task]:
         if self.covers_home or any(is_within(source.path, path) for path in self._paths):
-            yield _Task(source.path, partial(self._read, source))
+            yield _Task(source.path, partial(self._read, source, _Found(size=size)))
 
     def add_settings(self, path: str) -> Iterator[_Task]:
         """Search where a tool's variable points, after the home directory."""
         if self.covers_home:
-            yield _Task(path, partial(self._start, path, Scope(place=".config", levels=5, depth=1)), is_late=True)
+            yield _Task(path, partial(self._start, path, Scope(place=".config", levels=5, depth=1)), rank=_LATE)
 
     def _start(self, path: str, settings: Scope | None = None) -> Iterator[_Task | Gap]:
         status, real = os.stat(path), os.path.realpath(path)
@@ -191,7 +192,7 @@ class _Search:
         if real in self._folders:
             return
         if (own_device := os.stat(folder).st_dev) != device:
-            yield _Task(folder, partial(self._list, folder, real, own_device, outer), is_late=True)
+            yield _Task(folder, partial(self._list, folder, real, own_device, outer), rank=_LATE)
             return
         self._folders.add(real)
         with os.scandir(folder) as listing:
@@ -210,13 +211,14 @@ class _Search:
                 continue
             is_link = entry.is_symlink()
             if is_link and (folder in self._paths or scope.place) and (inner := scope.enter_folder(name)) is not None:
-                yield _Task(path, partial(self._follow, path, real, inner), is_late=True)
-            found = _Found(scope, None if is_link else place, LONGEST)
+                yield _Task(path, partial(self._follow, path, real, inner), rank=_LATE)
+            found, rank = _Found(scope, None if is_link else place), _LATE if is_link else _FIRST
             if (source := recognize_file(folder, name)) is None:
                 source = Source(path, scope.name_tool(name) or "other", "unknown", is_in_use=False)
                 found = found._replace(size=scope.limit_size(name, len(entries)))
+                rank = _LATE if found.size > SMALL else _LAST
             if found.size:
-                yield _Task(path, partial(self._read, source, found), is_late=is_link)
+                yield _Task(path, partial(self._read, source, found), rank=rank)
 
     def _follow(self, link: str, parent: str, scope: Scope) -> Iterator[_Task]:
         """Search a folder that is linked at the top, such as ``~/code``, unless the link leads upwards."""
@@ -225,14 +227,14 @@ class _Search:
             yield from self._list(link, real, os.stat(real).st_dev, scope)
 
     def _read(self, source: Source, found: _Found | None = None) -> Iterator[_Task | Exposure | Gap]:
-        scope, real, size = found or _Found(Scope(), None, LONGEST)
-        # Where no credentials are expected, a file that cannot be read is no gap: no program of this user can read it.
-        if size < LONGEST and not os.access(source.path, os.R_OK):
+        scope, real, size = found or _Found()
+        is_expected = size == LONGEST  # to have credentials; any other file that cannot be read or parsed is no gap
+        if not is_expected and not os.access(source.path, os.R_OK):
             return
         status = os.stat(source.path)
         real = real or os.path.realpath(source.path)
         # A pipe, such as that of `fw env-file`, has no contents at rest, and opening it would wake its writer.
-        if real in self.files or not stat.S_ISREG(status.st_mode) or (size < LONGEST and status.st_size > size):
+        if real in self.files or not stat.S_ISREG(status.st_mode) or (not is_expected and status.st_size > size):
             return
         if status.st_size > LONGEST:
             yield Gap(source.path, f"larger than {LONGEST >> 20} MB")
@@ -242,11 +244,15 @@ class _Search:
             return
         self.files.add(real)
         for row in examine_file(source, raw):
-            is_committed = clone is not None and clone.is_committed(real, raw)
-            yield row._replace(is_committed=is_committed) if isinstance(row, Exposure) else row
+            if isinstance(row, Exposure):
+                yield row._replace(is_committed=clone is not None and clone.is_committed(real, raw))
+            elif is_expected:
+                yield row
         for other in [] if self._home is None else list_referenced(source, raw, os.path.normpath(self._home)):
-            if other.form not in ("shell", "fish") or not self._is_installed(other.path):
+            if other.form not in ("shell", "fish"):
                 yield from self._select(other)
+            elif not self._is_installed(other.path):
+                yield from self._select(other, SMALL)
 
     def _is_installed(self, script: str) -> bool:
         """Whether a sourced script belongs to someone else's clone, as nvm's does."""

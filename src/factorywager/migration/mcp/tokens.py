@@ -41,7 +41,10 @@ _WORD: Final = re.compile(r"""[^\s"',\[\]]+""")
 _NAMES_OF_VARIABLES: Final = frozenset({"bearer_token_env_var", "env_http_headers", "env_vars", "env_key", "inputs"})
 _REMOTE_KEYS: Final = frozenset({"url", "httpUrl", "serverUrl", "headers", "http_headers", "bearer_token"})
 
-_IN_PLACE: Final = "run `fw add NAME` and `fw set NAME`, write {} in its place, and start the agent with `fw run -- {}`"
+_IN_PLACE: Final = (
+    "run `fw set --service my.logins NAME`, write {} in its place, "
+    "and start the agent with `NAME=fw://my.logins/NAME fw run -- {}`"
+)
 _ADVICE: Final = {
     "claude": _IN_PLACE.format("${NAME}", "claude"),
     "cursor": _IN_PLACE.format("${env:NAME}", "cursor"),
