@@ -34,7 +34,7 @@ class Clone:
 
     def is_committed(self, path: str, raw: bytes) -> bool:
         """Whether the last commit has a file with these contents.  `git status` could run the repository's filters."""
-        blob = self._blobs.get(os.fsencode(os.path.relpath(path, self._top).replace(os.sep, "/")))
+        blob = self._blobs.get(os.fsencode(path.removeprefix(os.path.join(self._top, "")).replace(os.sep, "/")))
         if blob is None:
             return False
         algorithm = "sha1" if len(blob) == 40 else "sha256"

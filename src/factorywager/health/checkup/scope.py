@@ -16,7 +16,7 @@ NOT_SEARCHED: Final = (
     "logs",
     "large and binary files",
     "dependencies",
-    "caches",
+    "caches and programs' data",
     "test data",
     "browser profiles",
     "git history",
@@ -26,17 +26,25 @@ NOT_SEARCHED: Final = (
 # Dependencies and caches, at any depth.
 _DEPENDENCIES: Final = re.compile(
     r"node_modules|bower_components|(?:site|dist)-packages|vendor(?:ed)?|third[_-]?party|Pods|DerivedData|__pycache__"
-    r"|\.(?:git|hg|svn|venv|tox|nox|yarn|pnpm-store|next|nuxt|turbo|gradle|\w*cache)|testdata|_*fixtures_*|.*\.app"
+    r"|\.(?:git|hg|svn|venv|tox|nox|yarn|pnpm-store|next|nuxt|turbo|gradle|\w*cache)|testdata|_*fixtures_*"
     r"|(?:mini|ana)conda3|miniforge3|micromamba|google-cloud-sdk|Sdk|[^@]+@v[0-9]+\.[0-9].*"
 )
-# Files that mark a browser profile, a Python environment or a cache.
-_MARKERS: Final = ("Web Data", "First Run", "cookies.sqlite", "pyvenv.cfg", "conda-meta", "CACHEDIR.TAG")
+# Files that mark a browser profile, a Python environment, a cache or a macOS app.
+_MARKERS: Final = (
+    "Web Data",
+    "First Run",
+    "cookies.sqlite",
+    "pyvenv.cfg",
+    "conda-meta",
+    "CACHEDIR.TAG",
+    "_CodeSignature",
+)
 # Among programs' settings: what they have downloaded, and their working data.
 _PROGRAM_DATA: Final = re.compile(
-    r"(?i).*caches?|.*extensions|(?!global).*storage|.*logs|_?te?mp|(?:install|version|toolchain|package|pkg|plugin|gem|venv)s?"
-    r"|lib(?:64|exec)?|src|index|checkouts|repository|candidates|wrapper|store|runtimes?|sdk|marketplaces|history|indexeddb"
-    r"|service worker|\.?trash|\.?steam|elpa"
-    r"|\.wine|\.?mozilla|\.thunderbird|\.?factorywager|doc|man|icons|fonts|flatpak"
+    r"(?i)(?:.*cache|.*extension|install|version|toolchain|package|pkg|plugin|gem|venv|runtime)s?|(?!global).*storage"
+    r"|lib(?:64|exec)?|src|index|checkouts|repository|candidates|wrapper|store|sdk|marketplaces|elpa|flatpak|doc|man"
+    r"|.*logs|_?te?mp|icons|fonts|history|indexeddb|service worker|\.?(?:trash|steam|wine|mozilla|thunderbird)"
+    r"|\.?factorywager"
 )
 # In a project: where only files with well-known names, such as .env, are read.
 _SAMPLES: Final = re.compile(
@@ -52,7 +60,19 @@ _SHARED: Final = {
     ".local": 3,
     ".cache": 2,
 }
-_TOOLS: Final = {"m2": "maven", "gem": "rubygems", "pypoetry": "poetry", "s3cfg": "s3cmd", "python_keyring": "keyring"}
+# The tools whose folder or file has another name.
+_TOOLS: Final = {
+    "m2": "maven",
+    "gem": "rubygems",
+    "bundle": "bundler",
+    "pypoetry": "poetry",
+    "python_keyring": "keyring",
+    "s3cfg": "s3cmd",
+    "containers": "podman",
+    "yarnrc": "yarn",
+    "yarnrc.yml": "yarn",
+    "bunfig.toml": "bun",
+}
 
 _LIKELY: Final = re.compile(
     r"(?i)secret|cred|passw|token|auth(?!or)|key(?:s|file|pair)?(?![a-z])"
@@ -70,9 +90,8 @@ _CODE: Final = re.compile(
 _NEVER: Final = re.compile(
     r"(?i).*\.(?:log(?:\.\w+)?|jsonl|lock|sum|map|min\.js|d\.ts|s?css|less|html?|svg|pot?|snap|pub|crt|png|jpe?g|gif"
     r"|webp|heic|ico|mp[34]|pdf|[ot]tf|woff2?|zip|gz|xz|jar|class|pyc|[oad]|so|dll|exe|wasm|enc|gpg|age)"
-    r"|.*[-.]lock\.\w+"
     r"|known_hosts.*|authorized_keys|\.zcompdump.*|Local State|(?:Secure )?Preferences|TransportSecurity"
-    r"|readme.*|changelog.*|test_.*|.*[._-](?:test|spec)\.(?:[cm]?[jt]sx?|py|go|rb)"
+    r"|.*[-.]lock\.\w+|readme.*|changelog.*|test_.*|.*[._-](?:test|spec)\.(?:[cm]?[jt]sx?|py|go|rb)"
 )
 _CROWDED: Final = 200  # files in a folder; more are data
 SMALL: Final = 256 << 10  # bytes

@@ -236,6 +236,8 @@ class _Search:
         # A pipe, such as that of `fw env-file`, has no contents at rest, and opening it would wake its writer.
         if real in self.files or not stat.S_ISREG(status.st_mode) or (not is_expected and status.st_size > size):
             return
+        if not is_expected and _is_in_cloud(status):
+            return
         if status.st_size > LONGEST:
             yield Gap(source.path, f"larger than {LONGEST >> 20} MB")
             return
@@ -261,6 +263,11 @@ class _Search:
             return False
         clone = Clone(top)
         return clone.is_foreign and clone.is_committed(script, read_found(script, LONGEST))
+
+
+def _is_in_cloud(status: os.stat_result) -> bool:
+    """Whether reading a file would download it: macOS's SF_DATALESS, or Windows' RECALL_ON_DATA_ACCESS."""
+    return bool(getattr(status, "st_flags", 0) & 0x40000000 or getattr(status, "st_file_attributes", 0) & 0x400000)
 
 
 def _merge_projects(exposures: Sequence[Exposure]) -> list[Exposure]:
