@@ -22,14 +22,14 @@ from factorywager.stores.vault.store import VaultStore
 from factorywager.tools import integrations, registry
 from factorywager.tools.integrations.asking import Asked, Asking
 from factorywager.tools.integrations.change import LoginCall, ToolLogin
-from factorywager.tools.integrations.difference import taken_back
-from factorywager.tools.integrations.files import startable, tool_paths
+from factorywager.tools.integrations.files import find_setting, startable, tool_paths
 from factorywager.tools.integrations.integrations import Integrations
+from factorywager.tools.integrations.logins import StoredLogins
 from factorywager.transports import files
 from harness.forks import die_at_line, fork, status_of
 from harness.repeats import often
 
-from .conftest import Helpers
+from .conftest import SERVICE, Helpers
 from .integrating import prepared
 from .programs import Place
 
@@ -76,7 +76,7 @@ def _random_text(tool: str) -> str | None:
 
 
 @pytest.mark.parametrize("tool", registry.SET_UP)
-def test_any_configuration_comes_back(tool: str) -> None:
+def test_any_configuration_is_set_up_once_and_undone(tool: str) -> None:
     module = registry.integration(tool)
     changed = 0
     for _ in range(1000):
@@ -84,13 +84,18 @@ def test_any_configuration_comes_back(tool: str) -> None:
         texts = [_random_text(tool), *["public" if tool == "ssh" else None] * (len(paths) - 1)]
         if tool == "npm":  # the first is a list of ours
             texts.reverse()
-        change = module.change(paths, texts, (), "/bin/x")
-        for before, after in zip(texts, change.texts, strict=True):
-            old, new = (text if text is None else text.encode() for text in (before, after))
-            if old != new and new is not None:
-                changed += 1
-                assert taken_back(new, old, new, "") == old
-                assert module.change(paths, change.texts, (), "/bin/x").texts == change.texts
+        change = module.change(paths, texts, (), f"/bin/{module.PROGRAM}")
+        if list(change.texts) != texts:
+            changed += 1
+            assert module.change(paths, change.texts, (), f"/bin/{module.PROGRAM}").texts == change.texts
+            assert find_setting(tool, paths, change.texts)
+            values = {(SERVICE, name): value for name, value in change.values.items()} | {**change.passwords}
+            back = run(
+                module.revert(
+                    paths, [each and each.replace("\r", "") for each in change.texts], StoredLogins({}, values=values)
+                )
+            )
+            assert not find_setting(tool, paths, back)
     assert changed > 500
 
 
@@ -101,6 +106,8 @@ def _texts(paths: list[str]) -> list[str | None]:
 def _random_files(tool: str, paths: list[str]) -> list[str | None]:
     """Write any configuration of a tool."""
     texts = [_random_text(tool), *["public" if tool == "ssh" else None] * (len(paths) - 1)]
+    if tool == "npm":
+        texts.reverse()
     for path, text in zip(paths, texts, strict=True):
         Path(path).unlink(missing_ok=True)
         if text is not None:

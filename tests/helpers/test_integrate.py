@@ -11,9 +11,9 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.errors import AccessDeniedError, ConflictError
+from factorywager.errors import AccessDeniedError
 from factorywager.tools.integrations import npm
-from factorywager.tools.integrations.difference import shown, taken_back
+from factorywager.tools.integrations.difference import shown
 
 from .conftest import Helpers
 from .integrating import done_by, integrate, prepared, texts_of
@@ -207,11 +207,6 @@ def test_a_program_that_no_tool_would_find_is_named(place: Place) -> None:
     assert "yes, but its credential helper is not in PATH" in done_by(place, "--list")
 
 
-def test_lines_that_stand_there_twice_are_not_guessed_at() -> None:
-    with pytest.raises(ConflictError):
-        taken_back(b"x\nx\n", b"", b"x\n", "f")
-
-
 def test_npms_file_of_an_earlier_version_works_and_is_renewed() -> None:
     """Its variable stopped Yarn 1, and pnpm before 11 ignored the whole file."""
     paths = ["list", ".npmrc"]
@@ -229,13 +224,6 @@ def test_npms_file_of_an_earlier_version_works_and_is_renewed() -> None:
 def test_a_login_that_npm_has_written_since_counts() -> None:
     listed, _ = npm.change(["list", ".npmrc"], [None, "//a.example/:_authToken=old\n"], [], "factorywager").texts
     assert npm.variables(listed or "", "//a.example/:_authToken=new\n") == {}
-
-
-def test_npms_file_comes_back_although_npm_has_dropped_our_comment() -> None:
-    before, after = b"a=b\n//h/:_authToken=x\nc=d\n", b"a=b\n; `fw run` has //h/:_authToken\nc=d\n"
-    assert taken_back(b"a=b\nc=d\ne=f\n", before, after, "f") == b"a=b\nc=d\ne=f\n//h/:_authToken=x\n"
-    with pytest.raises(ConflictError):  # a newer login stays the one that counts
-        taken_back(b"a=b\n//h/:_authToken=y\n", before, after, "f")
 
 
 @pytest.mark.external

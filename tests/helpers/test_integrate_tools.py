@@ -222,6 +222,7 @@ def test_pip_and_uv_take_the_password_that_was_in_their_files(place: Place, matr
             }
             matrix.saw(tool, version(tool), **cells)
         place.helpers.env["FACTORYWAGER_VAULT_PASSPHRASE_FILE"] = str(phrase)
+        place.helpers.command("set", "--service", index.host, "alice", stdin=b"made:up", env=place.helpers.env)
         for tool in _INSTALLS:
             done_by(place, tool, "--undo")
         shutil.rmtree(place.home / "got", ignore_errors=True)
@@ -251,6 +252,7 @@ def test_run_gives_npm_the_token_that_was_in_its_file(place: Place, matrix: Matr
         assert "the value has multiple lines" in said
         assert "second" not in said + "".join(server.said)
         shutil.rmtree(place.home / "cache")
+        place.helpers.set(f"npm:127.0.0.1:{server.port}", "made-up-token")
         done_by(place, "npm", "--undo")
         assert texts_of(place) == before
         place.write("npmrc", "")

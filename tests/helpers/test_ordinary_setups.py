@@ -19,7 +19,6 @@ from factorywager.model.reference import parse
 from factorywager.model.references import references
 from factorywager.tools.helpers.aws import keys_of
 from factorywager.tools.integrations import aws, cargo, docker, kubectl, npm
-from factorywager.tools.integrations.difference import taken_back
 from harness.parts import require
 
 from .conftest import Helpers
@@ -266,42 +265,6 @@ def test_terraform_s_blocks_with_a_token_move_too(place: Place) -> None:
     assert place.helpers.get("terraform:app.terraform.io") == "made-up"
     done_by(place, "terraform", "--undo")
     assert file.read_text() == text
-
-
-# --- undone after other changes -----------------------------------------------------------------
-
-_KEYS = "[default]\nkey = a\n"
-
-
-@pytest.mark.parametrize(
-    ("before", "after", "present", "back"),
-    [
-        (_KEYS, "[default]\n", "[default]\n[new]\nkey = b\n", f"{_KEYS}[new]\nkey = b\n"),
-        ("a\n", "", "b\n", "b\na\n"),
-        ("x = 1\ny\nz = 1\n", "x = 2\ny\nz = 2\n", "x = 2\nnew\ny\nz = 2\n", "x = 1\nnew\ny\nz = 1\n"),
-        (
-            '{"auths": {"a": {"auth": "x"}}}',
-            '{"auths": {"a": {}}, "credHelpers": {"a": "factorywager"}}',
-            '{"auths": {"a": {}, "b": {"auth": "y"}}, "credHelpers": {"a": "factorywager", "c": "pass"}}',
-            '{"auths": {"a": {"auth": "x"}, "b": {"auth": "y"}}, "credHelpers": {"c": "pass"}}',
-        ),
-    ],
-)
-def test_what_came_beside_a_change_stays_when_that_is_undone(before: str, after: str, present: str, back: str) -> None:
-    text = (taken_back(present.encode(), before.encode(), after.encode(), "f") or b"").decode()
-    assert (json.loads(text) if back.startswith("{") else text) == (json.loads(back) if back.startswith("{") else back)
-
-
-@pytest.mark.parametrize(
-    ("before", "after", "present"),
-    [
-        (_KEYS, "[default]\n", "[default]\nkey = newer\n"),
-        ('{"auths": {"a": {"auth": "x"}}}', '{"auths": {"a": {}}}', '{"auths": {"a": {"auth": "newer"}}}'),
-    ],
-)
-def test_a_newer_login_is_not_overwritten_by_undo(before: str, after: str, present: str) -> None:
-    with pytest.raises(ConflictError):
-        taken_back(present.encode(), before.encode(), after.encode(), "f")
 
 
 @pytest.mark.long

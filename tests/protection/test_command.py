@@ -357,10 +357,3 @@ def test_the_rotate_hint_repeats_the_service_option(fw: Fw, store: Store) -> Non
     status, _, said = fw("protect", KEY.name, "--service", SERVICE, "--passphrase-file", "phrase")
     assert status == 0
     assert f"rotate {KEY.name} --service {SERVICE}`" in said
-
-
-def test_undoing_an_integration_without_undo_data_mentions_protect(fw: Fw, store: Store) -> None:
-    status, _, said = fw("integrate", "npm", "--undo")
-    assert status == 3
-    assert "no undo data for npm" in said
-    assert "protect` deletes" in said

@@ -6,10 +6,13 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Protocol
 
 if TYPE_CHECKING:
+    from re import Pattern
+
     from ..errors import FactoryWagerError
     from ..flow import Flow
     from .helpers.question import FoundCredential, Question, ToolReply
     from .integrations.change import Exists, LoginCall, ToolChange, ToolLogin
+    from .integrations.logins import StoredLogins
 
 
 class Tool(Protocol):
@@ -59,14 +62,14 @@ class Wary(Tool, Protocol):
 
 
 class Integrable(Protocol):
-    """The contents of each module of `integrations`.  Its functions are pure."""
+    """The contents of each module of `integrations`, which also is a `HasSetting` or a `FindsSetting`."""
 
     @property
     def PROGRAM(self) -> str:  # noqa: N802 - a constant
         """The program of ours that the tool starts."""
 
     def paths(self, environment: Mapping[str, str], home: str, exists: Exists) -> Sequence[str]:
-        """The tool's files; the first shows whether the tool asks the store.
+        """The tool's files, in the order in which they are changed: our setting comes before a credential leaves.
 
         Args:
             home: the user's directory; for one of `AGENTS`, the project's.
@@ -88,6 +91,14 @@ class Integrable(Protocol):
             ArgumentValueError: the tool has no such place.
         """
 
+    def revert(
+        self, paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins
+    ) -> Flow[Sequence[str | None]]:
+        """The files without our setting, and with the stored credentials wherever the tool has none of its own.
+
+        A setting that is not understood, such as a helper with options, is left in place.
+        """
+
     def calls(self, login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
         """Ways for the tool itself to get a login, the best first.
 
@@ -97,6 +108,21 @@ class Integrable(Protocol):
         Args:
             texts: of the files, as `change` has made them.
         """
+
+
+class HasSetting(Protocol):
+    """A tool whose setup is visible in one line."""
+
+    @property
+    def SETTING(self) -> Pattern[str]:  # noqa: N802 - a constant
+        """Finds that line in any of its files."""
+
+
+class FindsSetting(Protocol):
+    """Any other tool."""
+
+    def find_setting(self, paths: Sequence[str], texts: Sequence[str | None]) -> str | None:
+        """The file that makes the tool use the store."""
 
 
 class Layered(Integrable, Protocol):

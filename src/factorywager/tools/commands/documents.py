@@ -28,6 +28,8 @@ class Integrated(TypedDict):
     tool: str
     files: list[IntegratedFile]
     stored: list[str]
+    restored: list[str]
+    omitted: list[str]
     asked: list[AskedLogin]
     undone: bool
     dry_run: DryRun

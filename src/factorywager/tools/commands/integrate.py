@@ -2,7 +2,8 @@
 
 The changes to the tool's configuration files are shown. Plaintext credentials in those files are moved to the store.
 If the tool then fails to retrieve any of them, nothing is changed. Use PLACE to set up only certain hosts, URLs or
-profiles, and `--undo` to restore the files.
+profiles. Run the command again to move credentials that the tool has written since. `--undo` removes the setup and
+writes the stored credentials back, wherever the tool has none of its own.
 
 For the coding agents claude, codex, cursor, gemini and opencode, this adds the `fw mcp` server to the current project.
 The agent can then use the project's secrets without seeing them.
@@ -25,25 +26,24 @@ from ...model.settings import SOCKET, Settings
 from ...model.suggestions import suggest_name
 from ...project import current
 from ...stores.forwarded.own_store import find_own_store
+from ...transports.repositories import top_of
 from ..registry import AGENTS, SET_UP
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ..integrations.integrations import IntegrationOutcome
+    from ..integrations.integrations import IntegrationOutcome, Integrations
     from .documents import Integrable, Integrated, IntegratedFile
 
 
 class Options(RehearsedOptions):
     tool: str | None = optional("TOOL", f"tool to configure: {', '.join((*SET_UP, *AGENTS))}")
     places: tuple[str, ...] = remaining("PLACE", "host, URL or profile to set up")
-    undo: bool = flag("--undo", help="undo all changes to the tool's files")
+    undo: bool = flag("--undo", help="remove the setup, and write the credentials back")
     list: bool = flag("--list", help="list the tools and whether each uses the store")
 
 
 def run(session: Session, options: Options) -> Result[Integrated | list[Integrable]]:
-    from ..integrations.integrations import Integrations
-
     if options.list:
         options.alone("--list")
         return _listed(session)
@@ -60,22 +60,20 @@ def run(session: Session, options: Options) -> Result[Integrated | list[Integrab
             hint="remove --service; to use another service, add --service to the helper command in the tool's "
             "configuration",
         )
-    own = find_own_store(session.settings, create=True)  # under `fw ssh`, the setup must outlast the connection
-    integrations = Integrations(
-        session.operations if own is None else session.once(lambda _: session.another(own)),
-        int(time.time()),
-        {name: value for name, value in os.environ.items() if name != SOCKET.variable} if own else os.environ,
-        store=session.other_store,
-        accept=accepting(session, tool),
-        root=current.project(session).root if tool in AGENTS else None,
-    )
+    root = None
+    if tool in AGENTS:
+        root = (_find_project(session) or _find_checkout()) if options.undo else current.project(session).root
+    integrations = _open_integrations(session, tool, root)
     if options.undo:
         if options.places:
             raise ArgumentValueError(
                 "--undo applies to the whole tool, not to individual hosts or profiles",
                 hint=f"run `fw integrate {tool} --undo`",
             )
-        return _reported(tool, options, session.run(integrations.undo(tool)))
+        outcome = session.run(integrations.undo(tool))
+        for name, reason in outcome.omitted:
+            session.output.warning(shown(f"cannot write {name} back: {reason}"))
+        return _reported(tool, options, outcome)
     outcome = session.run(integrations.integrate(tool, options.places))
     result = _reported(tool, options, outcome)
     for warning in outcome.warnings:
@@ -87,6 +85,31 @@ def run(session: Session, options: Options) -> Result[Integrated | list[Integrab
             f"environment"
         )
     return result
+
+
+def _open_integrations(session: Session, tool: str = "", root: str | None = None) -> Integrations:
+    from ..integrations.integrations import Integrations
+
+    own = find_own_store(session.settings, create=bool(tool))  # under `fw ssh`, the setup must outlast the connection
+    return Integrations(
+        session.operations if own is None else session.once(lambda _: session.another(own)),
+        int(time.time()),
+        {name: value for name, value in os.environ.items() if name != SOCKET.variable} if own else os.environ,
+        store=session.other_store,
+        accept=accepting(session, tool),
+        root=root,
+    )
+
+
+def _find_project(session: Session) -> str | None:
+    with suppress(FactoryWagerError):  # there is none, or its files are wrong
+        return current.project(session).root
+    return None
+
+
+def _find_checkout() -> str:
+    """An agent's files outlast a manifest that `fw import --undo` has removed."""
+    return top_of(os.getcwd()) or os.getcwd()
 
 
 def accepting(session: Session, tool: str) -> Callable[[str], bool]:
@@ -138,6 +161,8 @@ def _reported(tool: str, options: Options, outcome: IntegrationOutcome) -> Resul
             )
         ]
     notes += [f"{options.done('moved', 'move')} {shown(name)} from plaintext to the store" for name in outcome.stored]
+    notes += [f"{shown(name)} had another value, which its history keeps" for name in outcome.replaced]
+    notes += [f"{options.done('wrote', 'write')} {shown(name)} back in plaintext" for name in outcome.restored]
     notes += asked(tool, outcome, options.dry_run)
     if outcome.entry:
         store = f"--store {quote(options.store)} " if options.store else ""
@@ -150,6 +175,8 @@ def _reported(tool: str, options: Options, outcome: IntegrationOutcome) -> Resul
             "tool": tool,
             "files": files,
             "stored": [*outcome.stored],
+            "restored": [*outcome.restored],
+            "omitted": [name for name, _ in outcome.omitted],
             "asked": [
                 {"login": each.login, "command": each.command, "answered": each.answered} for each in outcome.asked
             ],
@@ -170,10 +197,16 @@ def _listed(session: Session) -> Result[Integrated | list[Integrable]]:
     from ..integrations.agents import check_server
     from ..integrations.states import states
 
-    root = None
-    with suppress(FactoryWagerError):  # there is none, or its files are wrong
-        root = current.project(session).root
-    found = states(root=root)
+    root = _find_project(session)
+    found = states(root=root or _find_checkout())
+    try:
+        recorded = session.run(_open_integrations(session).list_recorded())
+    except FactoryWagerError as error:
+        recorded = []
+        session.output.warning(f"cannot list the integrations in other projects: {error.message}")
+    here = {each.tool: each for each in found}
+    found += [here[tool]._replace(path=path, integrated=True) for tool, path in recorded if path != here[tool].path]
+    found = [each for each in found if root or each.integrated or each.tool not in AGENTS]
     if any(each.tool in AGENTS and each.integrated for each in found):
         try:
             session.run(check_server(os.environ))

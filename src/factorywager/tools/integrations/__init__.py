@@ -1,5 +1,5 @@
 """Changes of a tool's own files that make it ask the store, a module for each tool.
 
-These modules do no I/O; `registry.Integrable` describes them.  `integrations` reads the files, stores the values that
-leave them, writes them, and can undo all of it.
+`interfaces.Integrable` describes these modules, which write nothing.  `integrations` reads the files, stores the values
+that leave them, and writes them.  `undoing` works out the way back from the files as they are now.
 """

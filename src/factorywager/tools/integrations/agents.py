@@ -12,12 +12,13 @@ from typing import Any, Final, NamedTuple
 
 from ...errors import ArgumentValueError, ConflictError, CorruptError, PlatformError, UnavailableError
 from ...flow import Deadline, Flow
-from ...formats.json_editing import set_value
+from ...formats.json_editing import delete_value, load_json, set_value
 from ...formats.json_text import without_comments
 from ...transports.processes import Command, Finished, Run
 from . import codex
 from .change import Exists, LoginCall, ToolChange, ToolLogin, json_object, taken
 from .files import startable
+from .logins import StoredLogins
 
 _NAME: Final = "factorywager"
 _SERVER: Final = {"command": "factorywager", "args": ["mcp"]}
@@ -107,6 +108,15 @@ class Agent:
             (new, *texts[1:]), advice=f"restart {self._name} in this project{trust} and approve the new MCP server"
         )
 
+    def revert(
+        self, paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins
+    ) -> Flow[Sequence[str | None]]:
+        yield from ()
+        return [self._remove_entry(text, path) if text else text for path, text in zip(paths, texts, strict=True)]
+
+    def find_setting(self, paths: Sequence[str], texts: Sequence[str | None]) -> str | None:
+        return next((path for path, text in zip(paths, texts, strict=True) if self.has_entry(text or "", path)), None)
+
     def calls(self, login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
         return ()  # no login leaves their files
 
@@ -116,6 +126,16 @@ class Agent:
             return _NAME in self._read_servers(text, path)
         except (CorruptError, ConflictError):
             return False
+
+    def _remove_entry(self, text: str, path: str) -> str:
+        servers, key = self._read_servers(text, path), self._layout.key
+        if _NAME not in servers:
+            return text
+        if self._name == "codex":
+            return codex.remove_entry(text, path)
+        text = delete_value(text, (key, _NAME) if len(servers) > 1 else (key,))
+        is_bare = load_json(text) == load_json(self._layout.empty) and without_comments(text) == text
+        return "{}\n" if is_bare else text
 
     def _read_servers(self, text: str | None, path: str) -> Mapping[str, Any]:
         text = (text or "").removeprefix("\ufeff")

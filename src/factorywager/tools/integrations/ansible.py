@@ -6,10 +6,13 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Final
 
+from ...flow import Flow
 from ..helpers.question import entry_name
-from .change import Exists, LoginCall, ToolChange, ToolLogin, appended, below, head, in_home, prints, taken
+from .change import Exists, LoginCall, ToolChange, ToolLogin, appended, below, drop_lines, head, in_home, prints, taken
+from .logins import StoredLogins
 
 PROGRAM: Final = "factorywager-client"
+SETTING: Final = re.compile(rf"^[^#;\n]*{PROGRAM}", re.MULTILINE)
 
 _OTHER: Final = re.compile(r"^\s*(vault_identity_list|vault_password_file)\s*=", re.MULTILINE)
 # on one line, without a comment behind it
@@ -41,6 +44,16 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     at = head(text, "defaults")
     after = appended(text, f"[defaults]\n{line}\n") if at is None else below(text, at, line)
     return ToolChange((after,), entry=entry)
+
+
+def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
+    yield from ()
+    text = texts[0] or ""
+    if not (there := _LIST.search(text)):
+        return texts
+    if others := [each.strip() for each in there[1].split(",") if each.strip() and PROGRAM not in each]:
+        return (f"{text[: there.start(1)]} {', '.join(others)}{text[there.end(1) :]}",)
+    return (drop_lines(text, lambda line: line.rstrip("\n") == there[0]),)
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:

@@ -8,11 +8,14 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from ...errors import ArgumentValueError
+from ...flow import Flow
 from ..helpers import aws as helper
 from ..helpers.question import entry_name
-from .change import Exists, LoginCall, ToolChange, ToolLogin, appended, below, in_home, taken
+from .change import Exists, LoginCall, ToolChange, ToolLogin, appended, below, drop_lines, in_home, taken
+from .logins import StoredLogins
 
 PROGRAM: Final = "factorywager"
+SETTING: Final = re.compile(r"^[ \t]*credential_process\s*[=:].*factorywager", re.MULTILINE)
 
 _TOKEN, _OLD_TOKEN = "aws_session_token", "aws_security_token"
 _KEYS: Final = ("aws_access_key_id", "aws_secret_access_key", _TOKEN, _OLD_TOKEN)
@@ -23,6 +26,8 @@ _OTHERS: Final = (
 )
 _PROFILE: Final = re.compile(r"[\w.@+:/ -]+")
 _ASKS: Final = " helper aws "
+_OWN: Final = re.compile(r'credential_process\s*[=:].*factorywager[.\w]*"? helper aws ("[^"]+"|\S+)')
+_FIELDS: Final = ("AccessKeyId", "SecretAccessKey", "SessionToken")  # in the order of `_KEYS`
 _WORD: Final = re.compile(r'"([^"]*)"|(\S+)')
 # Without them botocore would ask the network for what a profile lacks.
 _OFFLINE: Final = {
@@ -49,12 +54,11 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
             raise ArgumentValueError("invalid AWS profile name")
         section = "default" if profile == "default" else f"profile {profile}"
         process = f"credential_process = {_quoted(program)}{_ASKS}{_quoted(profile)}"
-        if process in map(str.strip, _lines(config, section)):
-            continue
+        own = [line for line in _lines(config, section) if line.strip() == process or _is_own(line, profile)]
         # botocore merges the two files, and takes [profile default] for [default]
         merged = (_lines(config, section) + _lines(config, f"profile {profile}"), _lines(credentials, profile))
         for path, lines in zip(paths, merged, strict=True):
-            if any(_key(line) in _OTHERS for line in lines):
+            if any(_key(line) in _OTHERS and line not in own for line in lines):
                 raise taken(path, f"profile {profile} already gets its credentials from another source")
         credentials, found = _without_keys(credentials, profile)
         if not found:
@@ -62,10 +66,32 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         name = entry_name("aws", profile)
         if found:
             values[name] = _join_keys(found)
-        else:
-            entry = name
-        config = _with(config, section, process)
+        if not own:
+            entry = entry if found else name
+            config = _with(config, section, process)
     return ToolChange((config, credentials), values, entry)
+
+
+def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
+    config, credentials = texts
+    for section, line in _walk(texts[0]):
+        if not (own := _OWN.fullmatch(line.strip())):
+            continue
+        profile, name = section.removeprefix("profile "), entry_name("aws", own[1].strip('"'))
+        others = [each for each in (*_lines(config, section), *_lines(credentials, profile)) if each != line]
+        if any(_key(each) in (*_KEYS, *_OTHERS) for each in others):
+            continue
+        if (value := (yield from logins.read(name, multiline=True))) is None:
+            continue
+        stored = helper.keys_of(value)
+        keys = [f"{key} = {stored[field]}" for key, field in zip(_KEYS, _FIELDS, strict=False) if field in stored]
+        if not stored.keys() >= {*_FIELDS[:2]}:
+            logins.omit(name, "its value does not contain AWS credentials")
+        elif logins.was_elsewhere(name, paths[1]):
+            config = _with(config, section, *keys)
+        else:
+            credentials = _with(credentials, profile, *keys)
+    return config and drop_lines(config, lambda line: _OWN.fullmatch(line.strip())), credentials
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
@@ -76,7 +102,7 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
 
     def shows(said: str) -> bool:
         answer = json.loads(said)
-        return all(answer.get(name) == keys.get(name) for name in ("AccessKeyId", "SecretAccessKey", "SessionToken"))
+        return all(answer.get(name) == keys.get(name) for name in _FIELDS)
 
     own = ("aws", "configure", "export-credentials", "--profile", profile, "--format", "process")
     return (
@@ -95,9 +121,16 @@ def _profiles(texts: Sequence[str | None]) -> Sequence[str]:
         keys = {_key(line) for line in [*_lines(credentials, profile), *own]}
         if any(_ASKS in line for line in own):
             asking.append(profile)
-        elif keys.issuperset(_KEYS[:2]) and not keys.intersection(_OTHERS) and _PROFILE.fullmatch(profile):
+        if any(_is_own(line, profile) for line in own):
+            keys.remove("credential_process")
+        if keys.issuperset(_KEYS[:2]) and not keys.intersection(_OTHERS) and _PROFILE.fullmatch(profile):
             plain.append(profile)
     return plain or asking or ("default",)
+
+
+def _is_own(line: str, profile: str) -> bool:
+    found = _OWN.fullmatch(line.strip())
+    return found is not None and found[1].strip('"') == profile
 
 
 def _join_keys(lines: Sequence[str]) -> str:
@@ -139,9 +172,11 @@ def _without_keys(text: str | None, section: str) -> tuple[str | None, list[str]
     return ("".join(kept) if found else text), found
 
 
-def _with(text: str | None, section: str, line: str) -> str:
-    """The text with one more line below the section's head."""
+def _with(text: str | None, section: str, *lines: str) -> str:
+    """The text with more lines below the section's head.  A line that is indented further would continue ours."""
+    indent = next((line[: -len(line.lstrip())] for line in _lines(text, section)[1:] if line.strip()), "")
+    added = "\n".join(indent + line for line in lines)
     for number, (at, _) in enumerate(_walk(text)):
         if at == section:
-            return below(text or "", number, line)
-    return appended(text, f"[{section}]\n{line}\n")
+            return below(text or "", number, added)
+    return appended(text, f"[{section}]\n{added}\n")

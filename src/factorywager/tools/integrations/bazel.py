@@ -8,11 +8,14 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from ...errors import ArgumentValueError
+from ...flow import Flow
 from ..helpers.question import entry_name
 from .change import Exists, LoginCall, ToolChange, ToolLogin, appended
+from .logins import StoredLogins
 from .windows import use_slashes
 
 PROGRAM: Final = "factorywager-bazel"
+SETTING: Final = re.compile(rf"^[^#\n]*credential_helper.*{PROGRAM}", re.MULTILINE)
 
 _HOST: Final = re.compile(r"(\*\.)?[\w.-]+")
 _HELPER: Final = re.compile(
@@ -39,6 +42,11 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     entry = entry_name("bazel", f"https://{host}") if host and "*" not in host else None
     advice = f"bazel no longer uses {', '.join(replaced)}. To undo this, run `fw integrate bazel --undo`"
     return ToolChange((text,), entry=entry, advice=advice if replaced else None)
+
+
+def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
+    yield from ()
+    return (re.sub(rf'(?m)^common "?--credential_helper=.*{PROGRAM}[.\w]*"?$\n?', "", texts[0] or ""),)
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:

@@ -12,14 +12,19 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from ...errors import ArgumentValueError, CorruptError
+from ...flow import Flow
+from ...formats.toml_editing import write_string
 from ..helpers.question import entry_name
-from .change import Exists, LoginCall, ToolChange, ToolLogin, appended, below, taken
+from .change import Exists, LoginCall, ToolChange, ToolLogin, appended, below, drop_lines, head, taken
+from .logins import StoredLogins
 
 PROGRAM: Final = "cargo-credential-factorywager"
+SETTING: Final = re.compile(rf"^[^#\n]*{PROGRAM}", re.MULTILINE)
 
 _KEY: Final = "global-credential-providers"
 _PROVIDER: Final = "credential-provider"
 _DEFAULT: Final = re.compile(rf"""{_KEY}\s*=\s*\[\s*["']cargo:token["'],?\s*\]""")
+_OWN: Final = re.compile(rf"""(?:(,)|(?<=\[))\s*["'][^"'\n]*{PROGRAM}["'](\s*,)?""")  # an element of a list
 _PATH: Final = re.compile(rf"/[\w/.+@%:,-]*/{PROGRAM}")  # cargo takes what follows a space for an option
 
 
@@ -56,14 +61,32 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         after = _DEFAULT.sub(lambda _: line, text)
     elif "registry" in before:
         lines = text.splitlines()
-        head = next((at for at, line in enumerate(lines) if line.split("#")[0].strip() == "[registry]"), None)
-        if head is None:
+        start = next((at for at, line in enumerate(lines) if line.split("#")[0].strip() == "[registry]"), None)
+        if start is None:
             raise taken(paths[0], "`registry` is not defined as a [registry] table")
-        after = below(text, head, line)
+        after = below(text, start, line)
     wanted = before | {"registry": before.get("registry", {}) | {_KEY: ["cargo:token", provider]}}
     if _read(after, paths[0]) != wanted:
         raise taken(paths[0], "`registry` is not defined as a [registry] table")
     return ToolChange((after, kept), values, warnings=warnings)
+
+
+def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
+    text, kept = texts
+    config, tokens = _read(text or "", paths[0]), _read(kept or "", paths[1])
+    names = yield from logins.list_names("cargo")
+    for table, index in _find_registries(config).items():
+        there = tokens.get("registries", {}).get(table[1]) if table[1:] else tokens.get("registry")
+        spellings = (entry_name("cargo", each) for each in (index, index.removeprefix("sparse+").rstrip("/")))
+        name = next((each for each in spellings if each in names), None)
+        if name and "token" not in (there or {}) and (token := (yield from logins.read(name))) is not None:
+            line = f"token = {write_string(token)}"
+            headers = _spell_table(table)
+            at = next((at for each in headers if (at := head(kept or "", each)) is not None), None)
+            kept = appended(kept, f"[{headers[0]}]\n{line}\n") if at is None else below(kept or "", at, line)
+    _read(kept or "", paths[1])
+    text = _OWN.sub(lambda found: "" if found[1] is None or found[2] is None else ",", text or "")
+    return drop_lines(text, lambda line: text != texts[0] and _DEFAULT.fullmatch(line.strip())), kept
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
@@ -78,19 +101,26 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
     return (LoginCall((program, "--cargo-plugin"), shows, f"{json.dumps(request)}\n"),)
 
 
-def _without_tokens(text: str | None, path: str, config: dict[str, Any]) -> tuple[str | None, dict[str, str]]:
-    """The file of tokens without those of registries whose index is known, and these tokens.
-
-    A registry with a provider of its own asks only that one.
-    """
-    known = {} if _PROVIDER in config.get("registry", {}) else {"registry": "crates.io"}
+def _find_registries(config: dict[str, Any]) -> dict[tuple[str, ...], str]:
+    """The index of each registry that asks the global providers, by the path of its table."""
+    known: dict[tuple[str, ...], str] = {} if _PROVIDER in config.get("registry", {}) else {("registry",): "crates.io"}
     for name, said in config.get("registries", {}).items():
         if isinstance(said, dict) and "index" in said and _PROVIDER not in said:
-            known[f"registries.{name}"] = known[f'registries."{name}"'] = str(said["index"])
+            known["registries", name] = str(said["index"])
+    return known
+
+
+def _spell_table(table: tuple[str, ...]) -> list[str]:
+    return [".".join(table), *(f'registries."{name}"' for name in table[1:])]
+
+
+def _without_tokens(text: str | None, path: str, config: dict[str, Any]) -> tuple[str | None, dict[str, str]]:
+    """The file of tokens without those of registries whose index is known, and these tokens."""
+    known = {each: index for table, index in _find_registries(config).items() for each in _spell_table(table)}
     values, left, place = {}, [], None
     for line in (text or "").splitlines(keepends=True):
-        if head := re.match(r"\s*\[\s*(.+?)\s*\]", line):
-            place = known.get(head[1])
+        if header := re.match(r"\s*\[\s*(.+?)\s*\]", line):
+            place = known.get(header[1])
         if place is not None and re.match(r"\s*token\s*=", line):
             values[entry_name("cargo", place)] = str(_read(line, path)["token"])
         else:

@@ -94,6 +94,18 @@ def below(text: str, number: int, line: str) -> str:
     return "".join([*lines[:number], head, f"{line}\n", *lines[number + 1 :]])
 
 
+def drop_lines(text: str, unwanted: Callable[[str], object]) -> str:
+    """An INI or TOML text without some lines, and without the header of a section that only they were in."""
+    kept = []
+    for section in re.split(r"^(?=[ \t]*\[)", text, flags=re.MULTILINE):
+        lines = section.splitlines(keepends=True)
+        left = [line for line in lines if not unwanted(line)]
+        if left != lines and re.fullmatch(r"[ \t]*\[[^]]*\]\s*", "".join(left)):
+            left = left[1:]
+        kept += left
+    return "".join(kept)
+
+
 def head(text: str, section: str) -> int | None:
     """The number of a section's first line in an INI file; a comment may stand behind it."""
     form = re.compile(rf"\s*\[{re.escape(section)}\]")

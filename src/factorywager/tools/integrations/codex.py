@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import tomllib
 from collections.abc import Mapping, Sequence
 from textwrap import wrap
@@ -16,6 +17,11 @@ from .change import ToolChange, taken
 TOOL_TIMEOUT: Final = 3660  # seconds; a minute more than the longest `timeout` that the server's tools accept
 
 _TABLE: Final = ("mcp_servers", "factorywager")
+# With the empty line above it, and without the comments above the next table.
+_OWN_TABLE: Final = re.compile(
+    r"""^\n?[ \t]*\[mcp_servers\.["']?factorywager["']?[].].*\n?(?:(?:[ \t]*(?:#.*)?\n)*[ \t]*[^\s[#].*\n?)*""",
+    re.MULTILINE,
+)
 # Without `required`, Codex waits only one second for the server before it sends its first request.
 _SETTINGS: Final = {"required": True, "startup_timeout_sec": 30, "tool_timeout_sec": TOOL_TIMEOUT}
 
@@ -47,6 +53,13 @@ def add_entry(text: str, path: str) -> str:
     except CorruptError:
         raise taken(path, "servers are not defined as [mcp_servers.NAME] tables") from None
     return new
+
+
+def remove_entry(text: str, path: str) -> str:
+    """The text without our table and its subtables; unchanged if the server is defined in another way."""
+    wanted, new = load_toml(text, path), _OWN_TABLE.sub("", text)
+    del wanted[_TABLE[0]][_TABLE[1]]
+    return new if {_TABLE[0]: {}} | load_toml(new, path) == wanted else text
 
 
 def update_entry(text: str, entry: Mapping[str, Any], path: str) -> ToolChange:

@@ -3,17 +3,24 @@
 from __future__ import annotations
 
 import json
+import re
+from base64 import b64encode
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from ...errors import ConflictError, CorruptError
-from ..helpers.question import entry_name, place_and_user
+from ...flow import Flow
+from ..helpers import docker as docker_helper
+from ..helpers.question import Question, entry_name, place_and_user
 from .change import Exists, LoginCall, ToolChange, ToolLogin, json_object, taken, written_json
+from .logins import StoredLogins
 
 PROGRAM: Final = "docker-credential-factorywager"
+SETTING: Final = re.compile(r':\s*"factorywager"')
 
 _HUB: Final = "https://index.docker.io/v1/"
 _OWN: Final = "factorywager"
+_IDENTITY: Final = "<token>"  # docker-credential-helpers has this user name for an identity token
 _LOGIN: Final = {"auth", "username", "password", "identitytoken"}
 
 
@@ -28,7 +35,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     helpers = dict(document.get("credHelpers") or {})
     elsewhere = _in_another_store(document, logins, helpers)
     values: dict[str, str] = {}
-    own = [key for key in logins if _host(key) not in elsewhere]
+    own = [key for key in logins if _host(key) not in elsewhere and helpers.get(_host(key), _OWN) == _OWN]
     for registry in dict.fromkeys(map(_host, chosen or own or logins or (_HUB,))):
         if helpers.get(registry, _OWN) != _OWN:
             raise taken(paths[0], f"{registry} already uses the credential helper {helpers[registry]}")
@@ -51,6 +58,32 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         )
     document["credHelpers"] = helpers
     return ToolChange((written_json(document, texts[0]),), values, advice=advice)
+
+
+def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
+    document = json_object(texts[0], paths[0])
+    helpers, auths = document.get("credHelpers") or {}, document.get("auths") or {}
+    accounts = {name: place_and_user("docker", name) or ("", "") for name in (yield from logins.list_names("docker"))}
+    for registry in [registry for registry, helper in helpers.items() if helper == _OWN]:
+        del helpers[registry]
+        keys = sorted((key for key in auths if _host(key) == registry), key=lambda key: key != registry)
+        if any(isinstance(auths[key], dict) and any(map(auths[key].get, _LOGIN)) for key in keys):
+            continue
+        asked = docker_helper.question(["get"], registry.encode(), {})
+        places = asked.places if isinstance(asked, Question) else ()
+        name = next((name for place in places for name in accounts if accounts[name][0] == place), None)
+        if name is None:
+            logins.omit(entry_name("docker", registry), "it is not in the store")
+        elif document.get("credsStore") and not logins.was_moved(name):
+            logins.omit(name, f"docker uses {document['credsStore']} (credsStore) again, and needs a `docker login`")
+        elif (value := (yield from logins.read(name, multiline=True))) is not None:
+            key, user = keys[0] if keys else registry, accounts[name][1]
+            login = {"auth": b64encode(f"{user}:{'' if user == _IDENTITY else value}".encode()).decode()}
+            auths[key] = (auths.get(key) or {}) | login | ({"identitytoken": value} if user == _IDENTITY else {})
+            document["auths"] = auths
+    if not helpers:
+        document.pop("credHelpers", None)
+    return (written_json(document, texts[0]),)
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
@@ -90,7 +123,7 @@ def _moved(registry: str, login: dict[str, Any], path: str) -> dict[str, str]:
         user, password = _read_auth(auth, registry, path)
     token = login.pop("identitytoken", None)
     if token:
-        return {entry_name("docker", registry, "<token>"): token}  # docker-credential-helpers has this name for it
+        return {entry_name("docker", registry, _IDENTITY): token}
     return {entry_name("docker", registry, user): password} if password else {}
 
 

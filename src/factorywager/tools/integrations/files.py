@@ -1,4 +1,4 @@
-"""The files of tools: where they are, and `Changed`, which is put in place in one step and comes back."""
+"""The files of tools: where they are, and `Changed`, which is put in place in one step."""
 
 from __future__ import annotations
 
@@ -10,17 +10,17 @@ from ...errors import ConflictError, PlatformError, UnavailableError
 from ...flow import Flow
 from ...model.home import user_home
 from ...transports.files.descriptor import Failures
-from ...transports.files.exchange import FileDraft
+from ...transports.files.exchange import FileDraft, read_if_there
 from ...transports.files.private import make_public_directory, remove
 from ...transports.files.reading import FileKind
 from ...transports.files.writing import rehearse_over
 from ...transports.processes import find
 from .. import registry
 from .change import ToolChange, is_executable
-from .difference import shown, taken_back
+from .difference import shown
 
 if TYPE_CHECKING:
-    from ..interfaces import Integrable, Layered
+    from ..interfaces import FindsSetting, HasSetting, Integrable, Layered
 
 CONFIGURATION: Final = FileKind("a configuration file", 16 << 20, Failures(hints={ConflictError: "try again"}))
 
@@ -54,10 +54,31 @@ def plan_change(
     return module.change(paths, texts, places, program)
 
 
-def restored(change: Changed, present: bytes | None) -> Changed:
-    """The way back of a change, with whatever else has been changed in the file since."""
-    path, before, after = change
-    return Changed(path, present, taken_back(present, before, after or b"", path))
+def read_text(path: str) -> str | None:
+    """Return a tool's file, or ``None`` if there is none."""
+    raw = read_if_there(path, CONFIGURATION)
+    return None if raw is None else raw.decode("utf-8", "surrogateescape")
+
+
+def list_changes(before: Mapping[str, str | None], after: Mapping[str, str | None]) -> list[Changed]:
+    """Return the files whose texts differ."""
+    return [
+        Changed(
+            path, *(None if text is None else text.encode("utf-8", "surrogateescape") for text in (before[path], new))
+        )
+        for path, new in after.items()
+        if new != before[path]
+    ]
+
+
+def find_setting(tool: str, paths: Sequence[str], texts: Sequence[str | None]) -> str | None:
+    """Return the first file that makes the tool use the store, also if it was set up by hand."""
+    module = registry.integration(tool)
+    if hasattr(module, "find_setting"):
+        return cast("FindsSetting", module).find_setting(paths, texts)
+    setting = cast("HasSetting", module).SETTING
+    found = (path for path, text in zip(paths, texts, strict=True) if setting.search((text or "").lstrip("\ufeff")))
+    return next(found, None)
 
 
 def draft_of(path: str) -> FileDraft:

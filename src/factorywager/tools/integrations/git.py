@@ -8,23 +8,30 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Mapping, Sequence
 from typing import Final
-from urllib.parse import unquote
+from urllib.parse import quote, unquote
 
 from ...errors import ArgumentValueError
 from ...flow import Flow
 from ..helpers.git import account
 from ..helpers.question import entry_name, place_and_user
 from . import git_helpers
-from .change import Exists, LoginCall, ToolChange, ToolLogin, appended, taken
+from .change import Exists, LoginCall, ToolChange, ToolLogin, appended, drop_lines, taken
 from .git_config import GitConfig, GitSetting, covers_url, list_helpers, read_config
 from .git_helpers import HELPER, OWN, is_default_store, is_own
+from .logins import StoredLogins
 
 PROGRAM: Final = git_helpers.PROGRAM
+SETTING: Final = re.compile(r"^[^#;\n]*\b(?i:helper)\s*=.*factorywager", re.MULTILINE)
 
 # A line of `git credential-store`, which encodes each part (git's builtin/credential-store.c, store_credential_file).
 _LOGIN: Final = re.compile(r"(https?://)([^:@/]+):([^@/]*)@([^/]+)(?:/(.*))?")
 _PATH: Final = re.compile(rf"/[\w/.+@%:, -]*/{PROGRAM}")  # what a shell reads as it is, but for spaces
 _USER: Final = re.compile(r"^\s*username\s*=", re.MULTILINE | re.IGNORECASE)
+# Our helper without options, and the empty value above it.
+_OWN_LINES: Final = re.compile(
+    rf'^(?:[ \t]*helper *= *\n)?[ \t]*helper *= *"?(?:{OWN}|[^\n!]*{PROGRAM})"?[ \t]*(?:\n|\Z)', re.MULTILINE
+)
+_HEADER: Final = re.compile(r'[ \t]*\[(?i:credential)(?: +"(.*)")?\]')
 _NEEDS_QUOTES: Final = re.compile(r"[#;]|^\s|\s$")
 _URL: Final = re.compile(r'[a-z][a-z0-9+.-]*://[^\s"\\]+')
 _NO_GIT: Final = (
@@ -107,6 +114,39 @@ def change(
     return ToolChange((text, *left), values, advice=advice if config else _NO_GIT, warnings=warnings)
 
 
+def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
+    text, urls, order = _without_sections(texts[0] or "", (yield from logins.list_names("git")))
+    kept = list(texts[1:])
+    there: dict[str, str] = {}
+    for each in kept:
+        _without_logins(each, (), (), there, by_path=False)
+    accounts = {name: place_and_user("git", name) or ("", "") for name in order if name not in there}
+    lines: dict[tuple[str, str], str] = {}
+    for name, (place, user) in accounts.items():
+        if not any(covers_url(url, place) for url in urls):
+            continue
+        # Plaintext is of use only to `git credential-store`.
+        if not (logins.was_moved(name) or (logins.moved is None and kept != [None, None])) and not (
+            yield from _uses_store(place, paths, logins.environment)
+        ):
+            logins.omit(name, "git has no file for it, and will prompt")
+        elif (value := (yield from logins.read(name, multiline=True))) is not None:
+            password, *attributes = value.splitlines()
+            if all(each.startswith(("password_expiry_utc=", "oauth_refresh_token=")) for each in attributes):
+                lines[place, user] = password
+            else:
+                logins.omit(name, "git's credentials file cannot hold such a value")
+    used = [path in logins.changed for path in paths[1:]] if logins.moved else [each is not None for each in kept]
+    at = 1 if used == [False, True] else 0
+    for (place, user), password in lines.items():
+        # A line with a path answers for the host too, and was stored under both names.
+        if not any(each[0].startswith(f"{place}/") and (each[1], lines[each]) == (user, password) for each in lines):
+            scheme, _, rest = place.partition("://")
+            login = f"{quote(user or 'x-access-token', safe='')}:{quote(password, safe='')}"
+            kept[at] = appended(kept[at], f"{scheme}://{login}@{quote(rest, safe='/:')}\n")
+    return text, *kept
+
+
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
     url, user = place_and_user("git", login.entry) or ("", "")
     scheme, _, rest = url.partition("://")
@@ -121,6 +161,34 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
 
     own = ("git", *(("-c", "credential.useHttpPath=true") if path else ()), "credential", "fill")
     return (LoginCall(own, shows, request, quiet), LoginCall((PROGRAM, "get"), shows, request))
+
+
+def _without_sections(text: str, names: Sequence[str]) -> tuple[str, list[str], list[str]]:
+    """The text without what `change` added, the URLs that asked the store, and the entries in git's order."""
+    kept, urls, first = "", [], []
+    for section in re.split(r"^(?=[ \t]*\[)", text, flags=re.MULTILINE):
+        header, lines = _HEADER.match(section), section.splitlines()[1:]
+        url = (header and header[1]) or ""
+        if header and _OWN_LINES.search(section):
+            urls.append(url)
+            kept += drop_lines(_OWN_LINES.sub("\0\n", section), lambda line: line == "\0\n")
+            continue
+        users = {each[1]: name for name in names if (each := place_and_user("git", name)) and each[0] == url}
+        chosen = [name for user, name in users.items() if lines == [f"\tusername = {_quote(user)}"]]
+        is_copy = lines[1:] and lines[0] == "\thelper =" and all(each.partition("=")[2] in kept for each in lines[1:])
+        if urls and chosen and len(users) > 1:  # from `_with_first_users`
+            first += chosen
+        elif not (urls and url and is_copy):  # a host's own helper, repeated below ours
+            kept += section
+    return kept, urls, sorted(names, key=lambda name: name not in first)
+
+
+def _uses_store(url: str, paths: Sequence[str], environment: Mapping[str, str]) -> Flow[bool]:
+    """Whether git will ask `git credential-store` for a URL, once our lines no longer disable it."""
+    settings = ((yield from read_config(environment)) or GitConfig()).general
+    ours = {at - before for at, each in enumerate(settings) if is_own(each) for before in (0, 1)}
+    others = [each for at, each in enumerate(settings) if at not in ours or (each.value and not is_own(each))]
+    return any(is_default_store(each, paths) for each in list_helpers(others, url))
 
 
 def _section(url: str, helpers: Sequence[str]) -> str:

@@ -6,17 +6,22 @@ google-auth asks no program for a service account's key, nor for what ``gcloud a
 from __future__ import annotations
 
 import json
+import re
 import shlex
 from collections.abc import Mapping, Sequence
 from typing import Final
 
 from ...errors import ArgumentValueError, NotFoundError
+from ...flow import Flow
 from ..helpers.question import entry_name
 from .change import Exists, LoginCall, ToolChange, ToolLogin, json_object, taken, written_json
+from .logins import StoredLogins
 from .windows import use_slashes
 
 PROGRAM: Final = "factorywager"
+SETTING: Final = re.compile(r"factorywager[^\n]* helper google")
 
+_FORMER: Final = "factorywager_former_source"  # for the undo; Google's libraries ignore keys that they do not know
 _PATIENCE: Final = 30_000  # milliseconds; google-auth allows from 5 to 120 seconds
 _ADVICE: Final = "set GOOGLE_EXTERNAL_ACCOUNT_ALLOW_EXECUTABLES=1, or google-auth will not run the credential helper"
 
@@ -47,8 +52,22 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     source = {"executable": {"command": command, "timeout_millis": _PATIENCE}}
     if document.get("credential_source") == source:
         return ToolChange(texts)
+    if "credential_source" in document and not SETTING.search(texts[0]):
+        document[_FORMER] = document["credential_source"]
     document["credential_source"] = source
     return ToolChange((written_json(document, texts[0]),), entry=entry_name("google", name), advice=_ADVICE)
+
+
+def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
+    yield from ()
+    document = json_object(texts[0], paths[0])
+    original = json_object(logins.originals.get(paths[0]), paths[0])
+    if source := document.pop(_FORMER, None) or original.get("credential_source"):
+        document["credential_source"] = source
+    else:
+        document.pop("credential_source", None)
+        logins.omit("google:credential_source", "the former one is unknown; create the file again with gcloud")
+    return (written_json(document, texts[0]),)
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:

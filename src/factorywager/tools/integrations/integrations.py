@@ -1,15 +1,16 @@
 """`Integrations`: changes the files of other programs so that they ask the store, and takes that back.
 
-The ledger keeps each file as it was.  A process that is killed leaves every file in one of its two versions, and what
-it had written down is taken back like the rest: by the user, or by the next change of the same tool's files.
+A process that is killed leaves every file in one of its two versions.  A credential leaves a file after our setting
+is in place, and returns before that goes, so the user or the next change of the same tool's files can always undo it.
 """
 
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from functools import partial
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 from ...errors import (
     ArgumentValueError,
@@ -17,45 +18,37 @@ from ...errors import (
     LockedError,
     NotFoundError,
     PlatformError,
-    StoreError,
 )
 from ...flow import Flow
-from ...ledger.journal import Codec, Journal, Stage
+from ...ledger.journal import Journal, Stage
 from ...ledger.ledger import Ledger
-from ...ledger.records import Records, Room
+from ...ledger.records import Records
 from ...model import Ref, Secret
 from ...model.ref import HELPERS
-from ...model.stored_format import StoredFormat
 from ...operations import Operations
 from ...operations.follow import filled
 from ...stores.abilities import Lasting
-from ...transports.files.exchange import read_if_there
 from .. import registry
 from ..passwords import Passwords
 from .asking import Asked, Asking, said
-from .change import SHARED, LoginCall, ToolChange, ToolLogin, is_executable
-from .files import CONFIGURATION, Changed, draft_of, plan_change, put, rehearse, restored, startable, tool_paths
-
-
-class IntegratedFile(NamedTuple):
-    """The ledger's note of a file.
-
-    Attributes:
-        new: whether there was none before.
-    """
-
-    tool: str
-    path: str
-    new: bool
-
-
-FORMAT: Final = StoredFormat("an integration record", 1)
-INTEGRATIONS: Final = Room(
-    "integrations",
-    "integration",
-    Codec(FORMAT, IntegratedFile._asdict, lambda each: IntegratedFile(**each)),
-    moved=lambda each, way: each._replace(path=way(each.path)),
+from .change import LoginCall, ToolLogin
+from .files import (
+    Changed,
+    draft_of,
+    find_setting,
+    list_changes,
+    plan_change,
+    put,
+    read_text,
+    rehearse,
+    startable,
+    tool_paths,
 )
+from .logins import Entry, StoredLogins
+from .runs import INTEGRATIONS, IntegratedFile, encode_run, read_run
+from .undoing import Texts, plan_undo, rebuild_files, record_layouts
+
+__all__ = ["INTEGRATIONS", "IntegratedFile", "IntegrationOutcome", "Integrations"]
 
 
 class IntegrationOutcome(NamedTuple):
@@ -66,6 +59,9 @@ class IntegrationOutcome(NamedTuple):
         advice: a step for the user.
         asked: what the tool was asked for, or would be in a dry run.
         warnings: settings of the tool that override ours.
+        replaced: those of ``stored`` that had another value.
+        restored: the entries that an undo wrote back to the files.
+        omitted: the others that it would have, with the reason.
     """
 
     files: Sequence[Changed]
@@ -74,6 +70,9 @@ class IntegrationOutcome(NamedTuple):
     advice: str | None = None
     asked: Sequence[Asked] = ()
     warnings: Sequence[str] = ()
+    replaced: Sequence[str] = ()
+    restored: Sequence[str] = ()
+    omitted: Sequence[tuple[str, str]] = ()
 
 
 class Integrations:
@@ -112,10 +111,11 @@ class Integrations:
         """Set a tool up to ask the store; a rehearsal writes nothing.
 
         The tool has to get each login that leaves its files, and what the store already has for it.  If it does not,
-        files and entries are as before.
+        files and entries are as before.  The tool uses the login in its files, so that replaces a stored one.
 
         Raises:
-            ConflictError: its files have another arrangement in the place of ours, or the store has another value.
+            ConflictError: its files have another arrangement in the place of ours, or the store has another value
+                and keeps no history.
             PlatformError: the tool would not find our program, or does not get a login.
             LockedError: the tool could not be asked.
             ArgumentValueError: it has no such place, or the store ends with this process.
@@ -132,116 +132,125 @@ class Integrations:
         if not rehearsing:
             yield from self._recover(tool)
         paths = tool_paths(tool, self._environment, self._root)
-        before = [read_if_there(path, CONFIGURATION) for path in paths]
-        texts = [None if raw is None else raw.decode("utf-8", "surrogateescape") for raw in before]
+        before = {path: read_text(path) for path in paths}
+        texts = [before[path] for path in paths]
         change = yield from plan_change(module, paths, texts, places, program, self._environment)
-        values = yield from filled(self._operations, change.values)
-        change = change._replace(values=values, passwords=(yield from filled(self._operations, change.passwords)))
-        after = [None if text is None else text.encode("utf-8", "surrogateescape") for text in change.texts]
-        files = [Changed(*each) for each in zip(paths, before, after, strict=True) if each[1] != each[2]]
-        logins = [
-            *(ToolLogin(name, value) for name, value in change.values.items()),
-            *(ToolLogin(service, value, user) for (service, user), value in change.passwords.items()),
-        ]
+        values = {(HELPERS, name): value for name, value in change.values.items()} | {**change.passwords}
+        values = yield from filled(self._operations, values)
+        after = before | {path: new for path, new in zip(paths, change.texts, strict=True) if new != before[path]}
+        files = list_changes(before, after)
+        logins = [_as_login(*each) for each in values.items()]
         stored = [said(login) for login in logins]
         there = (yield from self._operations.get(Ref(HELPERS, change.entry))) if change.entry else None
         missing = change.entry if there is None else None
         asked: Sequence[Asked] = ()
+        earlier: dict[Entry, str | None] = {}
         if files:
             if change.entry and there is not None:
                 logins.append(ToolLogin(change.entry, self._operations.text(Ref(HELPERS, change.entry), there)))
             calls = {login: module.calls(login, paths, change.texts) for login in logins}
             asking = Asking(tool, self._environment, self._store_named, self._operations.timeout)
             if rehearsing:
-                yield from self._store(change, [])
+                yield from self._store(values, earlier)
                 yield from self._records.rehearse()
                 rehearse(files)
                 asked = [asking.planned(*each) for each in calls.items()]
             else:
-                shared = [
-                    Changed(path, None, text) for path, text in zip(paths, before, strict=True) if _is_shared(text)
-                ]
-                asked = yield from self._move(tool, change, files, shared, asking, calls)
-        return IntegrationOutcome(files, stored, missing, change.advice if files else None, asked, change.warnings)
+                asked = yield from self._move(
+                    tool, paths, before, after, values, earlier, asking, calls, change.warnings
+                )
+        replaced = [_describe(entry) for entry, value in earlier.items() if value is not None]
+        advice = change.advice if files else None
+        return IntegrationOutcome(files, stored, missing, advice, asked, change.warnings, replaced)
 
     def undo(self, tool: str) -> Flow[IntegrationOutcome]:
-        """Take back every change of a tool's files; entries stay.  A rehearsal writes nothing.
+        """Remove our setting from a tool's files, and write back its credentials; entries stay.
+
+        A rehearsal writes nothing.
 
         Raises:
-            NotFoundError: there is none.
-            ConflictError: a file has been changed in the same place since; then all are left as they are.
+            NotFoundError: the tool is not set up.
+            ConflictError: our setting has been edited; then all files are left as they are.
         """
-        rehearsing = self._operations.caller.rehearsing
-        ledger = None if rehearsing else (yield from self._hold())
+        ledger = None if self._operations.caller.rehearsing else (yield from self._hold())
         try:
-            every = yield from self._records.journals()
-            journals = [each for each in every if each.items[0].tool == tool]
-            if self._root is not None:  # other projects stay as they are
-                paths = tool_paths(tool, self._environment, self._root)
-                journals = [each for each in journals if each.items[0].path in paths]
-            if not journals:
-                raise NotFoundError(
-                    f"nothing to undo: this store has no undo data for {tool}",
-                    hint="if you set it up with another store, select that store with FACTORYWAGER_STORE. "
-                    "`fw protect` deletes the undo data of a protected token; then edit the tool's settings by hand",
-                )
-            back: list[tuple[Journal[IntegratedFile], list[Changed]]] = []
-            files: dict[str, bytes | None] = {}
-            others = _of_others(tool, every)
-            for journal in reversed(journals):
-                changes = yield from self._backwards(journal, files, others)
-                files |= {each.path: each.after for each in changes}
-                back.append((journal, changes))
+            paths, runs = tool_paths(tool, self._environment, self._root), []
+            for journal in (yield from self._records.journals()):
+                # other projects stay as they are
+                if journal.items[0].tool == tool and (self._root is None or journal.items[0].path in paths):
+                    runs.append((yield from read_run(self._records, journal)))
+            logins = StoredLogins(self._environment, self._operations)
+            present, undone = yield from plan_undo(tool, paths, runs, logins, (yield from self._records.fingerprints()))
+            files = list_changes(present, undone)
             if ledger is None:
                 yield from self._records.rehearse()
-                rehearse([each for _, changes in back for each in changes])
+                rehearse(files)
             else:
-                for journal, changes in back:
-                    for each in changes:
-                        put(each)
-                    yield from ledger.drop(journal)
+                _put_back(files)
+                yield from ledger.drop(*(run.journal for run in runs))
         finally:
             self._close(ledger)
-        first = {each.path: each.before for _, changes in reversed(back) for each in changes}
-        return IntegrationOutcome(
-            [Changed(path, first[path], after) for path, after in files.items() if first[path] != after]
-        )
+        if not files:
+            raise NotFoundError(
+                f"nothing to undo: {tool} is not set up in {paths[0]}",
+                hint="run `fw integrate --list` to see what is set up, and where",
+            )
+        omitted = [(_describe(entry), reason) for entry, reason in logins.omitted.items()]
+        return IntegrationOutcome(files, restored=[*map(_describe, logins.values)], omitted=omitted)
+
+    def list_recorded(self) -> Flow[list[tuple[str, str]]]:
+        """Return the tools and files that journals name and that are still set up, such as those of other projects."""
+        try:
+            journals = yield from self._records.journals()
+        finally:
+            self._records.close()
+        found = {}
+        for journal in journals:
+            tool, paths = journal.items[0].tool, [item.path for item in journal.items]
+            if path := find_setting(tool, paths, [*map(read_text, paths)]):
+                found[tool, path] = True
+        return [*found]
 
     # --- within ---------------------------------------------------------------------------------
 
-    def _store(self, change: ToolChange, made: list[Callable[[], Flow[object]]]) -> Flow[None]:
+    def _store(self, values: Mapping[Entry, str], earlier: dict[Entry, str | None]) -> Flow[None]:
         """Store what leaves the files.
 
         Args:
-            made: gets what deletes each entry that was not there.
+            earlier: gets the former value of each entry that is written.
         """
-        for name, value in change.values.items():
-            wanted = Secret(value.encode("utf-8", "surrogateescape"))
-            ref = Ref(HELPERS, name)
+        for entry, value in values.items():
+            present = yield from self._read(entry)
+            if present == value:
+                continue
+            if present is not None:
+                yield from self._require_history(Ref(*entry))
+            earlier[entry] = present
+            yield from self._write(entry, value)
 
-            def make(wanted: Secret = wanted, ref: Ref = ref) -> Secret:
-                made.append(lambda: self._operations.delete(ref))
-                return Secret(wanted.bytes)
+    def _read(self, entry: Entry) -> Flow[str | None]:
+        if entry[0] != HELPERS:  # what python-keyring's callers ask for, as its command answers them
+            return (yield from Passwords(self._operations).get(*entry))
+        if (value := (yield from self._operations.get(Ref(*entry)))) is None:
+            return None
+        with value.lease() as view:
+            return bytes(view).decode("utf-8", "surrogateescape")
 
-            stored = yield from self._operations.get_or_create(ref, make)
-            same = stored == wanted
-            stored.wipe()
-            wanted.wipe()
-            if not same:
-                raise self._differs(ref)
-        there = Passwords(self._operations)  # what python-keyring's callers ask for, as its command answers them
-        for (service, user), password in change.passwords.items():
-            present = yield from there.get(service, user)
-            if present is None:
-                made.append(lambda service=service, user=user: there.delete(service, user))  # type: ignore[misc]
-                yield from there.set(service, user, Secret(password.encode("utf-8", "surrogateescape")))
-            elif present != password:
-                raise self._differs(Ref(service, user))
+    def _write(self, entry: Entry, value: str | None) -> Flow[object]:
+        passwords = None if entry[0] == HELPERS else Passwords(self._operations)
+        if value is None:
+            return passwords.delete(*entry) if passwords else self._operations.delete(Ref(*entry))
+        secret = Secret(value.encode("utf-8", "surrogateescape"))
+        return passwords.set(*entry, secret) if passwords else self._operations.set(Ref(*entry), secret)
 
-    def _differs(self, ref: Ref) -> StoreError:
-        return self._operations.error(
+    def _require_history(self, ref: Ref) -> Flow[None]:
+        """Raise unless the store will keep the value that is replaced."""
+        with suppress(ArgumentValueError):
+            if (yield from self._operations.versions(ref)):
+                return
+        raise self._operations.error(
             ConflictError,
-            "the stored value differs from the one in the tool's file; nothing was changed",
+            "the stored value differs from the one in the tool's file, and has no history; nothing was changed",
             ref,
             hint="delete the stored secret or remove the value from the file, then try again",
         )
@@ -249,31 +258,26 @@ class Integrations:
     def _move(
         self,
         tool: str,
-        change: ToolChange,
-        files: Sequence[Changed],
-        shared: Sequence[Changed],
+        paths: Sequence[str],
+        before: Texts,
+        after: Texts,
+        values: Mapping[Entry, str],
+        earlier: dict[Entry, str | None],
         asking: Asking,
         calls: Mapping[ToolLogin, Sequence[LoginCall]],
+        warnings: Sequence[str],
     ) -> Flow[list[Asked]]:
-        """Store what leaves the files, write them, and have the tool ask for it; or leave everything as it was.
-
-        Args:
-            shared: files that are there already, noted so that they stay while a tool needs them.
-        """
-        made: list[Callable[[], Flow[object]]] = []
+        """Store what leaves the files, write them, and have the tool ask for it; or leave everything as it was."""
+        files = list_changes(before, after)
         journal: Journal[IntegratedFile] | None = None
         ledger = yield from self._hold()
         try:
             try:
-                yield from self._store(change, made)
-                noted = [*files, *shared]
-                notes = [IntegratedFile(tool, each.path, each.before is None) for each in noted]
-                kept = {
-                    f"{at}/{name}": Secret(getattr(each, name) or b"")
-                    for at, each in enumerate(noted)
-                    for name in _KEPT
-                }
-                journal = yield from ledger.begin(notes, kept, self._now)
+                prints = ledger.fingerprints
+                layouts = yield from record_layouts(tool, paths, before, after, values, self._environment, prints)
+                yield from self._store(values, earlier)
+                notes = [IntegratedFile(tool, path, before[path] is None) for path in paths]
+                journal = yield from ledger.begin(notes, encode_run([*values], layouts), self._now)
                 for each in files:
                     put(each)
                 asked = []
@@ -285,17 +289,19 @@ class Integrations:
                             raise
                         asked.append(asking.planned(login, ways))
                     except PlatformError as error:
-                        error.hint = "; ".join(change.warnings) or error.hint  # the likely cause
+                        error.hint = "; ".join(warnings) or error.hint  # the likely cause
                         raise
                 yield from ledger.reach(journal, Stage.DONE)
                 return asked
             except (Exception, KeyboardInterrupt):
                 if journal is not None:
-                    for each in reversed(files):
+                    written = [each for each in files if read_text(each.path) != before[each.path]]
+                    for each in files:
                         draft_of(each.path).remove()
-                        put(restored(each, read_if_there(each.path, CONFIGURATION)))
-                for delete in made:
-                    yield from delete()
+                    # Raises if the tool has written a file meanwhile; the entries then stay for `--undo`.
+                    _put_back([Changed(each.path, each.after, each.before) for each in written])
+                for entry, value in earlier.items():
+                    yield from self._write(entry, value)
                 if journal is not None:
                     yield from ledger.drop(journal)
                 raise
@@ -308,12 +314,21 @@ class Integrations:
             return
         ledger = yield from self._hold()
         try:
-            journals = yield from ledger.journals()
-            for journal in reversed(journals):
-                if _is_left(tool, journal):
-                    for each in (yield from self._backwards(journal, {}, _of_others(tool, journals))):
-                        put(each)
+            for journal in reversed((yield from ledger.journals())):
+                if not _is_left(tool, journal):
+                    continue
+                run = yield from read_run(self._records, journal)
+                present = {path: read_text(path) for path in run.paths}
+                logins = StoredLogins(self._environment, self._operations)
+                for service, name in run.entries:
+                    yield from logins.read(name, service, multiline=True)
+                rebuilt = yield from rebuild_files(tool, run, present, logins, ledger.fingerprints)
+                # A new file has no credential, and another tool may share it by now.
+                if rebuilt.keys() >= {*run.changed} - {item.path for item in journal.items if item.new}:
+                    _put_back(list_changes(present, rebuilt))
                     yield from ledger.drop(journal)
+                else:  # this change completes it, and `--undo` reverts both
+                    yield from ledger.reach(journal, Stage.DONE)
         finally:
             self._close(ledger)
 
@@ -323,35 +338,11 @@ class Integrations:
         try:
             for journal in (yield from ledger.journals()):
                 for note in journal.items:
-                    draft_of(note.path).remove()  # the ledger has both versions
+                    draft_of(note.path).remove()
         except BaseException:
             ledger.close()
             raise
         return ledger
-
-    def _kept(self, journal: Journal[IntegratedFile]) -> Flow[list[Changed]]:
-        names = [f"{at}/{name}" for at in range(len(journal.items)) for name in _KEPT]
-        kept = {name: _bytes(value) for name, value in (yield from self._records.kept_many(journal, names)).items()}
-        return [
-            Changed(note.path, None if note.new else kept[f"{at}/before"], kept[f"{at}/after"])
-            for at, note in enumerate(journal.items)
-        ]
-
-    def _backwards(
-        self, journal: Journal[IntegratedFile], files: Mapping[str, bytes | None], others: Collection[str]
-    ) -> Flow[list[Changed]]:
-        """The files of one change after it is undone, given those after later changes were undone.
-
-        Args:
-            others: the files of other tools, which keep what they share.
-        """
-        changes = []
-        for each in (yield from self._kept(journal)):
-            if each.path in others and _is_shared(each.after):
-                continue
-            present = files[each.path] if each.path in files else read_if_there(each.path, CONFIGURATION)
-            changes.append(restored(each, present))
-        return changes
 
     def _close(self, ledger: Ledger[IntegratedFile] | None) -> None:
         self._records.close()
@@ -359,24 +350,20 @@ class Integrations:
             ledger.close()
 
 
-_KEPT: Final = ("before", "after")
-_KEYRING_MODULE: Final = b"factorywager.contrib.keyring_command"
-
-
-def _of_others(tool: str, journals: Sequence[Journal[IntegratedFile]]) -> set[str]:
-    """The files that other tools need."""
-    return {note.path for each in journals if each.items[0].tool != tool for note in each.items}
-
-
 def _is_left(tool: str, journal: Journal[IntegratedFile]) -> bool:
     return journal.unfinished and journal.items[0].tool == tool
 
 
-def _bytes(value: Secret) -> bytes:
-    with value.lease() as view:
-        return bytes(view)
+def _put_back(files: Sequence[Changed]) -> None:
+    """The credentials return before our setting goes."""
+    for each in reversed(files):
+        draft_of(each.path).remove()
+        put(each)
 
 
-def _is_shared(text: bytes | None) -> bool:
-    """Whether it is our ``keyring``, which pip and uv both start: a script, or on Windows a launcher."""
-    return text is not None and (text.startswith(SHARED.encode()) or (is_executable(text) and _KEYRING_MODULE in text))
+def _as_login(entry: Entry, value: str) -> ToolLogin:
+    return ToolLogin(entry[1], value) if entry[0] == HELPERS else ToolLogin(entry[0], value, entry[1])
+
+
+def _describe(entry: Entry) -> str:
+    return said(_as_login(entry, ""))

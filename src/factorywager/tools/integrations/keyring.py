@@ -8,14 +8,20 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
-from urllib.parse import unquote
+from urllib.parse import quote, unquote
 
+from ...flow import Flow
 from ...model.reference import SCHEME
 from ...model.shell import quote_argument
-from .change import SHARED, Exists, directories, starter, taken
+from .change import SHARED, Exists, directories, drop_lines, is_executable, starter, taken
+from .files import read_text, tool_paths
+from .logins import StoredLogins
 
 PROGRAM: Final = "factorywager-keyring"
+MARK: Final = "# factorywager answers as `keyring`\n"
 
+_PROVIDER: Final = re.compile(r"""^keyring[-_]provider\s*[=:]\s*["']?subprocess\b""", re.MULTILINE)
+_USER: Final = re.compile(r"(https?://)([^:@/\s\"']+)@([^/\s\"']+)([^\s\"']*)")
 _LOGIN: Final = re.compile(r"(https?://)([^:@/\s\"']+):([^@/\s\"']+)@([^/\s\"']+)([^\s\"']*)")
 _REFERENCE: Final = re.compile(rf"[\s=\"']{SCHEME}")
 _COMMENT: Final = re.compile(r"(?:^|\s)[#;].*", re.DOTALL)
@@ -47,6 +53,46 @@ def command(path: str, text: str | None, program: str) -> str:
     if "factorywager" not in text:
         raise taken(path, "another `keyring` command is already installed there")
     return text
+
+
+def find_setting(paths: Sequence[str], texts: Sequence[str | None]) -> str | None:
+    """The tool's file, if it asks our ``keyring``.  `pip config set` drops our comment."""
+    text = (texts[0] or "").lstrip("\ufeff")
+    is_set_up = MARK.strip() in text or (
+        _PROVIDER.search(text) and any("factorywager" in (each or "") for each in texts[1:])
+    )
+    return paths[0] if is_set_up else None
+
+
+def revert(
+    paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins, asked: Callable[[str], str], other: str
+) -> Flow[Sequence[str | None]]:
+    """The text with passwords in its URLs again, and ``keyring`` if the other tool still needs it.
+
+    Args:
+        asked: see `without_passwords`.
+    """
+    restored = ""
+    text = drop_lines(texts[0] or "", lambda line: line.strip() == MARK.strip() or _PROVIDER.match(line))
+    for line in text.splitlines(keepends=True):
+        at = 0
+        for found in _USER.finditer(_COMMENT.sub("", line)):
+            scheme, user, host, rest = found.groups()
+            for service in (asked(f"{scheme}{host}{rest}"), host):
+                # These files are often readable by others, so they get back only what they had.
+                if logins.may_have_moved(unquote(user), service) and (
+                    password := (yield from logins.read(unquote(user), service))
+                ):
+                    restored += f"{line[at : found.end(2)]}:{quote(password, safe='')}"
+                    at = found.end(2)
+                    break
+        restored += line[at:]
+    script, others = texts[1] or "", tool_paths(other, logins.environment)
+    is_ours = script.startswith(SHARED) or (
+        is_executable(script.encode("utf-8", "surrogateescape")) and "factorywager.contrib.keyring_command" in script
+    )
+    is_needed = others[1] == paths[1] and find_setting(others, [read_text(others[0]), script])
+    return restored, None if is_ours and not is_needed else texts[1]
 
 
 def find_override(tool: str, environment: Mapping[str, str]) -> list[str]:

@@ -8,14 +8,20 @@ from __future__ import annotations
 
 import json
 import re
+from base64 import b64decode, b64encode
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from ...errors import CorruptError, NotFoundError
-from ..helpers.question import entry_name
+from ...flow import Flow
+from ...model import Secret
+from ..helpers import kubectl as helper
+from ..helpers.question import FoundCredential, Question, entry_name
 from .change import Exists, LoginCall, ToolChange, ToolLogin, directories, taken
+from .logins import StoredLogins
 
 PROGRAM: Final = "factorywager"
+SETTING: Final = re.compile(r"^[^#\n]*\bcommand: .*factorywager", re.MULTILINE)
 
 _USERS: Final = re.compile(r"^users:\n(?:(?:-| ).*\n?)*", re.MULTILINE)
 _USER: Final = re.compile(
@@ -23,6 +29,9 @@ _USER: Final = re.compile(
 )
 _COMMENT: Final = re.compile(r"(?:^|\s+)#.*")
 _PLAIN: Final = ("token", "client-certificate-data", "client-key-data")
+_CREDENTIALS: Final = (*_PLAIN, "tokenFile", "client-certificate", "client-key", "username", "auth-provider")
+_EXEC: Final = re.compile(r"^( *)exec:\n(?:\1 .*(?:\n|\Z))*", re.MULTILINE)
+_PEM: Final = re.compile(r"-----BEGIN .*?-----END [^-]*-----\s*", re.DOTALL)
 _ASKS: Final = "command: factorywager"
 _FORMER: Final = re.compile(r"(?<=apiVersion: client\.authentication\.k8s\.io/)v1$", re.MULTILINE)
 # With `--dry-run=client` kubectl reads the user's plug-in and sends nothing.  Google's kubectl also asks the server for
@@ -73,8 +82,10 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
             )
         at, user = found[name]
         indent, _, block = user.groups()
-        said = _said(block)
-        if _ASKS in block or not (places or said):
+        plugin, asked = _find_plugin(block)
+        said = _said(block.replace(plugin, ""))
+        has_newer = asked == name and ("token" in said or said.keys() >= {*_PLAIN[1:]})  # from `set-credentials`
+        if (_ASKS in block and not has_newer) or not (places or said):
             written[at] = _renewed(written[at] or "", block)
             continue
         if not said.keys() <= set(_PLAIN):
@@ -92,6 +103,24 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     if written == list(texts) and not any(_ASKS in (text or "") for text in texts):
         raise taken(paths[0], "no user has an embedded token or key")
     return ToolChange(written, values, entry)
+
+
+def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
+    written = list(texts)
+    for at, text in enumerate(texts):
+        for user in _users(text or ""):
+            plugin, name = _find_plugin(user[3])
+            if not plugin:
+                continue
+            block = user[3].replace(plugin, "")
+            if not _said(block).keys() & {*_CREDENTIALS}:
+                fields = yield from _read_fields(entry_name("kubectl", name), logins)
+                block = user[3].replace(
+                    plugin, "".join(f"{user[1]}    {key}: {each}\n" for key, each in fields.items())
+                )
+            head = user[0].removesuffix(user[3])
+            written[at] = (written[at] or "").replace(user[0], head + block if block else f"{head.rstrip()} {{}}\n", 1)
+    return written
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
@@ -127,6 +156,36 @@ def _said(block: str) -> dict[str, str]:
     return said
 
 
+def _find_plugin(block: str) -> tuple[str, str]:
+    """The lines of our plug-in in a user's block, which kubectl reformats, and the name that it asks for."""
+    from ...formats.yaml_tree import read_documents
+
+    found = _EXEC.search(block)
+    if found and _ASKS in found[0]:
+        plugin = read_documents(found[0], "the kubeconfig")[0]["exec"]
+        words = [str(word) for word in plugin.get("args") or ()]
+        if words[:-1] == ["helper", "kubectl"] and not plugin.get("env"):
+            return found[0], words[-1]
+    return "", ""
+
+
+def _read_fields(name: str, logins: StoredLogins) -> Flow[dict[str, str]]:
+    """A stored credential as the fields of a user."""
+    if (value := (yield from logins.read(name, multiline=True))) is None:
+        return {}
+    try:
+        status = json.loads(helper.answer(Question("kubectl", "get"), FoundCredential("", Secret(value))).data)[
+            "status"
+        ]
+    except CorruptError as error:
+        logins.omit(name, error.message)
+        return {}
+    if token := status.get("token"):
+        return {"token": token if re.fullmatch(r"[A-Za-z][\w.+/=~-]{5,}", token) else json.dumps(token)}
+    parts = (status["clientCertificateData"], status["clientKeyData"])
+    return {key: b64encode(part.encode()).decode() for key, part in zip(_PLAIN[1:], parts, strict=True)}
+
+
 def _renewed(text: str, block: str) -> str:
     """A file whose plug-in of ours every kubectl knows."""
     return text.replace(block, _FORMER.sub("v1beta1", block)) if _ASKS in block else text
@@ -144,12 +203,12 @@ def _value(said: Mapping[str, str], name: str, path: str) -> str:
     """
     if "token" in said:
         return said["token"]
-    from ...formats.manifests import of_base64
-
-    certificate, key = (of_base64(said.get(field, "")) for field in _PLAIN[1:])
-    if certificate is None or key is None:
+    try:
+        texts = [b64decode(said.get(field, ""), validate=True).decode(errors="replace") for field in _PLAIN[1:]]
+    except ValueError:
         raise CorruptError(
             f"{path}: the certificate or key of user {name} is not valid base64 of a PEM text",
             hint="fix the file, then try again",
-        )
-    return certificate + key
+        ) from None
+    # kubectl skips the text around the blocks, such as OpenSSL's "Bag Attributes", which can be in any encoding
+    return "".join("".join(_PEM.findall(text)) or text for text in texts)

@@ -10,9 +10,10 @@ from __future__ import annotations
 
 import re
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
+from ...flow import Flow
 from ...model import Ref
 from ...model.home import config_directory
 from ...model.ref import HELPERS
@@ -20,12 +21,16 @@ from ...model.reference import SCHEME, written
 from ...transports.processes import python
 from ..helpers.question import entry_name, place_and_user
 from .change import Exists, LoginCall, ToolChange, ToolLogin, appended, prints, taken
+from .logins import StoredLogins
 
 PROGRAM: Final = "factorywager"
+SETTING: Final = re.compile(rf"^//\S+={SCHEME}|^[^;#\n]*\$\{{{SCHEME}", re.MULTILINE)
 
 HUB: Final = "registry.npmjs.org"
 
-_LINE: Final = re.compile(r"^(//(\S+?)/?:(_authToken|_auth|_password)[ \t]*=[ \t]*)(\S.*?)([ \t\r]*)$", re.MULTILINE)
+_LINE: Final = re.compile(
+    r"^([ \t]*//(\S+?)/?:(_authToken|_auth|_password)[ \t]*=[ \t]*)(\S.*?)([ \t\r]*)$", re.MULTILINE
+)
 # What earlier versions wrote in the place of the value: a variable that is named like the reference.
 _NAMED: Final = re.compile(rf"\$\{{({SCHEME}[^${{}}?]+)\?\}}")
 _PRINTENV: Final = "import os, sys; sys.stdout.buffer.write(os.fsencode(os.environ[sys.argv[1]]))"
@@ -73,6 +78,35 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         "this, run `fw integrate npm --undo`"
     )
     return ToolChange((listed, text), values, _entry(missing[-1], "_authToken") if missing else None, advice=advice)
+
+
+def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
+    return restore_tokens(texts, logins, lambda place, name: logins.was_moved(name) or not logins.is_partial)
+
+
+def restore_tokens(
+    texts: Sequence[str | None], logins: StoredLogins, is_chosen: Callable[[str, str], bool]
+) -> Flow[Sequence[str | None]]:
+    """Move logins from our list back to the user's file, chosen by their registry and the name of their entry."""
+    from ...formats.npmrc import written as quote
+
+    listed, text = (each or "" for each in texts)
+    ours = [each for each in _LINE.finditer(listed) if each[4].startswith(SCHEME)]
+    ours += [each for each in _LINE.finditer(text) if _NAMED.fullmatch(each[4])]
+    own = {each.group(2, 3) for each in _LINE.finditer(text) if not _NAMED.fullmatch(each[4])}
+    for found in ours:
+        place, key = found.group(2, 3)
+        if not is_chosen(place, _entry(place, key)):
+            continue
+        value = None if (place, key) in own else (yield from logins.read(_entry(place, key)))
+        line = "" if value is None else f"//{place}/:{key}={quote(value)}\n"
+        own.add((place, key))
+        listed = listed.replace(f"{found[0]}\n", "")
+        spot = re.search(
+            rf"^(?:; `\w+ run` has {re.escape(f'//{place}/:{key}')}|{re.escape(found[0])})$\n?", text, re.M
+        )
+        text = f"{text[: spot.start()]}{line}{text[spot.end() :]}" if spot else appended(text, line)
+    return listed or None, text if text or texts[1] is not None else None
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:

@@ -14,10 +14,12 @@ from ...errors import ArgumentValueError
 from ...flow import Flow
 from . import keyring
 from .change import Exists, LoginCall, ToolChange, ToolLogin, appended, below, directories, head, prints, taken
+from .keyring import MARK
+from .logins import StoredLogins
 
 PROGRAM: Final = keyring.PROGRAM
+find_setting: Final = keyring.find_setting
 
-_MARK: Final = "# factorywager answers as `keyring`\n"
 _LINE: Final = "keyring-provider = subprocess"
 # What pip itself would find.  Before version 23.1 it has no such choice of a provider, and asks none with `--no-input`.
 _ASK: Final = """\
@@ -79,19 +81,22 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         raise ArgumentValueError(
             "pip is set up for all indexes at once", hint="run `fw integrate pip` without further arguments"
         )
-    # `_get_index_url` of pip ends each URL with a slash
-    text, passwords = keyring.without_passwords(paths[0], texts[0], lambda url: f"{url.rstrip('/')}/")
+    text, passwords = keyring.without_passwords(paths[0], texts[0], _spell_url)
     advice = None if _OTHER.search(text) else _ADVICE
     if found := _OTHER.search(text):
         if found[1] != "subprocess":
             raise taken(paths[0], f"keyring-provider is already set to {found[1]}")
-        if _MARK not in text:
-            text = text[: found.start()] + _MARK + text[found.start() :]
+        if MARK not in text:
+            text = text[: found.start()] + MARK + text[found.start() :]
     elif (at := head(text, "global")) is not None:
-        text = below(text, at, _MARK + _LINE)
+        text = below(text, at, MARK + _LINE)
     else:
-        text = appended(text, f"[global]\n{_MARK}{_LINE}\n")
+        text = appended(text, f"[global]\n{MARK}{_LINE}\n")
     return ToolChange((text, keyring.command(paths[1], texts[1], program)), passwords=passwords, advice=advice)
+
+
+def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
+    return keyring.revert(paths, texts, logins, _spell_url, "uv")
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
@@ -99,3 +104,8 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
     name = f"keyring get {login.entry} {login.user}"
     own = (LoginCall((each, "-c", _ASK, *asked), shows, unknown=_NO_PIP, name=name, hint=_HINT) for each in _PYTHONS)
     return (*own, LoginCall(("keyring", "get", *asked), shows))
+
+
+def _spell_url(url: str) -> str:
+    """`_get_index_url` of pip ends each URL with a slash."""
+    return f"{url.rstrip('/')}/"

@@ -12,15 +12,18 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from ...errors import ArgumentValueError
-from ...formats.npmrc import value_of
+from ...flow import Flow
+from ...formats.npmrc import value_of, written
 from ..helpers.question import entry_name, place_and_user
 from . import npm
 from .change import Exists, LoginCall, ToolChange, ToolLogin, appended, prints, taken
+from .logins import StoredLogins
 from .windows import shorten_directory, use_slashes
 
 PROGRAM: Final = npm.PROGRAM
+SETTING: Final = re.compile(r"^//\S+:tokenHelper\s*=.*factorywager", re.MULTILINE)
 
-_TOKEN: Final = re.compile(r"^//(\S+?)/?:_authToken[ \t]*=[ \t]*(\S.*?)[ \t\r]*(?:\n|\Z)", re.MULTILINE)
+_TOKEN: Final = re.compile(r"^[ \t]*//(\S+?)/?:_authToken[ \t]*=[ \t]*(\S.*?)[ \t\r]*(?:\n|\Z)", re.MULTILINE)
 _HINT: Final = "update pnpm to 11.13 or later, or run `fw integrate npm` and start pnpm with `fw run pnpm …`"
 _HELPER: Final = re.compile(r"^//(\S+?)/?:tokenHelper[ \t]*=[ \t]*(\S.*?)[ \t\r]*$", re.MULTILINE)
 
@@ -72,6 +75,25 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         of_npm = change.texts
     entry = entry_name("npm", wanted[0])
     return ToolChange((own, *of_npm), values, None if entry in values else entry)
+
+
+def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
+    own, listed, shared = (text or "" for text in texts)
+    there = {place for text in (own, shared) for place, _ in _TOKEN.findall(text)}
+    back = set()
+    for found in _HELPER.finditer(texts[0] or ""):
+        place, name, line = found[1], entry_name("npm", found[1]), ""
+        if not found[2].endswith(f" helper pnpm {place}"):
+            continue
+        is_listed = place in npm.moved_places(listed)
+        if is_listed and logins.may_have_moved(name) and not logins.was_elsewhere(name, paths[2]):
+            back.add(place)
+        elif is_listed and not logins.was_moved(name):
+            logins.omit(name, "`fw integrate npm` moved it, and `fw integrate npm --undo` restores it")
+        elif place not in there and (token := (yield from logins.read(name))) is not None:
+            line = f"//{place}/:_authToken={written(token)}\n"
+        own = re.sub(rf"(?m)^{re.escape(found[0])}$\n?", line.replace("\\", "\\\\"), own)
+    return own, *(yield from npm.restore_tokens(texts[1:], logins, lambda place, _: place in back))
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:

@@ -12,13 +12,16 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from ...errors import ArgumentValueError, NotFoundError
+from ...flow import Flow
 from ..helpers import ssh_agent
 from ..helpers.askpass import spell_key
 from ..helpers.question import entry_name
 from .change import Exists, LoginCall, ToolChange, ToolLogin, appended, prints
+from .logins import StoredLogins
 from .windows import is_windows_path, shorten_directory, use_slashes
 
 PROGRAM: Final = ssh_agent.PROGRAM
+SETTING: Final = re.compile(rf"^Match exec .*{PROGRAM}.*+\n?+", re.MULTILINE)
 
 _KEYS: Final = ("id_ed25519", "id_ecdsa", "id_rsa")
 _PLAIN: Final = re.compile(r"/[\w@+=:,./-]+")  # what neither ssh nor a shell reads as anything else
@@ -74,6 +77,15 @@ def _build_windows_line(program: str, key: str) -> str:
             hint="install FactoryWager in a directory such as C:\\tools, then try again",
         )
     return f'Match exec "{command} {ssh_agent.ADD_KEY} {ssh_agent.encode_path(spell_key(key))}"\n'
+
+
+def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
+    yield from ()
+    # Options that were appended below our line apply to all hosts, and would join the `Host` above it.
+    text = re.sub(
+        rf"(?m){SETTING.pattern}(?=(?:[ \t]*(?:#.*)?\n)*[ \t]*(?!(?i:host|match)\b)\w)", "Match all\n", texts[0] or ""
+    )
+    return SETTING.sub("", text), *texts[1:]
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:

@@ -9,9 +9,8 @@ from typing import Final, NamedTuple
 
 from ...errors import FactoryWagerError, PlatformError
 from ...flow import Flow
-from ...transports.files.exchange import read_if_there
 from .. import registry
-from .files import CONFIGURATION, plan_change, startable, tool_paths
+from .files import find_setting, plan_change, read_text, startable, tool_paths
 from .git_config import read_config
 from .git_helpers import find_overrides
 
@@ -35,28 +34,15 @@ def states(environment: Mapping[str, str] = os.environ, root: str | None = None)
     """
     found = []
     for tool in registry.SET_UP if root is None else (*registry.SET_UP, *registry.AGENTS):
-        if tool in registry.AGENTS:
-            path, integrated = _find_agent_entry(tool, tool_paths(tool, environment, root))
-        else:
-            path = tool_paths(tool, environment)[0]
-            integrated = b"factorywager" in (read_if_there(path, CONFIGURATION) or b"")
+        paths = tool_paths(tool, environment, root if tool in registry.AGENTS else None)
+        path = find_setting(tool, paths, [*map(read_text, paths)])
         try:
             startable(registry.integration(tool).PROGRAM, environment)
             there = True
         except PlatformError:
             there = False
-        found.append(IntegrationState(tool, path, integrated, there))
+        found.append(IntegrationState(tool, path or paths[0], path is not None, there))
     return found
-
-
-def _find_agent_entry(tool: str, paths: Sequence[str]) -> tuple[str, bool]:
-    """The agent's file, and whether it defines our MCP server."""
-    from .agents import Agent
-
-    for path in paths:
-        if Agent(tool).has_entry((read_if_there(path, CONFIGURATION) or b"").decode(errors="replace"), path):
-            return path, True
-    return paths[0], False
 
 
 def remarks(tool: str, environment: Mapping[str, str] = os.environ) -> Flow[Sequence[tuple[str, str]]]:
@@ -69,8 +55,7 @@ def remarks(tool: str, environment: Mapping[str, str] = os.environ) -> Flow[Sequ
     """
     module = registry.integration(tool)
     paths = tool_paths(tool, environment)
-    raw = [read_if_there(path, CONFIGURATION) for path in paths]
-    texts = [None if each is None else each.decode("utf-8", "surrogateescape") for each in raw]
+    texts = [*map(read_text, paths)]
     found = []
     program = startable(module.PROGRAM, environment)
     try:

@@ -18,10 +18,13 @@ from ...transports.files.exchange import read_if_there
 from ..helpers.question import entry_name
 from .change import Exists, LoginCall, ToolChange, ToolLogin, appended, json_object, starter, taken, written_json
 from .files import CONFIGURATION
+from .logins import StoredLogins
 
 PROGRAM: Final = "terraform-credentials-factorywager"
+SETTING: Final = re.compile(r'^\s*credentials_helper\s+"factorywager"', re.MULTILINE)
 
 _BLOCK: Final = 'credentials_helper "factorywager" {}\n'
+_OWN: Final = re.compile(r'^[ \t]*credentials_helper\s+"factorywager"\s*\{\s*\}[ \t]*\n?', re.MULTILINE)
 # A host's token in the form of Terraform's documentation; any other stays, and is named.
 _TOKEN: Final = re.compile(
     r'^credentials\s+"([^"\\]+)"\s*\{\s*token\s*=\s*"([^"\\$%]+)"\s*\}[ \t]*(?:\r?\n|\Z)', re.MULTILINE
@@ -90,6 +93,26 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     values = {entry_name("terraform", host): token for host, token in (said | logins).items()}
     script = starter(paths[1], helper, program)
     return ToolChange((appended(text, _BLOCK), script, tokens, *(appended(each, _BLOCK) for each in others)), values)
+
+
+def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
+    tokens, (text, *others) = texts[2], (each and _OWN.sub("", each) for each in (texts[0], *texts[3:]))
+    document = json_object(tokens, paths[2])
+    for name in (yield from logins.list_names("terraform")):
+        host, there = name.removeprefix("terraform:"), document.get("credentials") or {}
+        if host in there or any(f'credentials "{host}"' in (each or "") for each in (text, *others)):
+            continue
+        if (token := (yield from logins.read(name))) is None:
+            continue
+        if logins.was_elsewhere(name, paths[2]):
+            text, *others = (
+                appended(each, f'credentials "{host}" {{\n  token = {json.dumps(token)}\n}}\n')
+                for each in (text, *others)
+            )
+        else:
+            document["credentials"] = there | {host: {"token": token}}
+            tokens = written_json(document, tokens)
+    return text, None, tokens, *others
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:

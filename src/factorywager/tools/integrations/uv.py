@@ -13,11 +13,13 @@ from ...errors import ArgumentValueError, CorruptError
 from ...flow import Flow
 from . import keyring
 from .change import Exists, LoginCall, ToolChange, ToolLogin, prints, taken
+from .keyring import MARK
+from .logins import StoredLogins
 
 PROGRAM: Final = keyring.PROGRAM
+find_setting: Final = keyring.find_setting
 
 _KEY: Final = "keyring-provider"
-_MARK: Final = "# factorywager answers as `keyring`\n"
 
 
 def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence[str]:
@@ -53,9 +55,13 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         raise CorruptError(f"{paths[0]} is not valid TOML", hint="fix the file, then try again") from None
     if said not in (None, "subprocess"):
         raise taken(paths[0], f"{_KEY} is already set to {said}")
-    if _MARK not in text:
-        text = f"{_MARK}{'' if said else f'{_KEY} = {chr(34)}subprocess{chr(34)}{chr(10)}'}{text}"
+    if MARK not in text:
+        text = f"{MARK}{'' if said else f'{_KEY} = {chr(34)}subprocess{chr(34)}{chr(10)}'}{text}"
     return ToolChange((text, keyring.command(paths[1], texts[1], program)), passwords=passwords)
+
+
+def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
+    return keyring.revert(paths, texts, logins, str, "pip")
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:

@@ -1,0 +1,100 @@
+"""The journal of one `fw integrate`: which files it changed and which entries it stored, but no content of either.
+
+An undo works without it.  With it, the undo also finds files that an environment variable named at the time, and
+returns an untouched file byte for byte.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Sequence
+from typing import Final, NamedTuple
+
+from ...flow import Flow
+from ...ledger.journal import Codec, Journal
+from ...ledger.records import Records, Room
+from ...model import Secret
+from ...model.stored_format import StoredFormat
+from .logins import Entry
+
+
+class IntegratedFile(NamedTuple):
+    """One of the tool's files.  The journals of 1.4.0 and earlier list only those that changed.
+
+    Attributes:
+        new: whether there was none before.
+    """
+
+    tool: str
+    path: str
+    new: bool
+
+
+FORMAT: Final = StoredFormat("an integration record", 1)
+INTEGRATIONS: Final = Room(
+    "integrations",
+    "integration",
+    Codec(FORMAT, IntegratedFile._asdict, lambda each: IntegratedFile(**each)),
+    moved=lambda each, way: each._replace(path=way(each.path)),
+)
+
+_RUN: Final = "run"  # kept beside the items, because 1.4.0 fails on an item with another key
+
+
+class FileLayout(NamedTuple):
+    """How to get a changed file back exactly.
+
+    Attributes:
+        number: of the file among the journal's items.
+        fingerprint: of the layout's sources; ``None`` if the file cannot be rebuilt from them.
+        layout: see `layout.record_layout`.
+    """
+
+    number: int
+    fingerprint: str | None
+    layout: Sequence[int]
+
+
+class Run(NamedTuple):
+    """
+    Attributes:
+        entries: those that it stored.
+        layouts: of the files that it changed; ``None`` in a journal of 1.4.0 or earlier.
+        originals: the copies of the files that such a journal has instead, by path.
+    """
+
+    journal: Journal[IntegratedFile]
+    entries: Sequence[Entry]
+    layouts: Sequence[FileLayout] | None
+    originals: dict[str, str]
+
+    @property
+    def paths(self) -> tuple[str, ...]:
+        return tuple(item.path for item in self.journal.items)
+
+    @property
+    def changed(self) -> Sequence[str]:
+        return self.paths if self.layouts is None else [self.paths[each.number] for each in self.layouts]
+
+
+def encode_run(entries: Sequence[Entry], layouts: Sequence[FileLayout]) -> dict[str, Secret]:
+    """Return what to keep with a new journal."""
+    return {_RUN: Secret(json.dumps({"entries": entries, "layouts": layouts}))}
+
+
+def read_run(records: Records[IntegratedFile], journal: Journal[IntegratedFile]) -> Flow[Run]:
+    copies = {f"{at}/before": item.path for at, item in enumerate(journal.items)}
+    kept = {}
+    for name, value in (yield from records.kept_many(journal, [_RUN, *copies])).items():
+        with value.lease() as view:
+            kept[name] = bytes(view).decode("utf-8", "surrogateescape")
+    if _RUN not in kept:
+        return Run(journal, (), None, {copies[name]: text for name, text in kept.items()})
+    run = json.loads(kept[_RUN])
+    return Run(journal, [*map(tuple, run["entries"])], [FileLayout(*each) for each in run["layouts"]], {})
+
+
+def read_entries(records: Records[IntegratedFile], journal: Journal[IntegratedFile]) -> Flow[set[Entry] | None]:
+    """Return the entries that a run stored, or ``None`` if its journal does not tell."""
+    run = yield from read_run(records, journal)
+    return None if run.layouts is None else {*run.entries}
