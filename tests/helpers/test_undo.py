@@ -1,0 +1,195 @@
+"""`fw integrate --undo` for every tool: after edits, without a journal, and with a newer credential.
+
+The tools are not asked here (see test_undo_with_tools.py), so the edits are the test's own.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import shutil
+from base64 import b64encode
+from pathlib import Path
+
+import pytest
+
+from factorywager.flow.blocking import run
+from factorywager.ledger.records import Records
+from factorywager.operations import Operations
+from factorywager.stores.vault.store import VaultStore
+from factorywager.tools import registry
+from factorywager.tools.integrations import agents
+from factorywager.tools.integrations.runs import INTEGRATIONS, read_entries
+from factorywager.tools.integrations.states import remarks
+
+from .conftest import SERVICE, Helpers
+from .integrating import done_by, integrate, prepared, texts_of
+from .programs import Place
+from .test_any_configuration import unasked  # noqa: F401
+
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("unasked")]
+
+_AUTH = b64encode(b"ada:made-up-1").decode()
+# The file with the credential, if the tool has one.
+_FILES = {
+    "git": ("~/.git-credentials", "https://ada:made-up-1@a.example\n"),
+    "docker": ("docker/config.json", json.dumps({"auths": {"a.example": {"auth": _AUTH}}}, indent="\t")),
+    "aws": ("aws/credentials", "[work]\naws_access_key_id = A\naws_secret_access_key = made-up-1\nregion = x\n"),
+    "kubectl": ("kubeconfig", "users:\n- name: work\n  user:\n    token: made-up-1\nkind: Config\n"),
+    "cargo": ("cargo/credentials.toml", '[registry]\ntoken = "made-up-1"\n'),
+    "terraform": (
+        "~/.terraform.d/credentials.tfrc.json",
+        json.dumps({"credentials": {"a.example": {"token": "made-up-1"}}}, indent=2),
+    ),
+    "npm": ("npmrc", "//a.example/:_authToken=made-up-1\nfund=false\n"),
+    "pnpm": ("npmrc", "//a.example/:_authToken=made-up-1\nfund=false\n"),
+    "pip": ("pip.conf", "[global]\nindex-url = https://ada:made-up-1@a.example/simple\n"),
+    "uv": ("uv.toml", '[[index]]\nurl = "https://ada:made-up-1@a.example/simple"\n'),
+    "ansible": ("ansible.cfg", "[defaults]\nvault_identity_list = a@~/one\n"),
+    "ssh": ("~/.ssh/config", "Host a\n  User ada\n"),
+    "bazel": ("~/.bazelrc", "build --jobs=2\n"),
+    "google": ("google.json", json.dumps({"type": "external_account", "credential_source": {"file": "/a"}}, indent=2)),
+}
+_WITH_CREDENTIAL = [*_FILES][:10]
+
+
+@pytest.fixture
+def place(helpers: Helpers, tmp_path: Path) -> Place:
+    return prepared(helpers, tmp_path)
+
+
+def _write(place: Place, tool: str, text: str | None = None) -> Path:
+    name, usual = _FILES[tool]
+    place.write(f"{place.helpers.env['HOME']}/.ssh/id_rsa.pub", "public")
+    return place.write(name.replace("~", place.helpers.env["HOME"]), usual if text is None else text)
+
+
+def _forget_journals() -> None:
+    shutil.rmtree(Path(os.environ["FACTORYWAGER_HOME"], "integrations"))
+
+
+def _list_set_up(place: Place) -> list[str]:
+    return [each["tool"] for each in json.loads(integrate(place, "--list", "--json").out) if each["integrated"]]
+
+
+@pytest.mark.parametrize("newline", ["\n", "\r\n"])
+@pytest.mark.parametrize("tool", registry.SET_UP)
+def test_undo_needs_no_journal(place: Place, tool: str, newline: str) -> None:
+    file = _write(place, tool)
+    before = {**texts_of(place), file: _FILES[tool][1].replace("\n", newline).encode()}
+    done_by(place, tool)
+    assert tool in _list_set_up(place)
+    assert b"made-up" not in file.read_bytes()
+    _forget_journals()
+    file.write_bytes(file.read_bytes().replace(b"\n", newline.encode()))  # by an editor
+    assert "made-up" not in done_by(place, tool, "--undo")
+    assert file.read_bytes().split() == before[file].split()
+    assert file.read_bytes() == before[file] or tool == "git"  # its file was empty, and had no newline to change
+    assert {*texts_of(place), file} == {*before}
+    assert _list_set_up(place) == []
+    assert integrate(place, tool, "--undo").status == 3
+
+
+@pytest.mark.parametrize("tool", _WITH_CREDENTIAL)
+def test_a_newer_credential_is_noticed_moved_and_given_back(place: Place, tool: str) -> None:
+    file = _write(place, tool)
+    done_by(place, tool)
+    newer = _FILES[tool][1].replace("made-up-1", "made-up-2").replace(_AUTH, b64encode(b"ada:made-up-2").decode())
+    edits = {
+        "docker": ('"a.example": {}', f'"a.example": {{"auth": "{b64encode(b"ada:made-up-2").decode()}"}}'),
+        "kubectl": ("kind:", "    token: made-up-2\nkind:"),
+        **dict.fromkeys(("pip", "uv"), ("ada@", "ada:made-up-2@")),
+    }
+    file.write_text(file.read_text().replace(*edits[tool]) if tool in edits else newer)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(os, "environ", place.helpers.env)
+        assert "1 plaintext secret" in str(run(remarks(tool, place.helpers.env)))
+    assert "had another value" in done_by(place, tool)
+    assert "made-up" not in file.read_text()
+    done_by(place, tool, "--undo")
+    assert file.read_text() == newer
+    assert _list_set_up(place) == []
+
+
+def test_the_stored_value_returns_if_the_tool_does_not_get_the_newer_one(place: Place) -> None:
+    place.helpers.set("docker:ada@a.example", "made-up-0")
+    file = _write(place, "docker")
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("factorywager.tools.integrations.asking.Asking.ask", _interrupt)
+        assert integrate(place, "docker").status != 0
+    assert (place.helpers.get("docker:ada@a.example"), file.read_text()) == ("made-up-0", _FILES["docker"][1])
+
+
+def _interrupt(*_: object) -> None:
+    raise KeyboardInterrupt
+
+
+def test_a_journal_names_its_entries_and_has_no_text_of_the_file(place: Place) -> None:
+    other = b64encode(b"bob:made-up-stays").decode()
+    file = _write(
+        place, "docker", before := json.dumps({"auths": {"a.example": {"auth": _AUTH}, "b": {"auth": other}}})
+    )
+    done_by(place, "docker", "a.example")
+    records = Records.of(Operations(VaultStore(os.environ["FACTORYWAGER_HOME"]), timeout=60), INTEGRATIONS)
+    (journal,) = run(records.journals())
+    assert run(read_entries(records, journal)) == {(SERVICE, "docker:ada@a.example")}
+    kept = "".join(each.reveal() for each in run(records.all_kept(journal)))
+    records.close()
+    assert not [each for each in ("made-up", _AUTH, other, "auths") if each in kept]
+    done_by(place, "docker", "--undo")
+    assert file.read_text() == before
+
+
+def test_a_file_that_a_variable_named_is_listed_and_undone_without_it(place: Place) -> None:
+    file = _write(place, "kubectl")
+    done_by(place, "kubectl")
+    del place.helpers.env["KUBECONFIG"]
+    assert _list_set_up(place) == ["kubectl"]
+    done_by(place, "kubectl", "--undo")
+    assert file.read_text() == _FILES["kubectl"][1]
+
+
+def test_each_npm_token_returns_to_the_file_that_it_came_from(place: Place) -> None:
+    texts = {name: f"//{name}.example/:_authToken=made-up-{name}\n" for name in ("project", "user")}
+    for name, text in texts.items():
+        place.helpers.env["NPM_CONFIG_USERCONFIG"] = str(place.write(name, text))
+        done_by(place, "npm")
+    done_by(place, "npm", "--undo")
+    assert {name: (place.home / name).read_text() for name in texts} == texts
+
+
+def test_git_gets_no_plaintext_file_that_it_would_not_read(place: Place) -> None:
+    done_by(place, "git")
+    place.helpers.set("git:https://ada@a.example", "made-up")
+    assert "cannot write git:https://ada@a.example back" in done_by(place, "git", "--undo")
+    assert not Path(place.helpers.env["HOME"], ".git-credentials").exists()
+
+
+def test_options_below_our_ssh_line_do_not_join_the_host_above(place: Place) -> None:
+    file = _write(place, "ssh")
+    done_by(place, "ssh")
+    file.write_text(f"{file.read_text()}Compression yes\n")
+    done_by(place, "ssh", "--undo")
+    assert file.read_text() == "Host a\n  User ada\nMatch all\nCompression yes\n"
+
+
+@pytest.mark.parametrize("agent", registry.AGENTS)
+def test_an_agent_is_listed_everywhere_and_undone_without_journal_or_manifest(
+    place: Place, agent: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(agents, "check_server", lambda _: (yield from ()))
+    manifest = place.write("shop/factorywager.toml", '[project]\nname = "shop"\n')
+    monkeypatch.chdir(manifest.parent)
+    file = Path(json.loads(integrate(place, agent, "--json").out)["files"][0]["path"])
+    monkeypatch.chdir(place.home)
+    assert _list_set_up(place) == [agent]
+    monkeypatch.chdir(manifest.parent)
+    manifest.unlink()
+    _forget_journals()
+    assert _list_set_up(place) == [agent]
+    if agent == "codex":
+        file.write_text(f'{file.read_text()}\n# mine\n[mcp_servers.other]\ncommand = "x"\n')
+    done_by(place, agent, "--undo")
+    assert (
+        file.read_text() == '\n# mine\n[mcp_servers.other]\ncommand = "x"\n' if agent == "codex" else not file.exists()
+    )
