@@ -17,6 +17,7 @@ from factorywager import ledger
 from factorywager.errors import NotFoundError
 from factorywager.flow import Flow
 from factorywager.flow.blocking import run
+from factorywager.model import Ref
 from factorywager.operations import Operations
 from factorywager.stores.vault.store import VaultStore
 from factorywager.tools import integrations, registry
@@ -144,6 +145,7 @@ def unasked(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_the_files_of_any_configuration_come_back(place: Place) -> None:
     """One change in ten is killed, at any line: then each file has one of its versions, and comes back too."""
     made, env = _integrations(place), place.helpers.env
+    store = Operations(VaultStore(os.environ["FACTORYWAGER_HOME"]), timeout=60)
 
     def killed(verb: str, tool: str, line: int) -> None:
         other = _integrations(place)
@@ -168,3 +170,5 @@ def test_the_files_of_any_configuration_come_back(place: Place) -> None:
                 run(made.undo(tool))
             assert _texts(paths) == before, tool
             assert list(place.home.rglob("*.factorywager")) == []  # no draft
+            for info in run(store.list()):  # the next undo would write them to files that never had them
+                run(store.delete(Ref(info.service, info.name)))

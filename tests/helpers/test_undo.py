@@ -19,7 +19,7 @@ from factorywager.operations import Operations
 from factorywager.stores.vault.store import VaultStore
 from factorywager.tools import registry
 from factorywager.tools.integrations import agents
-from factorywager.tools.integrations.runs import INTEGRATIONS, read_entries
+from factorywager.tools.integrations.runs import INTEGRATIONS, read_run
 from factorywager.tools.integrations.states import remarks
 
 from .conftest import SERVICE, Helpers
@@ -132,8 +132,8 @@ def test_a_journal_names_its_entries_and_has_no_text_of_the_file(place: Place) -
     done_by(place, "docker", "a.example")
     records = Records.of(Operations(VaultStore(os.environ["FACTORYWAGER_HOME"]), timeout=60), INTEGRATIONS)
     (journal,) = run(records.journals())
-    assert run(read_entries(records, journal)) == {(SERVICE, "docker:ada@a.example")}
-    kept = "".join(each.reveal() for each in run(records.all_kept(journal)))
+    assert run(read_run(records, journal)).entries == [(SERVICE, "docker:ada@a.example")]
+    kept = "".join(each.reveal() for each in run(records.kept_many(journal, ["run", "0/before", "0/after"])).values())
     records.close()
     assert not [each for each in ("made-up", _AUTH, other, "auths") if each in kept]
     done_by(place, "docker", "--undo")

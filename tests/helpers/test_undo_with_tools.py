@@ -166,6 +166,7 @@ def test_a_protected_credential_returns_only_with_the_passphrase(machine: Isolat
     if at_terminal:
         terminal = machine.open_terminal("fw", "integrate", "npm", "--undo")
         terminal.expect("Passphrase")
+        assert "npm:a.test" in terminal.screen
         terminal.type(f"{phrase.read_text()}\n")
         assert terminal.end() == 0
     else:

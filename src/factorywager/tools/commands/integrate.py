@@ -63,6 +63,7 @@ def run(session: Session, options: Options) -> Result[Integrated | list[Integrab
     root = None
     if tool in AGENTS:
         root = (_find_project(session) or _find_checkout()) if options.undo else current.project(session).root
+    session.allow_protected()
     integrations = _open_integrations(session, tool, root)
     if options.undo:
         if options.places:
@@ -147,9 +148,9 @@ def _reported(tool: str, options: Options, outcome: IntegrationOutcome) -> Resul
     if not files:
         notes = [f"{tool} is already set up"]
     elif options.undo:
+        done = options.done(f"restored the {tool} configuration", f"restore the {tool} configuration")
         notes = [
-            options.done(f"restored the {tool} configuration", f"restore the {tool} configuration")
-            + "; secrets remain in the store"
+            f"{done}{', without the credentials named above' if outcome.omitted else ''}; secrets remain in the store"
         ]
     elif tool in AGENTS:
         notes = [f"{options.done('added', 'add')} the FactoryWager MCP server to this project's {tool} configuration"]

@@ -85,7 +85,7 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
             continue
         stored = helper.keys_of(value)
         keys = [f"{key} = {stored[field]}" for key, field in zip(_KEYS, _FIELDS, strict=False) if field in stored]
-        if not stored.keys() >= {*_FIELDS[:2]}:
+        if not keys:
             logins.omit(name, "its value does not contain AWS credentials")
         elif logins.was_elsewhere(name, paths[1]):
             config = _with(config, section, *keys)

@@ -115,7 +115,11 @@ def change(
 
 
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
-    text, urls, order = _without_sections(texts[0] or "", (yield from logins.list_names("git")))
+    settings = ((yield from read_config(logins.environment)) or GitConfig()).general
+    elsewhere = "".join(
+        _section(each.url, [each.value]) for each in settings if each.origin != paths[0] and each.key == HELPER
+    )
+    text, urls, order = _without_sections(texts[0] or "", (yield from logins.list_names("git")), elsewhere)
     kept = list(texts[1:])
     there: dict[str, str] = {}
     for each in kept:
@@ -126,9 +130,8 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
         if not any(covers_url(url, place) for url in urls):
             continue
         # Plaintext is of use only to `git credential-store`.
-        if not (logins.was_moved(name) or (logins.moved is None and kept != [None, None])) and not (
-            yield from _uses_store(place, paths, logins.environment)
-        ):
+        was_there = logins.was_moved(name) or (logins.moved is None and kept != [None, None])
+        if not was_there and not _uses_store(place, paths, settings):
             logins.omit(name, "git has no file for it, and will prompt")
         elif (value := (yield from logins.read(name, multiline=True))) is not None:
             password, *attributes = value.splitlines()
@@ -163,8 +166,12 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
     return (LoginCall(own, shows, request, quiet), LoginCall((PROGRAM, "get"), shows, request))
 
 
-def _without_sections(text: str, names: Sequence[str]) -> tuple[str, list[str], list[str]]:
-    """The text without what `change` added, the URLs that asked the store, and the entries in git's order."""
+def _without_sections(text: str, names: Sequence[str], elsewhere: str) -> tuple[str, list[str], list[str]]:
+    """The text without what `change` added, the URLs that asked the store, and the entries in git's order.
+
+    Args:
+        elsewhere: the helpers of git's other files.
+    """
     kept, urls, first = "", [], []
     for section in re.split(r"^(?=[ \t]*\[)", text, flags=re.MULTILINE):
         header, lines = _HEADER.match(section), section.splitlines()[1:]
@@ -175,7 +182,8 @@ def _without_sections(text: str, names: Sequence[str]) -> tuple[str, list[str], 
             continue
         users = {each[1]: name for name in names if (each := place_and_user("git", name)) and each[0] == url}
         chosen = [name for user, name in users.items() if lines == [f"\tusername = {_quote(user)}"]]
-        is_copy = lines[1:] and lines[0] == "\thelper =" and all(each.partition("=")[2] in kept for each in lines[1:])
+        helpers = [line.partition("=")[2] for line in lines[1:]] if lines[:1] == ["\thelper ="] else []
+        is_copy = helpers and all(each in kept + elsewhere for each in helpers)
         if urls and chosen and len(users) > 1:  # from `_with_first_users`
             first += chosen
         elif not (urls and url and is_copy):  # a host's own helper, repeated below ours
@@ -183,9 +191,8 @@ def _without_sections(text: str, names: Sequence[str]) -> tuple[str, list[str], 
     return kept, urls, sorted(names, key=lambda name: name not in first)
 
 
-def _uses_store(url: str, paths: Sequence[str], environment: Mapping[str, str]) -> Flow[bool]:
+def _uses_store(url: str, paths: Sequence[str], settings: Sequence[GitSetting]) -> bool:
     """Whether git will ask `git credential-store` for a URL, once our lines no longer disable it."""
-    settings = ((yield from read_config(environment)) or GitConfig()).general
     ours = {at - before for at, each in enumerate(settings) if is_own(each) for before in (0, 1)}
     others = [each for at, each in enumerate(settings) if at not in ours or (each.value and not is_own(each))]
     return any(is_default_store(each, paths) for each in list_helpers(others, url))

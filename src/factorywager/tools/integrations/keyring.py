@@ -78,11 +78,13 @@ def revert(
         at = 0
         for found in _USER.finditer(_COMMENT.sub("", line)):
             scheme, user, host, rest = found.groups()
-            for service in (asked(f"{scheme}{host}{rest}"), host):
-                # These files are often readable by others, so they get back only what they had.
-                if logins.may_have_moved(unquote(user), service) and (
-                    password := (yield from logins.read(unquote(user), service))
-                ):
+            # These files are often readable by others, so they get back only what they had.
+            name = unquote(user)
+            services = [each for each in (asked(f"{scheme}{host}{rest}"), host) if logins.may_have_moved(name, each)]
+            if not services:
+                logins.omit(name, "no password is known to have been in this URL", host)
+            for service in services:
+                if password := (yield from logins.read(name, service)):
                     restored += f"{line[at : found.end(2)]}:{quote(password, safe='')}"
                     at = found.end(2)
                     break

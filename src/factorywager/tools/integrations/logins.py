@@ -53,6 +53,9 @@ class StoredLogins:
         """Return a value for the caller to write back, or ``None`` after noting why there is none."""
         entry = (service, name)
         if entry not in self.values and entry not in self.omitted and self.operations is not None:
+            if service == HELPERS and not self.values and not self.omitted:  # one prompt unlocks all, and names them
+                names = yield from self.list_names(name.partition(":")[0])
+                self.operations.unlocker.announced += [Ref(HELPERS, each) for each in names]
             try:
                 value = yield from _read_value(self.operations, entry)
             except CorruptError:

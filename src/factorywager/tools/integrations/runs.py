@@ -38,7 +38,7 @@ INTEGRATIONS: Final = Room(
     moved=lambda each, way: each._replace(path=way(each.path)),
 )
 
-_RUN: Final = "run"  # kept beside the items, because 1.4.0 fails on an item with another key
+_RUN: Final = "run"  # kept beside the items, because 1.4.0 fails on an item with another key; see `ledger.exposure`
 
 
 class FileLayout(NamedTuple):
@@ -92,9 +92,3 @@ def read_run(records: Records[IntegratedFile], journal: Journal[IntegratedFile])
         return Run(journal, (), None, {copies[name]: text for name, text in kept.items()})
     run = json.loads(kept[_RUN])
     return Run(journal, [*map(tuple, run["entries"])], [FileLayout(*each) for each in run["layouts"]], {})
-
-
-def read_entries(records: Records[IntegratedFile], journal: Journal[IntegratedFile]) -> Flow[set[Entry] | None]:
-    """Return the entries that a run stored, or ``None`` if its journal does not tell."""
-    run = yield from read_run(records, journal)
-    return None if run.layouts is None else {*run.entries}

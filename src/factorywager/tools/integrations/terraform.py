@@ -105,10 +105,8 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
         if (token := (yield from logins.read(name))) is None:
             continue
         if logins.was_elsewhere(name, paths[2]):
-            text, *others = (
-                appended(each, f'credentials "{host}" {{\n  token = {json.dumps(token)}\n}}\n')
-                for each in (text, *others)
-            )
+            block = f'credentials "{host}" {{\n  token = {json.dumps(token)}\n}}\n'
+            text, others = appended(text, block), [appended(each, block) for each in others]
         else:
             document["credentials"] = there | {host: {"token": token}}
             tokens = written_json(document, tokens)
