@@ -85,7 +85,7 @@ def test_purge_deletes_released_undo_data(shop: Shop) -> None:
 
 
 @long
-def test_undo_data_that_the_released_protect_left_is_not_backed_up_and_can_be_deleted(shop: Shop) -> None:
+def test_leftover_undo_data_is_not_backed_up_and_can_be_deleted(shop: Shop) -> None:
     record_released_run(shop, "docker", AUTH)
     protect_login(shop, "docker:dev@r.example")
     shop.back_up("after.age")
@@ -103,7 +103,7 @@ def test_an_escaped_value_is_found_in_an_import_under_its_former_name(shop: Shop
 
 
 @long
-def test_git_keeps_a_rejected_password_without_a_prompt_and_says_how_to_replace_it(shop: Shop) -> None:
+def test_git_keeps_a_rejected_password_and_says_how_to_replace_it(shop: Shop) -> None:
     name = "git:https://dev@r.example"
     protect_login(shop, name)
     git = f"{require('git')[0]} -c 'credential.helper=!{sys.executable} -m factorywager helper git' credential"
@@ -146,7 +146,7 @@ def test_a_docker_login_that_replaces_several_users_stays_protected(shop: Shop) 
 
 
 @long
-def test_python_keyring_replaces_a_protected_password_but_does_not_delete_it(shop: Shop) -> None:
+def test_python_keyring_replaces_but_does_not_delete_a_password(shop: Shop) -> None:
     protect_login(shop, "dev", "r.example")
     with shop.open_store() as store:
         passwords = Passwords(Operations(store, strict=None))

@@ -6,10 +6,14 @@ import os
 import re
 import signal
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
 
+from factorywager.cli.terminal.turns import take_turn
+from factorywager.errors import DeadlineError
+from factorywager.flow import Deadline
 from harness.parts import require
 from harness.process import eventually
 from harness.terminal import Terminal
@@ -17,16 +21,16 @@ from harness.terminal import Terminal
 pytestmark = pytest.mark.long
 
 ASK = """
-import os, sys, time
+import os, sys
 from factorywager.cli.terminal.prompts import Prompts
 from factorywager.errors import FactoryWagerError
 from factorywager.protection.prompts import Person
+from factorywager.transports.files.lock import FileLock
 
-def note_waiting(seconds, sleep=time.sleep):
-    open("waiting", "w").close()
-    sleep(seconds)
+def note_waiting(lock, obtain=FileLock.obtain):
+    return obtain(lock) or bool(open("waiting", "w").close())
 
-time.sleep, label = note_waiting, f"<{os.getpid()}>"
+FileLock.obtain, label = note_waiting, f"<{os.getpid()}>"
 try:
     if sys.argv[1] == "passphrase":
         with Person(label) as person:
@@ -104,3 +108,8 @@ def test_a_suspended_job_blocks_no_other_job(tmp_path: Path) -> None:
         terminal.expect("Passphrase: ")
         terminal.type(keys)
     finish(terminal, 2)
+
+
+def test_waiting_for_a_turn_ends_with_an_error() -> None:
+    with take_turn(Deadline(None)), ThreadPoolExecutor() as pool, pytest.raises(DeadlineError):
+        pool.submit(take_turn(Deadline(0)).__enter__).result()

@@ -271,7 +271,7 @@ def test_a_protected_secret_gets_a_reference_without_a_prompt(shop: Shop, change
     for name, text in change.items():
         (shop.directory / name).write_text(text)
     shop("import")
-    assert env.read_text().startswith("STRIPE_KEY=${FW_STRIPE_KEY_")
+    assert env.read_text().splitlines()[-1].startswith("STRIPE_KEY=${FW_STRIPE_KEY_")
     assert (shop.reveal(), shop.find_exposed()) == (FIRST, [])
     shop("import", "--undo", "--all", status=_LOCKED)
     shop.unlock("import", "--undo", "--all")

@@ -11,11 +11,12 @@ import sys
 import threading
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, closing, contextmanager, suppress
 from typing import Final
 
-from ...errors import CanceledError
+from ...errors import CanceledError, StoreError
 from ...flow import Deadline
+from ...transports.files.lock import FileLock
 
 _PAUSE: Final = 0.05  # seconds between attempts: flock(2) has no timeout
 _MOST_STOPPED: Final = 40  # attempts; Ctrl-Z and `fg` do not reach the processes of a job at the same instant
@@ -36,54 +37,46 @@ def take_turn(deadline: Deadline) -> Iterator[bool]:
         return
     # Not in TMPDIR or the home directory: task runners give each of their commands a different environment.
     path = f"/tmp/factorywager-prompt-{os.geteuid()}-{os.getpgrp()}"  # noqa: S108 - its owner is checked
-    descriptor, has_waited = _acquire_lock(path, deadline)
+    lock, has_waited = _acquire_lock(path, deadline)
     _thread.has_turn = True
     try:
         yield has_waited
     finally:
         _thread.has_turn = False
-        if descriptor is not None:
-            with suppress(OSError):
+        if lock is not None:
+            with closing(lock), suppress(OSError):
                 os.unlink(path)
-            os.close(descriptor)
 
 
-def _acquire_lock(path: str, deadline: Deadline) -> tuple[int | None, bool]:
-    """Return the locked file, or ``None`` if no file of this user's can be there, and whether it was busy."""
+def _acquire_lock(path: str, deadline: Deadline) -> tuple[FileLock | None, bool]:
+    """Return the lock, or ``None`` if no file of this user's can be there, and whether it was busy."""
     if sys.platform == "win32":
         raise NotImplementedError
-    import fcntl
-
     has_waited, stopped = False, 0
     while True:
-        descriptor = None
         try:
-            descriptor = os.open(path, os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW | os.O_NONBLOCK, 0o600)
-            status = os.fstat(descriptor)
-            if status.st_uid != os.geteuid() or status.st_nlink > 1:
-                return None, has_waited
-            fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            if os.fstat(descriptor).st_nlink:  # else the previous holder has just removed it
-                os.pwrite(descriptor, b"%-10d" % os.getpid(), 0)
-                held, descriptor = descriptor, None
-                return held, has_waited
-        except BlockingIOError:
-            assert descriptor is not None
-            holder = os.pread(descriptor, 10, 0).decode(errors="replace").strip()
-            has_waited, stopped = True, stopped + 1 if _is_stopped(holder) else 0
-            if stopped > _MOST_STOPPED:
-                raise CanceledError(
-                    f"cannot prompt, because process {holder} was stopped at its own prompt on this terminal",
-                    hint=f"run `kill -CONT {holder}` and answer it, or `kill -KILL {holder}`; then try again",
-                ) from None
-            if deadline.passed:
-                raise deadline.error("another prompt on this terminal was not answered") from None
-            time.sleep(_PAUSE)
-        except OSError:
+            with ExitStack() as stack:
+                lock = stack.enter_context(closing(FileLock(path)))
+                status = os.fstat(lock.fileno())
+                if status.st_uid != os.geteuid() or status.st_nlink > 1:
+                    return None, has_waited
+                if lock.obtain() and lock.counts:  # else the previous holder may just have removed it
+                    with suppress(OSError):  # a full disk
+                        os.pwrite(lock.fileno(), b"%-10d" % os.getpid(), 0)
+                    stack.pop_all()
+                    return lock, has_waited
+                holder = os.pread(lock.fileno(), 10, 0).decode(errors="replace").strip()
+        except (OSError, StoreError):
             return None, has_waited
-        finally:
-            if descriptor is not None:
-                os.close(descriptor)
+        has_waited, stopped = True, stopped + 1 if _is_stopped(holder) else 0
+        if stopped > _MOST_STOPPED:
+            raise CanceledError(
+                f"cannot prompt, because process {holder} was stopped at its own prompt on this terminal",
+                hint=f"run `kill -CONT {holder}` and answer it, or `kill -KILL {holder}`; then try again",
+            )
+        if deadline.passed:
+            raise deadline.error("another prompt on this terminal was not answered")
+        time.sleep(_PAUSE)
 
 
 def _is_stopped(pid: str) -> bool:

@@ -78,6 +78,10 @@ class FileLock:
             raise self._failures.of(error, self._path, "use") from None
         return True
 
+    def fileno(self) -> int:
+        """The descriptor of the lock file."""
+        return self._descriptor
+
     @property
     def counts(self) -> bool:
         """Whether the file is still there under its name: else another one is locked by now."""
