@@ -234,9 +234,7 @@ def test_what_stays_is_named_with_status_20(fw: CommandLine) -> None:
     done = fw("import", ".mcp.json")
     said = " ".join(done.err.split())
     assert (done.status, b"2 secrets stay in plaintext" in done.out) == (20, True)
-    assert (
-        "Authorization (remote) stays in .mcp.json: a remote server has no command to wrap; run `fw set " in said
-    )
+    assert "Authorization (remote) stays in .mcp.json: a remote server has no command to wrap; run `fw set " in said
     assert "line 1 stays in .mcp.json: a comment" in said
     assert not any(value in said for value in (TOKEN, OTHER, UUID))
 
