@@ -17,6 +17,7 @@ from factorywager.flow.blocking import run
 from factorywager.ledger.records import Records
 from factorywager.operations import Operations
 from factorywager.stores.vault.store import VaultStore
+from factorywager.testing import FakeSecretService
 from factorywager.tools import registry
 from factorywager.tools.integrations import agents
 from factorywager.tools.integrations.runs import INTEGRATIONS, read_run
@@ -111,13 +112,25 @@ def test_a_newer_credential_is_noticed_moved_and_given_back(place: Place, tool: 
     assert _list_set_up(place) == []
 
 
-def test_the_stored_value_returns_if_the_tool_does_not_get_the_newer_one(place: Place) -> None:
+def test_a_failed_replacement_restores_the_stored_value(place: Place) -> None:
     place.helpers.set("docker:ada@a.example", "made-up-0")
     file = _write(place, "docker")
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("factorywager.tools.integrations.asking.Asking.ask", _interrupt)
         assert integrate(place, "docker").status != 0
     assert (place.helpers.get("docker:ada@a.example"), file.read_text()) == ("made-up-0", _FILES["docker"][1])
+
+
+@pytest.mark.parametrize("history", ["0", "1"])
+def test_a_keyring_value_is_replaced_only_if_history_keeps_it(place: Place, history: str) -> None:
+    with FakeSecretService() as keyring:
+        place.helpers.env |= {"DBUS_SESSION_BUS_ADDRESS": keyring.address, "FACTORYWAGER_STORE": "secret-service"}
+        _write(place, "npm")
+        done_by(place, "npm")
+        file = _write(place, "npm", "//a.example/:_authToken=made-up-2\n")
+        place.helpers.env["FACTORYWAGER_HISTORY"] = history
+        done = integrate(place, "npm")
+    assert ("has no history" in done.err, "made-up-2" in file.read_text()) == (history == "0",) * 2
 
 
 def _interrupt(*_: object) -> None:
@@ -174,7 +187,7 @@ def test_options_below_our_ssh_line_do_not_join_the_host_above(place: Place) -> 
 
 
 @pytest.mark.parametrize("agent", registry.AGENTS)
-def test_an_agent_is_listed_everywhere_and_undone_without_journal_or_manifest(
+def test_an_agent_is_listed_and_undone_without_journal_or_manifest(
     place: Place, agent: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(agents, "check_server", lambda _: (yield from ()))

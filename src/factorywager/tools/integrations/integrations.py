@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
 from functools import partial
 from typing import NamedTuple
 
@@ -25,9 +24,11 @@ from ...ledger.ledger import Ledger
 from ...ledger.records import Records
 from ...model import Ref, Secret
 from ...model.ref import HELPERS
+from ...model.settings import Settings
 from ...operations import Operations
 from ...operations.follow import filled
-from ...stores.abilities import Lasting
+from ...stores.abilities import KeepsVersions, Lasting
+from ...stores.provider import is_native
 from .. import registry
 from ..passwords import Passwords
 from .asking import Asked, Asking, said
@@ -245,9 +246,9 @@ class Integrations:
 
     def _require_history(self, ref: Ref) -> Flow[None]:
         """Raise unless the store will keep the value that is replaced."""
-        with suppress(ArgumentValueError):
-            if (yield from self._operations.versions(ref)):
-                return
+        store = yield from self._operations.serving(self._operations.terms())
+        if isinstance(store, KeepsVersions) or (is_native(store.name) and Settings.current().history is not False):
+            return
         raise self._operations.error(
             ConflictError,
             "the stored value differs from the one in the tool's file, and has no history; nothing was changed",
