@@ -18,7 +18,7 @@ from harness.terminal import at_terminal
 
 from .test_prompts import write_program
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.release]  # the plugin is only in Debian unstable
 
 PLUGIN = Path(__file__).parents[1] / "harness/peers/tpm/usr/bin/age-plugin-tpm"
 PIN, VALUE = "918273", "made-up-token-7Hq2Lm9x"

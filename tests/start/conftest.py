@@ -68,7 +68,8 @@ def machine(
             return request.getfixturevalue("darwin_like").open_shell(environment, directory)
         if setting == "windows":
             return WindowsShell(environment, directory, tmp_path_factory.mktemp("windows"))
-        remember_vault(Path(environment["HOME"], ".local/share/factorywager"))  # the pages show no fallback notice
+        data = environment.get("XDG_DATA_HOME", f"{environment['HOME']}/.local/share")
+        remember_vault(Path(data, "factorywager"))  # the pages show no fallback notice
         if setting == "bash":
             return Shell(environment, directory)
         if has_hook:
