@@ -149,9 +149,7 @@ def test_a_restored_keyring_file_shows_at_once(user: Ready, keyring: GnomeKeyrin
     os.utime(file, (time.time() + 5,) * 2)  # it compares whole seconds
     done = user(*SHOW)
     assert done == user.plain(*SHOW)
-    with keyring.raw() as raw:  # after a reload, the keyring itself finds a renamed item only in about half of the runs
-        is_found = bool(raw.search(bun_attributes(SERVICE, "key-1")))
-    assert (b"KEY_1=made-up-key-1\n" in done.out, b"KEY_1=" in done.out) == (is_found, is_found)
+    assert b"KEY_1=made-up-key-1\n" in done.out
 
 
 def test_concurrent_runs_agree_and_keep_the_paths(user: Ready, bus: Bus) -> None:
