@@ -195,6 +195,7 @@ def test_settings_outside_the_home_directory_are_found(laptop: Path, tmp_path_fa
     assert sorted(str(each.tool) for each in find_rows(laptop, **variables).values()) == ["doctl", "other"]
 
 
+@pytest.mark.external  # git
 def test_only_the_users_own_files_of_a_clone_are_findings(laptop: Path) -> None:
     write_files(laptop, {".gitconfig": "[user]\n\tname = Ada\n\temail = ada@shop.test"})
     committed = {".env": "API_TOKEN=«a32»", "deploy/key.pem": KEY, "tests/.env": "API_TOKEN=«a32»", "app.yml": "a: 1"}

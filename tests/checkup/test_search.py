@@ -85,6 +85,7 @@ def _list_kinds(found: Searched, home: Path) -> dict[str, str]:
     return {Path(file).relative_to(home).as_posix(): each.kind for each in found.exposures for file in each.files}
 
 
+@pytest.mark.external  # git
 def test_every_kind_is_found_without_its_value(laptop: Path) -> None:
     _write_files(laptop, {name: text for name, (_, text) in EXPOSED.items()})
     found = _search(laptop)

@@ -113,6 +113,7 @@ def test_a_conflict_writes_nothing_at_all(serve: Any, env_file: str, capfd: pyte
     assert [entry["name"] for entry in json.loads(capfd.readouterr().out)] == ["tier-api-token"]
 
 
+@pytest.mark.external  # git
 def test_doctor_tells_of_a_store_that_alters_values(serve: Any, capfd: pytest.CaptureFixture[str]) -> None:
     store = Faulty(alter=True)
     serve(store)

@@ -76,6 +76,7 @@ def _random_text(tool: str) -> str | None:
     return random.choice(["\n", "\r\n"]).join(lines) + random.choice(["", "\n"]) if lines else None
 
 
+@pytest.mark.external  # git
 @pytest.mark.parametrize("tool", registry.SET_UP)
 def test_any_configuration_is_set_up_once_and_undone(tool: str) -> None:
     module = registry.integration(tool)

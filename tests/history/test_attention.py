@@ -74,6 +74,7 @@ def test_a_young_log_says_nothing_of_what_is_unused() -> None:
     assert unused([_info("token")], [Ref(SERVICE, "token")], SINCE, reaches=False) == {}
 
 
+@pytest.mark.external  # git
 def test_a_clock_that_was_wrong_once_makes_nothing_unused(
     own_environment: None, monkeypatch: pytest.MonkeyPatch, capfdbinary: pytest.CaptureFixture[bytes]
 ) -> None:

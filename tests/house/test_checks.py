@@ -14,7 +14,8 @@ import pytest
 
 ROOT = Path(__file__).parents[2]
 SOURCES = sorted((ROOT / "src").rglob("*.py"))
-TESTS = sorted((ROOT / "tests").rglob("*.py"))
+INSTALLED = ROOT / "tests/harness/peers/compose"  # packages of others
+TESTS = sorted(path for path in (ROOT / "tests").rglob("*.py") if not path.is_relative_to(INSTALLED))
 
 LONGEST_FILE = 600  # lines; from 400 on, look for a second job to split off
 LONGEST_NAME = 70  # characters; beyond, a name is a sentence, and its assertion says it better

@@ -146,7 +146,8 @@ def test_a_restored_keyring_file_shows_at_once(user: Ready, keyring: GnomeKeyrin
         swap_names(keyring, raw)
     assert b"KEY_1=made-up-key-2\n" in user.served(*SHOW).out
     file.write_bytes(backup)
-    os.utime(file, (time.time() + 5,) * 2)  # it compares whole seconds
+    for path in (file, file.parent):
+        os.utime(path, (time.time() + 5,) * 2)  # it compares whole seconds
     done = user(*SHOW)
     assert done == user.plain(*SHOW)
     assert b"KEY_1=made-up-key-1\n" in done.out
