@@ -38,7 +38,7 @@ FOR_COMMAND_LINES = (
 # rules that only commands share
 FOR_COMMAND_LINES += ("migration/reference_warnings.py", "migration/write_back.py")
 FOR_COMMAND_LINES += ("project/leftovers.py", "project/naming.py")
-FOR_COMMAND_LINES += ("migration/mcp/undoing.py", "migration/config_write_back.py", "running/standalone.py")
+FOR_COMMAND_LINES += ("migration/mcp/undoing.py", "running/standalone.py")
 FOR_COMMAND_LINES += ("entries/error_wording.py", "scan/document.py", "scan/sealing.py")
 # what only `run` and `env-file` reach
 FOR_COMMAND_LINES += ("broker/refusal.py", "running/preparation.py", "running/resources.py")

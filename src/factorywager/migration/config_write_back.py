@@ -7,14 +7,14 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ..errors import CorruptError, FactoryWagerError
+from ..errors import FactoryWagerError
 from ..formats.found import rewritten
-from ..model.reference import is_reference, parse
+from ..model.reference import is_reference
 from ..project import value_files
 from ..project.dotenv.file_names import is_dotenv_name
 from . import drafts
 from .checkout import load_project
-from .write_back import DotenvFile, Mark, Place, WriteBack, is_foreign_service
+from .write_back import DotenvFile, Mark, Place, WriteBack, describe_foreign_mark, is_foreign_service, list_named_places
 
 if TYPE_CHECKING:
     from ..model import Secret
@@ -47,10 +47,7 @@ def plan_config_write_back(file: DotenvFile, before: DotenvFile | None, stored: 
     found, changes, problems = value_files.parsed(file.raw, file.path, {}).by_key(), [], {}
     for mark in file.marks:
         if mark.is_foreign:
-            service = mark.places[0].ref.service
-            problems[mark.variable] = (
-                f"the secret belongs to another project (to use it anyway, add --service {service})"
-            )
+            problems[mark.variable] = describe_foreign_mark(mark)
         elif not mark.places or mark.places[0] not in stored:
             problems[mark.variable] = "not found in the store" if mark.places else "it is not a whole, current secret"
         else:
@@ -67,10 +64,5 @@ def plan_config_write_back(file: DotenvFile, before: DotenvFile | None, stored: 
 
 
 def _mark_reference(path: str, key: str, text: str) -> Mark:
-    try:
-        ref, store, field, version = parse(text)
-    except CorruptError:
-        return Mark(0, key, [])
-    if field is not None or version is not None:
-        return Mark(0, key, [])
-    return Mark(0, key, [Place(store, ref)], is_foreign_service(load_project(os.path.dirname(path)), ref.service))
+    places, folder = list_named_places(text), os.path.dirname(path)
+    return Mark(0, key, places, any(is_foreign_service(load_project(folder), each.ref.service) for each in places))

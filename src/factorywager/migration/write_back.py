@@ -175,8 +175,7 @@ def plan_write_back(
     for mark in file.marks:
         value = delivered.get(mark.variable) if mark.is_declared else None
         if value is None and mark.is_foreign:
-            service = mark.places[0].ref.service
-            value = f"the secret belongs to another project (to use it anyway, add --service {service})"
+            value = describe_foreign_mark(mark)
         if value is None:
             missing = "not found in the store" if mark.places else "the line does not match any known secret"
             value = next((referred[place] for place in mark.places if place in referred), missing)
@@ -229,7 +228,7 @@ def _find_marks(file: DotenvFile, folder: str) -> list[Mark]:
         if line.form == "reference":
             mark = Mark(number, line.name, _list_declared(line, project))
         elif (line.name not in assigned or line.form == "value") and line.text.lstrip("'\"").startswith(SCHEME):
-            places = _list_named(line)
+            places = list_named_places(line.text.strip("'\""))
             mark = Mark(number, line.name, places, any(is_foreign(one.ref.service) for one in places))
         else:
             continue
@@ -251,9 +250,15 @@ def is_foreign_service(project: Project | None, service: str) -> bool:
     return not (service in own or service.rpartition("/")[0] in own or Trust().is_allowed(project))
 
 
-def _list_named(line: Line) -> list[Place]:
+def describe_foreign_mark(mark: Mark) -> str:
+    """Why a mark that `Mark.is_foreign` gets no value, and what to do."""
+    return f"the secret belongs to another project (to use it anyway, add --service {mark.places[0].ref.service})"
+
+
+def list_named_places(reference: str) -> list[Place]:
+    """The entry that a reference names; none if it is malformed, or names a field or a version."""
     try:
-        ref, store, field, version = parse(line.text.strip("'\""))
+        ref, store, field, version = parse(reference)
     except CorruptError:
         return []
     return [Place(store, ref)] if field is None and version is None else []

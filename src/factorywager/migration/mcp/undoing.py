@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from ...errors import ConflictError, CorruptError, FactoryWagerError
 from ...model.reference import parse
 from .. import drafts
-from ..write_back import DotenvFile, Mark, Place, WriteBack
+from ..write_back import DotenvFile, Mark, Place, WriteBack, describe_foreign_mark
 from .configs import McpConfig, is_mcp_file, list_project_configs, parse_config
 from .planning import name_service
 from .wrapping import WrappedReference, get_value, list_references, read_wrapper, replace_ending, restore_values
@@ -84,9 +84,7 @@ def plan_mcp_write_back(file: DotenvFile, before: DotenvFile | None, stored: Map
     for mark in file.marks:
         place = mark.places[0]
         if mark.is_foreign:
-            problems[mark.variable] = (
-                f"the secret belongs to another project (to use it anyway, add --service {place.ref.service})"
-            )
+            problems[mark.variable] = describe_foreign_mark(mark)
             continue
         try:
             values[place] = bytes(stored[place].bytes).decode()
