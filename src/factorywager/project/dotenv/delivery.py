@@ -288,13 +288,14 @@ class Delivery:
         A line can name only what a manifest could without `fw allow`: an entry of this project.  The entries of
         declared variables are left to their declarations, which may withhold them.
         """
-        request, found = self._request, {}
-        for line in resolver.dotenv.list_undeclared(layout):
-            from .settings import is_restricted
+        if not (lines := resolver.dotenv.list_undeclared(layout)):
+            return {}
+        from .settings import is_restricted
 
+        request, found, declared = self._request, {}, set(resolver.list_entries(resolver.manifest.declarations))
+        for line in lines:
             name = line.name
             refs = [Ref(service, entry) for service in resolver.manifest.services for entry in (entry_name(name), name)]
-            declared = resolver.list_entries(resolver.manifest.declarations)
             refs = [ref for ref in refs if ref not in declared]
             is_callers = request.callers_first and read_caller(layout, name, request.environment) is not None
             if line.form != "reference":
