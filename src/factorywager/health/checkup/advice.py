@@ -16,9 +16,9 @@ from typing import Final
 from ...errors import DeadlineError, FactoryWagerError
 from ...flow import Deadline, Flow, blocking
 from ...formats import registry
-from ...migration.importing.finding import USUAL
 from ...model.ref import Ref
 from ...model.shell import quote_argument
+from ...project.location import USUAL_DOTENV
 from .findings import Exposure, Fix, shorten_path
 from .rehearsals import Prospect, Rehearsals, spell_path
 
@@ -121,7 +121,7 @@ class _Adviser:
         if prospect.clashing:
             return self._split_project(exposure, folder, prospect.clashing)
         files = [os.path.relpath(file, folder) for file in exposure.files]
-        named = [] if set(files) <= set(USUAL) else map(quote_path, files)
+        named = [] if set(files) <= set(USUAL_DOTENV) else map(quote_path, files)
         target = f"{folder}/." if folder.endswith("\n") else folder  # a command substitution drops final newlines
         command = " ".join([f"cd {quote_path(target)} && fw import", *named]) + self._format_options(prospect)
         if prospect.moves and prospect.protected:  # not automatic, because the stored value may be the newer one

@@ -14,6 +14,7 @@ from ...model.home import user_home
 from ...model.shell import join_arguments
 from ...project.dotenv.file_names import is_copy, is_dotenv_name, is_example
 from ...project.dotenv.layout import LONGEST, is_within
+from ...project.location import USUAL_DOTENV
 from ...project.manifest_file import manifest_in
 from ...transports.files.reading import read_found
 from ...transports.git import committed_at
@@ -23,7 +24,6 @@ from .readers import is_project_folder
 if TYPE_CHECKING:
     from .readers import Survey
 
-USUAL: Final = (".env", ".env.local")
 
 _APP_PARENTS: Final = frozenset({"apps", "packages", "services"})
 _APP_NAMES: Final = frozenset({"api", "backend", "client", "frontend", "server", "web"})
@@ -63,7 +63,7 @@ def find_files(root: str, survey: Survey, known: Sequence[str], deadline: Deadli
     Raises:
         NotFoundError: there are none; the hint names the other dotenv files.
     """
-    own = [path for path in (*(os.path.join(root, name) for name in USUAL), *known) if os.path.lexists(path)]
+    own = [path for path in (*(os.path.join(root, name) for name in USUAL_DOTENV), *known) if os.path.lexists(path)]
     found = list(map(locate_file, own))
     if not _is_home(root) and (own or find_top(root) is not None or is_app(root)):
         candidates = [path for path in survey.files if _is_candidate(path, root)]
@@ -130,7 +130,7 @@ def _find_encrypted(folder: str) -> list[str]:
 
 def _is_candidate(path: str, root: str) -> bool:
     folder, name = os.path.split(path)
-    if name not in USUAL or folder == root or not is_within(folder, root) or os.path.islink(path):
+    if name not in USUAL_DOTENV or folder == root or not is_within(folder, root) or os.path.islink(path):
         return False
     return os.path.isfile(path) and _NO_APPS.isdisjoint(os.path.relpath(folder, root).split(os.sep))
 

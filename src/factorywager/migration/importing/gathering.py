@@ -9,8 +9,9 @@ from typing import TYPE_CHECKING, NamedTuple
 from ...errors import FactoryWagerError
 from ...project import value_files
 from ...project.dotenv.layout import is_within
+from ...project.location import USUAL_DOTENV
 from ...transports.git import committed_at
-from .finding import USUAL, find_files, find_owner, find_top, is_app, locate_file, may_be_loaded, may_include
+from .finding import find_files, find_owner, find_top, is_app, locate_file, may_be_loaded, may_include
 from .readers import Survey
 from .reading import ImportFile
 from .targets import Services, Target, find_target, load_project, settle_folder
@@ -51,7 +52,7 @@ def gather(
     survey = Survey(find_top(here) or (here if project is None else project.root))
     sources = {locate_file(source.given or ""): source for source in named}
     if not named:
-        has_own = any(is_within(path, here) and os.path.basename(path) in USUAL for path in survey.files)
+        has_own = any(is_within(path, here) and os.path.basename(path) in USUAL_DOTENV for path in survey.files)
         if project is not None and not has_own and (project.manifest.dotenvs or project.manifest.members):
             here = project.directory
         tables = [] if project is None else [each for each in project.manifest.dotenvs if each.directory == here]

@@ -18,13 +18,13 @@ from ...model.shell import join_arguments
 from ...project import value_files
 from ...project.dotenv.file_names import is_copy
 from ...project.dotenv.values import is_sample
+from ...project.location import USUAL_DOTENV
 from ...transports.git import committed_at
 from ...transports.repositories import top_of
 from ..selection import looks_like
 from ..unparsed import unparsed_secrets
 from .cautions import join_names
 from .choosing import Candidate, judge_files
-from .finding import USUAL
 from .reading import ImportFile
 
 if TYPE_CHECKING:
@@ -45,7 +45,7 @@ def list_plaintext_warnings(layout: Layout) -> Flow[list[str]]:
     """One warning for each group of values that may be secrets.  It judges lines as `import` does."""
     folders, imported = _list_folders(layout), {file.path for file in layout.imported}
     paths = [file.path for file in layout.files if os.path.dirname(file.path) in folders]
-    imported.update(layout.locate(name) for name in USUAL)
+    imported.update(layout.locate(name) for name in USUAL_DOTENV)
     files = []
     for path in paths:
         if (file := (yield from _read_file(path, takes=path in imported))) is not None:
