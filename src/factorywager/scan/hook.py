@@ -216,7 +216,7 @@ def _place() -> Flow[_Place]:
     top = (yield from _ask_git("rev-parse", "--path-format=absolute", "--show-toplevel"))[1] or common
     _, chosen = yield from _ask_git("config", "--type=path", "--get-all", "core.hooksPath")
     *others, active = (Path(os.path.normpath(Path(top, each))) for each in (f"{common}/hooks", *chosen.splitlines()))
-    is_husky = active.name == "_" and active.parent.name == ".husky"  # husky 9; its `_` is made anew by every install
+    is_husky = active.name == "_" and active.parent.name == ".husky"  # husky 9; every install recreates its `_`
     directory = active.parent if is_husky else active
     real = Path(os.path.realpath(directory))  # .git/hooks may be a link into the work tree
     start = next((each for each in (real, *real.parents) if os.path.isdir(each)), real)
