@@ -155,7 +155,7 @@ def test_a_home_that_cannot_be_written_does_not_stop_the_keyring(user: User) -> 
 
 @pytest.mark.parametrize(
     ("content", "status", "message"),
-    [(b"volt\n", 14, "delete the file"), (b"2:later", 10, "upgrade"), ("vault\r\n".encode("utf-16"), 0, "")],
+    [(b"volt\n", 14, "to choose again"), (b"2:later", 10, "upgrade"), ("vault\r\n".encode("utf-16"), 0, "")],
 )
 def test_a_record_is_checked(command: CommandLine, content: bytes, status: int, message: str) -> None:
     home = Path(command.env["FACTORYWAGER_HOME"])

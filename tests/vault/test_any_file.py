@@ -23,6 +23,7 @@ from factorywager.offline.copies import ServerCopy
 from factorywager.operations import Operations
 from factorywager.transports.keyctl import keyctl
 from harness.command_line import CommandLine
+from harness.default_store import remember_vault
 from harness.repeats import often
 from harness.stores import enter_bus
 from vault.workshop import VaultStore, terms
@@ -48,6 +49,7 @@ class Household:
         self.project.mkdir()
         self._copy = tmp_path / "copy"
         self._do(f"vault init --mode {mode}")
+        remember_vault(self.home)  # a sealed vault stands beside a keyring
         self._fill()
         for name, place in self._places().items():
             shutil.copytree(place, self._copy / name)
@@ -112,9 +114,12 @@ class Household:
             said += done.out.decode() + done.err
             if done.status == 0 and "problem" not in done.out.decode():
                 return said
-            for path in _MOVED.findall(done.out.decode()):
+            moved = _MOVED.findall(done.out.decode())
+            for path in moved:
                 Path(path.rstrip(";")).rename(self.project.parent / f"moved-{random.getrandbits(32)}")
             advice = [line for line in _COMMANDS.findall(said) if not _BLANK.search(line) and line not in tried]
+            if moved and not advice:
+                continue
             assert advice, said
             tried.add(advice[-1])
             done = self.run(*shlex.split(advice[-1])[1:], stdin=b"again")

@@ -241,7 +241,7 @@ def _read_record(settings: Settings) -> str | None:
         StoredFormat(path, 1).checked(number)
     raise CorruptError(
         f"{path} does not name a default store",
-        hint=f"run `{format_default_command(find_keyring_name(), settings)}`, or delete the file to choose again",
+        hint=f"write '{find_keyring_name()}' or '{VAULT}' into it, or move {path} away to choose again",
     )
 
 
