@@ -18,7 +18,6 @@ from importlib import import_module
 from subprocess import PIPE, STDOUT, Popen, TimeoutExpired
 kernel = ctypes.windll.kernel32
 kernel.OpenProcess.restype = ctypes.c_void_p
-FW = [sys.executable, '-m', 'factorywager']
 def start(**streams): return Popen([*FW, *sys.argv[1:]], bufsize=0, **streams)
 def open_process(pid): return ctypes.c_void_p(kernel.OpenProcess(0x100001, False, int(pid)))  # to wait and terminate
 def has_ended(process, seconds=30): return kernel.WaitForSingleObject(process, seconds * 1000) == 0
@@ -62,7 +61,7 @@ class WindowsProject:
 
     def console(self, *words: str, **env: str) -> Terminal:
         env = {**self.env, "NO_COLOR": "1", **env}
-        return self.wine.console("-m", "factorywager", *words, env=env, directory=self.root)
+        return self.wine.console(self.wine.launcher, *words, env=env, directory=self.root)
 
     def script(self, code: str, name: str = "program.py") -> list[str]:
         """The command that runs this Python code."""
@@ -71,6 +70,8 @@ class WindowsProject:
 
     def drive(self, code: str, *words: str, **env: str) -> str:
         """Run Python code on Windows whose ``start(**streams)`` starts the command line; returns what it prints."""
-        done = self.wine.python("-c", _DRIVER + code, *words, env={**self.env, **env})
+        done = self.wine.python(
+            "-c", f"FW = [{self.wine.launcher!r}]\n{_DRIVER}{code}", *words, env={**self.env, **env}
+        )
         assert done.status == 0, done
         return done.out.decode().strip()

@@ -8,10 +8,12 @@ import signal
 import subprocess
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from functools import cached_property
 from pathlib import Path
 from typing import NamedTuple
 
 from .crashes import crashes
+from .newest_windows_python import install_newest_python, write_launchers
 from .parts import require
 from .process import Process
 from .terminal import Terminal
@@ -56,6 +58,20 @@ class Wine:
         }
         self._company: Process | None = None
         self._served_by: set[int] = set()
+
+    @cached_property
+    def launcher(self) -> str:
+        """The path of ``fw.exe`` as pip installs it in a virtual environment.
+
+        It starts the environment's ``python.exe``, which starts the real one; each puts its child into a job object.
+        """
+        scripts = self.prefix.with_name("environment") / "Scripts"
+        scripts.mkdir(parents=True)
+        settings = f"home = {self.path(self.python_home)}\ninclude-system-site-packages = true\n"
+        scripts.with_name("pyvenv.cfg").write_text(settings)
+        shutil.copy(install_newest_python().parent / "Lib/venv/scripts/nt/venvlauncher.exe", scripts / "python.exe")
+        write_launchers(scripts, self.path(scripts / "python.exe"))
+        return self.path(scripts / "fw.exe")
 
     def start(self) -> Wine:
         say = "import sys; print('READY', flush=True); sys.stdin.read()"
@@ -113,15 +129,12 @@ class Wine:
 
     def factorywager(self, *argv: str, env: Mapping[str, str] | None = None, **options) -> Done:
         """Run our command line, out of this working tree."""
-        return self.python(
-            "-m", "factorywager", *argv, env={"PYTHONPATH": self.path(_SOURCES), **(env or {})}, **options
-        )
+        return self.run([self.launcher, *argv], env={"PYTHONPATH": self.path(_SOURCES), **(env or {})}, **options)
 
     def console(self, *argv: str, env: Mapping[str, str], directory: Path) -> Terminal:
-        """The Windows CPython at a console of its own, on a terminal that leaves all to it."""
-        program = [self._wine, str(self.python_home / "python.exe"), *argv]
+        """A Windows program at a console of its own, on a terminal that leaves all to it."""
         env = {**self.env, "TERM": "xterm", "PYTHONPATH": self.path(_SOURCES), **env}
-        return Terminal(program, env=env, directory=directory, raw=True)
+        return Terminal([self._wine, *argv], env=env, directory=directory, raw=True)
 
     def path(self, path: Path) -> str:
         """A path of this machine as Windows programs see it."""

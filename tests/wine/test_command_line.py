@@ -102,7 +102,7 @@ def test_without_a_console_nobody_is_asked(wine: Wine) -> None:
 
 
 def test_a_value_is_typed_at_a_console_unseen(wine: Wine, tmp_path: Path) -> None:
-    console = wine.console("-m", "factorywager", "set", "typed", env=STORE, directory=tmp_path)
+    console = wine.console(wine.launcher, "set", "typed", env=STORE, directory=tmp_path)
     console.expect(":")  # the question comes sign by sign, each with its own movements of the cursor
     console.type("made ux\x7fp\r")
     assert console.end() == 0
@@ -111,7 +111,7 @@ def test_a_value_is_typed_at_a_console_unseen(wine: Wine, tmp_path: Path) -> Non
 
 
 def test_nothing_typed_is_a_cancellation(wine: Wine, tmp_path: Path) -> None:
-    console = wine.console("-m", "factorywager", "set", "typed not", env=STORE, directory=tmp_path)
+    console = wine.console(wine.launcher, "set", "typed not", env=STORE, directory=tmp_path)
     console.expect(":")
     console.type("\r")
     assert console.end() == 6
@@ -119,7 +119,7 @@ def test_nothing_typed_is_a_cancellation(wine: Wine, tmp_path: Path) -> None:
 
 def test_a_pem_block_that_is_pasted_at_a_console_is_stored_whole(wine: Wine, tmp_path: Path) -> None:
     pem = "-----BEGIN PRIVATE KEY-----\n" + "TWFkZSB1cCwgbm90IGEga2V5\n" * 5 + "-----END PRIVATE KEY-----"
-    console = wine.console("-m", "factorywager", "set", "pasted", env=STORE, directory=tmp_path)
+    console = wine.console(wine.launcher, "set", "pasted", env=STORE, directory=tmp_path)
     console.expect(":")
     console.type(pem.replace("\n", "\r") + "\r")
     assert console.end() == 0

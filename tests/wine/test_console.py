@@ -47,7 +47,7 @@ with open("spied.json", "w") as file:
 
 def show(wine: Wine, directory: Path, *argv: str, status: int = 0) -> str:
     """The text that a command shows, without the cursor movements that Wine adds."""
-    console = wine.console("-m", "factorywager", *argv, "--color", "never", env=ENV, directory=directory)
+    console = wine.console(wine.launcher, *argv, "--color", "never", env=ENV, directory=directory)
     assert console.end() == status, console.screen
     return re.sub(r"\x1b\[[0-9;?]*[A-Za-z]", "", console.screen)
 
@@ -55,7 +55,7 @@ def show(wine: Wine, directory: Path, *argv: str, status: int = 0) -> str:
 def spy(wine: Wine, directory: Path, script: str, *, legacy: bool = False) -> tuple[str, set[int], int]:
     """The text written, the modes during the writes, and the mode afterwards."""
     (directory / "spy.py").write_text(SPY.replace("LEGACY", str(legacy)).replace("SCRIPT", script), encoding="utf-8")
-    console = wine.console("spy.py", env=ENV, directory=directory)
+    console = wine.console(str(wine.python_home / "python.exe"), "spy.py", env=ENV, directory=directory)
     assert console.end() == 0, console.screen
     writes, after = json.loads((directory / "spied.json").read_text())
     return bytes.fromhex("".join(text for text, _ in writes)).decode("utf-16-le"), {mode for _, mode in writes}, after
@@ -124,7 +124,7 @@ except DeadlineError:
 )
 def test_typed_input_is_stored_as_utf8(wine: Wine, tmp_path: Path, typed: str, stored: str) -> None:
     name = f"typed-{len(typed)}"
-    console = wine.console("-m", "factorywager", "set", name, env=ENV, directory=tmp_path)
+    console = wine.console(wine.launcher, "set", name, env=ENV, directory=tmp_path)
     console.expect(":")
     console.type(f"{typed}\r")
     assert console.end() == 0, console.screen

@@ -70,7 +70,13 @@ def test_a_program_has_not_our_console(wine: Wine, place: Path) -> None:
         "Run(Command([sys.argv[1]], os.environ), Deadline(60)).perform()\n"
         "print('done')\n"
     )
-    console = wine.console(wine.path(place / "outer.py"), wine.path(place / "bw.cmd"), env={}, directory=place)
+    console = wine.console(
+        str(wine.python_home / "python.exe"),
+        wine.path(place / "outer.py"),
+        wine.path(place / "bw.cmd"),
+        env={},
+        directory=place,
+    )
     console.expect("done")
     assert console.end() == 0
     assert "password" not in console.screen

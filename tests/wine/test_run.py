@@ -44,7 +44,7 @@ def test_standard_streams_and_all_32_bits_of_the_status_are_the_commands(token: 
     inner = "import ctypes, sys; print(sys.stdin.read(), flush=True); ctypes.windll.kernel32.ExitProcess(0xC0000005)"
     outer = (
         "import json, subprocess, sys\n"
-        "line = [sys.executable, '-m', 'factorywager', 'run', '--', sys.executable, '-c', sys.argv[1]]\n"
+        f"line = [{token.launcher!r}, 'run', '--', sys.executable, '-c', sys.argv[1]]\n"
         "done = subprocess.run(line, input=b'typed', capture_output=True)\n"
         "print(json.dumps([done.returncode, done.stdout.decode().strip()]))\n"
     )
@@ -76,7 +76,7 @@ def test_the_command_ends_when_run_is_killed(token: Wine, tmp_path: Path) -> Non
     outer = (
         "import ctypes, subprocess, sys\n"
         "inner = 'import os, threading; print(os.getpid(), flush=True); threading.Event().wait(600)'\n"
-        "line = [sys.executable, '-m', 'factorywager', 'run', '--', sys.executable, '-c', inner]\n"
+        f"line = [{token.launcher!r}, 'run', '--', sys.executable, '-c', inner]\n"
         "run = subprocess.Popen(line, stdout=subprocess.PIPE)\n"
         "pid = int(run.stdout.readline())\n"
         "kernel = ctypes.windll.kernel32\n"
@@ -100,7 +100,7 @@ def test_ctrl_c_reaches_the_command_once_and_run_ends_as_it_does(token: Wine, tm
     (tmp_path / "program.py").write_text(code)
     python = token.path(token.python_home / "python.exe")
     console = token.console(
-        "-m", "factorywager", "run", "--", python, token.path(tmp_path / "program.py"), env=STORE, directory=tmp_path
+        token.launcher, "run", "--", python, token.path(tmp_path / "program.py"), env=STORE, directory=tmp_path
     )
     console.expect("stopped")
     assert console.end() == 7
