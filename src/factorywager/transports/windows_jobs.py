@@ -26,13 +26,8 @@ class Job:
         self._flags = _BREAKAWAY_OK if allows_breakaway else 0
         self._kernel: Any = _library("kernel32")
         self._kernel.CreateJobObjectW.restype = ctypes.c_void_p
-        self._kernel.GetCurrentProcess.restype = ctypes.c_void_p
         self._job = ctypes.c_void_p(self._kernel.CreateJobObjectW(None, None))
-        self.bind()
-
-    def join(self) -> None:
-        """Put this process into the job, and so all that it starts."""
-        self._take(self._kernel.GetCurrentProcess())
+        self._limit(_KILL_ON_CLOSE)
 
     def adopt(self, process: int) -> None:
         """Put a process into the job, and let it run.
@@ -40,16 +35,11 @@ class Job:
         Args:
             process: the handle of one that was created suspended, so that it cannot have started anything yet.
         """
+        handle = ctypes.c_void_p(process)
         try:
-            self._take(process)
+            self._kernel.AssignProcessToJobObject(self._job, handle)  # if refused, what it starts survives it
         finally:
-            _library("ntdll").NtResumeProcess(
-                ctypes.c_void_p(process)
-            )  # as psutil does; Popen keeps no thread's handle
-
-    def bind(self) -> None:
-        """Undo `release`."""
-        self._limit(_KILL_ON_CLOSE)
+            _library("ntdll").NtResumeProcess(handle)  # as psutil does; Popen keeps no thread's handle
 
     def release(self) -> None:
         """Let what the job's processes have left behind live on."""
@@ -73,10 +63,6 @@ class Job:
         job, self._job = self._job, ctypes.c_void_p()
         if job:
             self._kernel.CloseHandle(job)
-
-    def _take(self, process: int) -> None:
-        # refused before Windows 8 within another job; then what a process has started survives it
-        self._kernel.AssignProcessToJobObject(self._job, ctypes.c_void_p(process))
 
     def _limit(self, flags: int) -> None:
         limits = _ExtendedLimits()

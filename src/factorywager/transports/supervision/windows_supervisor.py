@@ -1,14 +1,15 @@
 """`WindowsSupervisor`: run a program under this process on Windows, with the interface of `Supervisor`.
 
 The program shares our console, so Ctrl-C reaches it directly, and we only wait for what it does then.  A job object
-ends it, and all that it has started, if we are killed.
+ends it, and all that it has started, if we are killed.  This process stays out of that job: pip's launcher has its own
+job, which ends with it, and our children leave that one only while it is our innermost (Microsoft, "Nested Jobs").
 """
 
 from __future__ import annotations
 
 import signal
 import sys
-from functools import cache, partial
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from ..launch_windows import start_program, wait_for_exit
@@ -65,12 +66,14 @@ class WindowsSupervisor:
         """
         # a handler, because the program would inherit SIG_IGN
         handlers = {number: signal.signal(number, self._note_interrupt) for number in (signal.SIGINT, signal.SIGBREAK)}
-        own = _join_job()
-        own.bind()
+        tree = Job(allows_breakaway=True)
         try:
-            status = self._start().wait() if self._renewal is None else self._run_until_due(self._renewal)
+            process = self._start()
+            tree.adopt(int(process._handle))  # type: ignore[attr-defined]
+            status = process.wait() if self._renewal is None else self._wait_until_due(process, tree, self._renewal)
         finally:
-            own.release()
+            tree.release()
+            tree.close()
             for number, handler in handlers.items():
                 signal.signal(number, handler)
         for relay in self._relays:
@@ -96,7 +99,7 @@ class WindowsSupervisor:
     def _note_interrupt(self, *_: object) -> None:
         self._is_interrupted = True
 
-    def _start(self, flags: int = 0) -> StartedProcess:
+    def _start(self) -> StartedProcess:
         where: dict[int, int] = {}
         if self._make is not None:
             from .relay import STREAM_NAMES
@@ -108,33 +111,18 @@ class WindowsSupervisor:
                 self._relays.append(relay)
                 where.update(dict.fromkeys(numbers, relay.inner))
         try:
-            return start_program(self._program, where, flags=flags)
+            return start_program(self._program, where, flags=SUSPENDED)
         finally:
             for relay in self._relays:
                 relay.start()  # without a program, it ends at once
 
-    def _run_until_due(self, renewal: Renewal) -> int:
-        tree = Job(allows_breakaway=True)
-        try:
-            process = self._start(SUSPENDED)
-            tree.adopt(int(process._handle))  # type: ignore[attr-defined]
-            while not renewal.is_due():
-                self._is_interrupted = False  # it has survived any Ctrl-C so far
-                if (status := wait_for_exit(process, _POLL)) is not None:
-                    return status
-            self.replaced = True
-            tree.end()
-            process.kill()  # in case Windows did not admit it to the job
-            tree.wait_until_empty(_PATIENCE)
-            return process.wait()
-        finally:
-            tree.release()
-            tree.close()
-
-
-@cache
-def _join_job() -> Job:
-    """Put this process into a job, so that a program is in it from its first instant."""
-    job = Job(allows_breakaway=True)
-    job.join()
-    return job
+    def _wait_until_due(self, process: StartedProcess, tree: Job, renewal: Renewal) -> int:
+        while not renewal.is_due():
+            self._is_interrupted = False  # it has survived any Ctrl-C so far
+            if (status := wait_for_exit(process, _POLL)) is not None:
+                return status
+        self.replaced = True
+        tree.end()
+        process.kill()  # in case Windows did not admit it to the job
+        tree.wait_until_empty(_PATIENCE)
+        return process.wait()
