@@ -15,9 +15,8 @@ DETACH = """
 import subprocess, sys
 from subprocess import DEVNULL
 code = 'import threading; threading.Event().wait(600)'
-daemon = subprocess.Popen(
-    [sys.executable, '-c', code], stdin=DEVNULL, stdout=DEVNULL, stderr=DEVNULL, creationflags=subprocess.DETACHED_PROCESS
-)
+streams = dict(stdin=DEVNULL, stdout=DEVNULL, stderr=DEVNULL)
+daemon = subprocess.Popen([sys.executable, '-c', code], creationflags=subprocess.DETACHED_PROCESS, **streams)
 print(daemon.pid, flush=True)
 sys.stdin.read()
 """

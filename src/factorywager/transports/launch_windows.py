@@ -9,10 +9,16 @@ from collections.abc import Mapping
 from typing import Final
 
 from ..errors import PlatformError
+from ..model.shell import quote_argument
 from .launch import NOT_EXECUTABLE, NOT_FOUND, NotStartedError, Program
 from .windows_programs import LONGEST_TEXT, application, command_line, located
 
 _ERROR_NOT_FOUND: Final = (2, 3)
+_ERROR_BAD_EXE_FORMAT: Final = 193
+_BUILT_INTO_CMD: Final = (
+    "assoc call cd chdir cls copy del dir echo erase md mkdir mklink move rd ren rename rmdir set start type ver"
+)
+_INTERPRETERS: Final = {".py": "python", ".js": "node", ".mjs": "node", ".cjs": "node", ".jar": "java -jar"}
 
 
 def start_program(program: Program, streams: Mapping[int, int], *, flags: int = 0) -> subprocess.Popen[bytes]:
@@ -36,7 +42,8 @@ def start_program(program: Program, streams: Mapping[int, int], *, flags: int = 
                 NOT_EXECUTABLE,
                 "pass large values as files: set `as` for the variable in factorywager.toml",
             )
-    path = found(argv[0], {name.upper(): value for name, value in environment.items()})
+    variables = {name.upper(): value for name, value in environment.items()}
+    path = _find_command(argv[0], variables)
     try:
         line = command_line(path, argv)
     except PlatformError as error:
@@ -52,9 +59,12 @@ def start_program(program: Program, streams: Mapping[int, int], *, flags: int = 
             creationflags=flags,
         )
     except OSError as error:
-        why = (error.strerror or "unknown").lower().rstrip(".")
-        status = NOT_FOUND if getattr(error, "winerror", 0) in _ERROR_NOT_FOUND else NOT_EXECUTABLE
-        raise NotStartedError(f"cannot run {argv[0]}: {why}", status) from None
+        code, hint = getattr(error, "winerror", 0), None
+        why = (error.strerror or "unknown").lower().rstrip(".").replace("%1", "the file")
+        if code == _ERROR_BAD_EXE_FORMAT:
+            why, hint = "it is not a Windows program", _advise_interpreter(path, variables)
+        status = NOT_FOUND if code in _ERROR_NOT_FOUND else NOT_EXECUTABLE
+        raise NotStartedError(f"cannot run {argv[0]}: {why}", status, hint) from None
 
 
 def wait_for_exit(process: subprocess.Popen[bytes], seconds: float) -> int | None:
@@ -65,18 +75,48 @@ def wait_for_exit(process: subprocess.Popen[bytes], seconds: float) -> int | Non
         return None
 
 
-def found(name: str, environment: Mapping[str, str]) -> str:
+def _find_command(name: str, environment: Mapping[str, str]) -> str:
     """The file of a command: in the ``PATH`` that the program gets, never in the current directory by itself.
 
     Raises:
         NotStartedError: there is none.
     """
-    places = [os.getcwd()] if re.search(r"[\\/:]", name) else environment.get("PATH", "").split(";")
-    path = located(name, environment, places)
-    if path is not None:
-        return path
-    hint = None if len(places) == 1 else "check the spelling, and the PATH that is passed to the command"
+    is_path = re.search(r"[\\/:]", name)
+    if path := located(name, environment, [os.getcwd()] if is_path else _split_path(environment)):
+        return os.path.normpath(path)  # cmd.exe takes a slash for an option
+    hint = None if is_path else "check the spelling, and the PATH that is passed to the command"
+    if re.match(r"\w+=", name):
+        variable = name.partition("=")[0]
+        name = f"{variable}=..."  # the value may be a secret
+        hint = f"set the variable first: `$env:{variable} = 'VALUE'` in PowerShell, `set {variable}=VALUE` in cmd.exe"
+        if located("env", environment, _split_path(environment)):  # Git Bash
+            hint = "to set a variable, put `env` before NAME=VALUE"
+    elif name.lower() in _BUILT_INTO_CMD.split():
+        hint = f"{name} is built into the shell; put `cmd /c` before it"
+    elif located(name, environment, [os.getcwd()]):
+        hint = f"it is in the current directory, so write `{quote_argument(f'./{name}')}`"
+    elif " " in name and not re.search(r"[\\/:]", name.split(" ")[0]):
+        hint = "to run a shell command line, put `cmd /c` before it"
     raise NotStartedError(f"command not found: {name}", NOT_FOUND, hint)
+
+
+def _advise_interpreter(path: str, environment: Mapping[str, str]) -> str:
+    """The hint for a script: Windows reads no ``#!`` line, and CreateProcess no file associations."""
+    ending, places = os.path.splitext(path)[1].lower(), _split_path(environment)
+    program = _INTERPRETERS.get(ending)
+    if ending == ".ps1":
+        program = "pwsh -File" if located("pwsh", environment, places) else "powershell -File"
+    elif ending in (".sh", ".bash"):  # the bash in PATH is usually WSL's, which would not get the variables
+        git = located("git", environment, places)
+        bash = git and located("bash", environment, [rf"{git}\..\..\bin", rf"{git}\..\..\..\bin"])
+        if not bash:
+            return "install Git for Windows, and put the path of its bash.exe before the script"
+        program = quote_argument(os.path.normpath(bash))
+    return f"put `{program}` before it" if program else "if it is a script, put its interpreter before it"
+
+
+def _split_path(environment: Mapping[str, str]) -> list[str]:
+    return environment.get("PATH", "").split(";")
 
 
 def _text(raw: bytes) -> str:
