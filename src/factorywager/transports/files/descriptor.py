@@ -70,7 +70,11 @@ class Failures(NamedTuple):
 
     def _of_another(self, path: str, act: Act) -> StoreError | None:
         """The error for a file of this program's own that another user owns, as after root has restored a backup."""
-        if act != "use" or sys.platform == "win32":
+        if sys.platform == "win32":
+            from .windows_private import diagnose_lockout
+
+            return diagnose_lockout(path, self.store)
+        if act != "use":
             return None
         from .private import check_status
 

@@ -55,7 +55,12 @@ def _make(path: str, *, again: bool = False) -> None:
         again: the directory above is there; ``/proc`` reports even so that there is none.
     """
     try:
-        os.mkdir(path, 0o700)
+        if sys.platform != "win32":
+            os.mkdir(path, 0o700)
+        elif not os.path.isdir(path):
+            from .windows_private import create_user_folder
+
+            create_user_folder(path)
     except FileNotFoundError:
         above = os.path.dirname(path)
         if again or above in ("", path):

@@ -4,10 +4,15 @@ from __future__ import annotations
 
 import ctypes
 import errno
+import os
 import sys
+from contextlib import suppress
 from functools import cache
 from typing import TYPE_CHECKING, Any, Final
 
+from ...errors import AccessDeniedError, UnavailableError
+from ...model.home import default_home, state_directory
+from ...model.shell import join_arguments
 from .windows import check_result, load_library
 
 if sys.platform == "win32":
@@ -39,7 +44,19 @@ def create_private_folder(path: str) -> None:
     check_result(kernel.GetVolumeInformationW(volume, None, 0, None, None, ctypes.byref(features), None, 0))
     if not features.value & _PERSISTENT_ACLS:
         raise OSError(errno.ENOTSUP, "this drive cannot restrict access to files")
-    check_result(kernel.CreateDirectoryW(path, ctypes.byref(_restrict_to_user("OICI"))))
+    create_user_folder(path)
+
+
+def create_user_folder(path: str) -> None:
+    """Create a folder for the current user, which is private if its drive has access lists.
+
+    ``os.mkdir(path, 0o700)`` admits the owner instead, and in an elevated process that is the administrators' group:
+    the user would be locked out in a normal terminal (python/cpython#157876).
+
+    Raises:
+        OSError: it cannot be created.
+    """
+    check_result(load_library("kernel32").CreateDirectoryW(path, ctypes.byref(_restrict_to_user("OICI"))))
 
 
 def create_private_file(path: str, *, delete_on_close: bool = False) -> int:
@@ -53,6 +70,26 @@ def create_private_file(path: str, *, delete_on_close: bool = False) -> int:
     handle = kernel.CreateFileW(path, _GENERIC_WRITE, 0, ctypes.byref(_restrict_to_user("")), _CREATE_NEW, flags, None)
     check_result(handle != _INVALID_HANDLE)
     return msvcrt.open_osfhandle(handle, 0)
+
+
+def diagnose_lockout(path: str, store: str | None) -> AccessDeniedError | None:
+    """The error for a path in one of our folders that the user may not list: an earlier release made it, elevated."""
+    with suppress(UnavailableError):
+        for home in filter(None, (default_home(), state_directory())):
+            folder = path
+            while f"{folder}{os.sep}".startswith(f"{home}{os.sep}"):
+                try:
+                    os.scandir(folder).close()
+                except OSError as error:
+                    if isinstance(error, PermissionError) and os.path.isdir(folder):
+                        grant = f"*{_find_user(load_library('advapi32'))}:(OI)(CI)F"
+                        return AccessDeniedError(
+                            f"permission denied: {folder} may have been created in an administrator's terminal",
+                            hint=f"in such a terminal, run `{join_arguments(['icacls', home, '/grant', grant, '/t'])}`",
+                            store=store,
+                        )
+                folder = os.path.dirname(folder)
+    return None
 
 
 class _SecurityAttributes(ctypes.Structure):
