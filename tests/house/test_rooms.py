@@ -32,6 +32,7 @@ MAY_START = {
     "transports/child.py",
     "transports/detached.py",  # what goes on when this process has ended
     "transports/launch_windows.py",  # where no process can become another one
+    "model/windows_home.py",  # every layer asks for the folder, and only cmd.exe can create it outside a package
     "forwarding/endpoint.py",  # ssh and the user's command keep the terminal, which `start` takes away
     "forwarding/ssh_line.py",  # so does `ssh -G`, whose `Match exec` commands may prompt
     "bench/launcher_child.py",

@@ -119,7 +119,11 @@ def _directory(variable: str, below_home: str, on_macos: str, environment: Mappi
     home = user_home()
     if os.name == "nt":
         given = environment.get("LOCALAPPDATA", "")
-        base = given if os.path.isabs(given) else home
+        if os.path.isabs(given):
+            from .windows_home import settle_folder
+
+            return settle_folder(given)
+        base = home
     elif sys.platform == "darwin":
         base = home and f"{home}/Library/{on_macos}"
     else:
