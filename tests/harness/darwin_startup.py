@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import _ctypes
 import ctypes
+import importlib
 import os
 import select
 import selectors
@@ -36,7 +37,10 @@ def _hide_linux_functions() -> None:
 
 
 def _open_keychain_on_load() -> None:
-    """The mock of Security.framework keeps its items where macOS does: in the home directory."""
+    """The mock of Security.framework keeps its items where macOS does: in the home directory.
+
+    ``MOCK_KEYCHAIN_APPLICATION`` gives the process another code signature, like that of a second Python.
+    """
     load = ctypes.CDLL.__init__
 
     def load_library(library: ctypes.CDLL, name: Any, *args: Any, **kwargs: Any) -> None:
@@ -44,7 +48,7 @@ def _open_keychain_on_load() -> None:
         if name == f"{_FRAMEWORKS}Security.framework/Security":
             keychains = Path.home() / "Library" / "Keychains"
             keychains.mkdir(parents=True, exist_ok=True)
-            library.double_open(os.fsencode(keychains), b"this-python")
+            library.double_open(os.fsencode(keychains), os.environb.get(b"MOCK_KEYCHAIN_APPLICATION", b"this-python"))
 
     ctypes.CDLL.__init__ = load_library
 
@@ -53,6 +57,8 @@ sysconfig.get_config_vars()  # they are in a module whose name contains the real
 selectors.DefaultSelector = selectors.SelectSelector  # like kqueue, and unlike poll on macOS, it handles terminals
 vars(select).pop("epoll")
 macos.imitate_darwin()
+for _name in sys.modules.keys() & {"shutil", "tempfile"}:  # they chose Linux's calls when they were imported
+    importlib.reload(sys.modules[_name])
 _hide_linux_functions()
 _open_keychain_on_load()
 del sys.modules["macos"]
