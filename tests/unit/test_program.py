@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import io
 import os
-import pwd
 import select
 import subprocess
 import sys
@@ -101,6 +100,8 @@ def test_a_value_never_goes_into_a_file_that_got_a_standard_descriptor(closed: s
 @pytest.mark.skipif(os.name == "nt", reason="Windows has %LOCALAPPDATA%")
 @pytest.mark.parametrize("home", [None, "", "relative/home"])
 def test_no_usable_home_is_that_of_the_system_s_list(home: str | None, monkeypatch: pytest.MonkeyPatch) -> None:
+    import pwd
+
     for name in ("FACTORYWAGER_HOME", "XDG_DATA_HOME", "HOME"):
         monkeypatch.delenv(name, raising=False)
     if home is not None:

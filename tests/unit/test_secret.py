@@ -9,6 +9,7 @@ import json
 import logging
 import os
 import pickle
+import sys
 import traceback
 
 import pydantic
@@ -187,6 +188,7 @@ def _flags_of(buffer: LockedBuffer) -> set[str]:
     raise AssertionError("the buffer is in no mapping")
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux has these flags, and /proc")
 def test_the_kernel_locks_hides_and_wipes_on_fork() -> None:
     buffer = LockedBuffer(100)
     flags = _flags_of(buffer)
