@@ -343,7 +343,7 @@ def name_program(text: str) -> str:
         return text
     import re
 
-    return re.sub(r"(?m)(^|`|: |  )fw (?=[a-z])", r"\1factorywager ", text)
+    return re.sub(r"(?m)(^|`|[:;{|& ] )fw (?=[a-z])", r"\1factorywager ", text)
 
 
 def is_new(text: str, *, mark: bool) -> bool:

@@ -19,7 +19,7 @@ from ..model.locked import LockedBuffer
 from ..model.operation import Verb
 from ..model.ref import DOCTOR
 from ..model.settings import FORWARDED, PREFIX, SETTINGS, Origin, Settings, describe
-from ..model.shell import quote_argument
+from ..model.shell import chain_commands, quote_argument
 from ..model.suggestions import suggest_name
 from ..operations import Operations
 from ..stores.abilities import Diagnoses, Diagnosis
@@ -378,7 +378,7 @@ def _check_other_stores(operations: Operations, settings: Settings, registry: Re
         f"fw vault restore --store {keyring} {backup}",
         format_default_command(keyring, settings),
     )
-    hint = f"to copy the vault's secrets to the keyring and always use that, run `{' && '.join(steps)}`"
+    hint = f"to copy the vault's secrets to the keyring and always use that, run `{chain_commands(*steps)}`"
     return [Diagnosis("note", "two stores", detail, hint)]
 
 

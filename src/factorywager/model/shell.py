@@ -9,12 +9,12 @@ from __future__ import annotations
 import os
 import re
 import sys
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 
 
 def quote_argument(word: str) -> str:
     """One argument, quoted if the shell would change it."""
-    if sys.platform == "win32":
+    if _detect_shell() != "sh":
         return _quote_for_windows(word)
     from shlex import quote
 
@@ -28,22 +28,45 @@ def join_arguments(words: Iterable[str]) -> str:
 def join_command(words: Sequence[str]) -> str:
     """A command line whose program may be a path.  PowerShell runs a quoted path only after ``&``."""
     program, *arguments = words
-    if sys.platform == "win32" and re.fullmatch(r"[\w./\\:-]+", program):
+    if _detect_shell() != "sh" and re.fullmatch(r"[\w./\\:-]+", program):
         return f"{program} {join_arguments(arguments)}"
-    call = "& " if sys.platform == "win32" and not _is_cmd() else ""
-    return call + join_arguments(words)
+    return ("& " if _detect_shell() == "powershell" else "") + join_arguments(words)
+
+
+def chain_commands(*commands: str, directory: str = "", variables: Mapping[str, str] | None = None) -> str:
+    """One line that runs commands until one fails.  Windows PowerShell 5.1 has no ``&&``.
+
+    Args:
+        directory: where they run, as a quoted argument.
+        variables: for the first command, with quoted values.  cmd.exe and PowerShell keep them for the session.
+    """
+    shell, steps = _detect_shell(), list(commands)
+    for name, value in (variables or {}).items():
+        bare = value.strip('"')
+        prefixes = {
+            "sh": f"{name}={value}",
+            "cmd": f'set "{name}={bare}" &&',
+            "powershell": f"$env:{name} = {value};" if value.startswith(("'", '"')) else f"$env:{name} = '{value}';",
+        }
+        steps[0] = f"{prefixes[shell]} {steps[0]}"
+    if directory:  # cmd.exe would stay on its drive, and PowerShell would take [id] for a wildcard
+        is_special = shell == "powershell" and re.search(r"[\[\]`]|^[-+]", directory)
+        steps.insert(0, f"cd {'/d ' if shell == 'cmd' else '-LiteralPath ' if is_special else ''}{directory}")
+    if shell == "powershell":
+        return "; if ($?) { ".join(steps) + " }" * (len(steps) - 1)
+    return " && ".join(steps)
 
 
 def format_copy(source: str, target: str) -> str:
     """The command that copies a file."""
-    if sys.platform == "win32":
+    if _detect_shell() != "sh":
         return join_arguments(["copy", os.path.normpath(source), os.path.normpath(target)])
     return join_arguments(["cp", source, target])
 
 
 def redirect_input(command: str, file: str = "FILE") -> str:
     """A command that reads a file.  PowerShell has no ``<``, and its pipes re-encode text."""
-    return f'cmd /c "{command} < {file}"' if sys.platform == "win32" else f"{command} < {file}"
+    return f'cmd /c "{command} < {file}"' if _detect_shell() != "sh" else f"{command} < {file}"
 
 
 def format_clock_advice() -> str:
@@ -56,12 +79,13 @@ def format_clock_advice() -> str:
 
 
 def _quote_for_windows(word: str) -> str:
-    """Double quotes work in all three shells, except around characters that one of them expands there."""
+    """Double quotes work in cmd.exe and PowerShell, except around characters that one of them expands there."""
+    is_cmd = _detect_shell() == "cmd"
     if re.fullmatch(r"[\w./:=+-]+", word):
         return word
-    if re.search('[$`"\u201c-\u201e]', word) and not _is_cmd():  # PowerShell takes typographic quotes for quotes
+    if re.search('[$`"\u201c-\u201e]', word) and not is_cmd:  # PowerShell takes typographic quotes for quotes
         return "'" + re.sub("['\u2018-\u201b]", r"\g<0>\g<0>", word) + "'"
-    if _is_cmd() and word.count("%") > 1:  # %NAME% is expanded within quotes too, but %"NAME"% is not
+    if is_cmd and word.count("%") > 1:  # %NAME% is expanded within quotes too, but %"NAME"% is not
         return "%".join(map(_put_in_double_quotes, word.split("%")))
     return _put_in_double_quotes(word)
 
@@ -71,6 +95,14 @@ def _put_in_double_quotes(word: str) -> str:
     return '"' + re.sub(r'(\\+)(?="|\Z)', r"\1\1", word).replace('"', '""') + '"'
 
 
-def _is_cmd() -> bool:
-    """cmd.exe passes its ``PROMPT`` to the programs that it starts; PowerShell sets none."""
-    return "PROMPT" in os.environ
+def _detect_shell() -> str:
+    """Each shell leaves a mark in the environment.  If one was started from another, PowerShell is assumed.
+
+    PowerShell puts the user's own folder first in ``PSModulePath`` (about_PSModulePath).
+    """
+    if sys.platform != "win32":
+        return "sh"
+    modules = os.environ.get("PSMODULEPATH", "").lower().partition(";")[0]
+    if modules.endswith("powershell\\modules") and "program files" not in modules:
+        return "powershell"
+    return "sh" if "MSYSTEM" in os.environ else "cmd" if "PROMPT" in os.environ else "powershell"

@@ -6,7 +6,6 @@ import os
 from contextlib import suppress
 from copy import copy
 from pathlib import Path
-from shlex import quote
 from typing import TYPE_CHECKING, Any, Final
 
 from ...cli.session import Session
@@ -14,6 +13,7 @@ from ...errors import ArgumentValueError, FactoryWagerError, UnavailableError
 from ...flow import blocking
 from ...model.named_tuple import NamedTuple
 from ...model.settings import BROKER, BROKER_ENV, Settings, knows_broker
+from ...model.shell import quote_argument
 from ...project import current
 from ...project.delivery import check_declared
 from ...project.manifest.compiled import Manifest
@@ -213,5 +213,5 @@ def _spell_setter(profiles: Sequence[str], store: str | None, service: str | Non
     """`fw set` has no --profile option, and `fw setup` has."""
     profile = "" if [*profiles] == ["default"] else ",".join(profiles)
     chosen = {"--profile": profile, "--store": store, "--service": service}
-    options = [f"{option} {quote(value)}" for option, value in chosen.items() if value]
+    options = [f"{option} {quote_argument(value)}" for option, value in chosen.items() if value]
     return " ".join(["setup" if profile else "set", *options])

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import sys
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final, cast
 
@@ -18,7 +17,7 @@ from ...ledger.fingerprints import SHOWN
 from ...model.op_references import OP_UNRESOLVED
 from ...model.plurals import format_count
 from ...model.ref import describe_store
-from ...model.shell import join_arguments, quote_argument
+from ...model.shell import chain_commands, join_arguments, quote_argument
 from ...project.dotenv.layout import Layout
 from ...transports.git import committed_at
 from ..checkout import load_project
@@ -210,13 +209,9 @@ class ImportReport:
             where = "" if folder == os.curdir or set(folder.split(os.sep)) == {os.pardir} else quote_argument(folder)
             if not where and folder != os.curdir:
                 start = find_start_command(os.path.realpath(os.curdir))
-            option = self._session.store_option
-            if where and sys.platform == "win32":  # Windows PowerShell has no &&
-                yield f"Go to your app:      cd {where}"
-                where = ""
-            run = format_run(self._session, apps)
-            yield f"Start your app:      {where and f'cd {where} && '}{run} -- {start or 'COMMAND'}"
-            yield f"Undo (for 30 days):  fw import --undo{option}"
+            run = f"{format_run(self._session, apps)} -- {start or 'COMMAND'}"
+            yield f"Start your app:      {chain_commands(run, directory=where)}"
+            yield f"Undo (for 30 days):  fw import --undo{self._session.store_option}"
 
     def _document(self) -> Migrated:
         files = self._gathered.files

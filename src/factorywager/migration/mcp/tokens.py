@@ -17,6 +17,7 @@ from ...formats.json_text import without_comments
 from ...formats.names import may_be_secret, shown_alone
 from ...model.reference import SCHEME
 from ...model.settings import PREFIX
+from ...model.shell import chain_commands
 from .. import drafts
 from .configs import McpConfig, McpServer, is_mcp_file, list_project_configs, parse_config
 from .launching import PROGRAM
@@ -43,7 +44,7 @@ _REMOTE_KEYS: Final = frozenset({"url", "httpUrl", "serverUrl", "headers", "http
 
 _IN_PLACE: Final = (
     "run `fw set --service my.logins NAME`, write {} in its place, "
-    "and start the agent with `NAME=fw://my.logins/NAME fw run -- {}`"
+    f"and start the agent with `{chain_commands('fw run -- {}', variables={'NAME': 'fw://my.logins/NAME'})}`"
 )
 _ADVICE: Final = {
     "claude": _IN_PLACE.format("${NAME}", "claude"),

@@ -14,7 +14,6 @@ from __future__ import annotations
 import os
 import time
 from contextlib import suppress
-from shlex import quote
 from typing import TYPE_CHECKING
 
 from ...cli.options import RehearsedOptions, flag, optional, remaining
@@ -23,6 +22,7 @@ from ...cli.results import Result, Table
 from ...cli.session import Session
 from ...errors import ArgumentValueError, FactoryWagerError
 from ...model.settings import SOCKET, Settings
+from ...model.shell import quote_argument
 from ...model.suggestions import suggest_name
 from ...project import current
 from ...stores.forwarded.own_store import find_own_store
@@ -166,8 +166,8 @@ def _reported(tool: str, options: Options, outcome: IntegrationOutcome) -> Resul
     notes += [f"{options.done('wrote', 'write')} {shown(name)} back in plaintext" for name in outcome.restored]
     notes += asked(tool, outcome, options.dry_run)
     if outcome.entry:
-        store = f"--store {quote(options.store)} " if options.store else ""
-        line = f"fw set {store}--service com.factorywager.helpers {_quote_name(shown(outcome.entry))}"
+        store = f"--store {quote_argument(options.store)} " if options.store else ""
+        line = f"fw set {store}--service com.factorywager.helpers {quote_argument(shown(outcome.entry))}"
         notes.append(f"no credentials are stored for it yet; run `{line}`")
     if outcome.advice:
         notes.append(shown(outcome.advice))
@@ -187,11 +187,6 @@ def _reported(tool: str, options: Options, outcome: IntegrationOutcome) -> Resul
         text="\n".join(lines) or None,
         note=notes,
     )
-
-
-def _quote_name(name: str) -> str:
-    """Double quotes work in sh, cmd.exe and PowerShell."""
-    return f'"{name}"' if any(each in name for each in " &'()") else name
 
 
 def _listed(session: Session) -> Result[Integrated | list[Integrable]]:
