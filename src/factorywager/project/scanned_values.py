@@ -21,6 +21,7 @@ from ..scan.other_values import OtherStore, OtherValues, describe_failure
 from ..scan.stored_values import FROM_COMMAND, PROTECTED, UNREADABLE, SkippedEntry, StoredValue
 from ..stores.team import place as team_place
 from ..stores.team.file import STORE
+from ..transports.files.descriptor import is_link
 from ..transports.repositories import list_search_path
 from .inventory import Inventory, Place, take_inventory
 from .location import LOCAL, NAME, PYPROJECT, may_have_project
@@ -44,8 +45,8 @@ def find_projects(paths: Iterable[str], exclude: Sequence[str], rule_files: Sequ
             rules.enters(directory, set(files))
             if has_manifest(directory, set(files)):
                 yield os.path.realpath(directory)
-            kept = (name for name in sorted(below) if name not in _NO_PROJECTS)
-            below[:] = [name for name in kept if not rules.leave_out(os.path.join(directory, name), True)]
+            kept = {name: os.path.join(directory, name) for name in sorted(below) if name not in _NO_PROJECTS}
+            below[:] = [name for name, inner in kept.items() if not is_link(inner) and not rules.leave_out(inner, True)]
             with suppress(OSError):
                 if below and os.stat(directory).st_dev in virtual:
                     below.clear()

@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 
 from ..flow import Deadline
 from ..flow.pieces import Steps
-from ..transports.files.descriptor import ends_at, read_at, read_into, read_now, reason
+from ..transports.files.descriptor import IN_CLOUD, ends_at, is_in_cloud, is_link, read_at, read_into, read_now, reason
 from ..transports.files.reading import STDIN, open_found
 from ..transports.repositories import REPOSITORY, repository_of
 from .archives import Archives
@@ -152,7 +152,7 @@ class FileSearch:
                 path = entry.path
                 names.append(entry.name)
                 try:
-                    if entry.is_symlink():
+                    if is_link(entry):
                         self._findings.skip(path, "a symbolic link")
                     elif entry.is_dir(follow_symlinks=False):
                         if not leave_out(path, True):
@@ -160,6 +160,9 @@ class FileSearch:
                     elif not entry.is_file(follow_symlinks=False):
                         self._findings.skip(path, "not a regular file")
                     elif not self._was_named(entry.name, path) and not leave_out(path, False):
+                        if sys.platform != "linux" and is_in_cloud(entry.stat()):
+                            self._findings.skip(path, IN_CLOUD)
+                            continue
                         rest = self._file(path, place)
                         if rest is not None:
                             yield from rest

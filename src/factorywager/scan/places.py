@@ -126,6 +126,7 @@ _LOGS: Final = (
     ),
     *_combine(_LOCAL, _paths("npm-cache/_logs Docker/log Zed/logs")),
     *_combine(_ROAMING, _paths("gcloud/logs Claude/logs")),
+    f"{_LOCAL}/Packages/Claude_*/LocalCache/Roaming/Claude/logs",
     *_combine(_CACHE, "claude-cli-nodejs"),  # what MCP servers printed
 )
 _MACOS_LOGS: Final = ("/Library/Logs", "/opt/homebrew/var/log", "/usr/local/var/log")  # the last two: `brew services`

@@ -114,7 +114,7 @@ class McpConfig(NamedTuple):
             return folder
         inner = folder.removeprefix(home + os.sep)
         homes = [os.path.realpath(each) for each in map(os.environ.get, ("CODEX_HOME", "XDG_CONFIG_HOME")) if each]
-        is_settings = inner.startswith((".", f"Library{os.sep}Application Support", f"AppData{os.sep}Roaming"))
+        is_settings = inner.startswith((".", f"Library{os.sep}Application Support", f"AppData{os.sep}"))
         return None if is_settings or folder in homes or os.path.dirname(folder) in homes else folder
 
     @property

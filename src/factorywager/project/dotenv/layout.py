@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 from ...errors import TooLongError
 from ...model.named_tuple import NamedTuple
+from ...transports.files.descriptor import is_link
 from ...transports.files.reading import read_found, text_of
 from ..manifest.compiled import DEFAULT
 from .file_names import LOCAL_SUFFIX, is_copy, is_dotenv_name, is_example, parse_mode
@@ -322,7 +323,7 @@ def _list_folder(folder: str) -> tuple[list[str], list[str]]:
     with suppress(OSError), os.scandir(folder) as entries:
         for entry in islice(entries, _MOST_ENTRIES):
             if entry.is_dir(follow_symlinks=False):
-                if is_searched(entry.name):
+                if is_searched(entry.name) and not is_link(entry):
                     folders.append(entry.path)
             elif is_tests or entry.name.startswith(_CONFIGURATION) or _may_matter(entry.name.lower()):
                 files.append(entry.path)

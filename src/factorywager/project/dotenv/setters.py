@@ -12,6 +12,7 @@ from collections import deque
 from collections.abc import Collection, Iterator
 from typing import TYPE_CHECKING, Final
 
+from ...transports.files.descriptor import is_link
 from .forms import find_obstacle, is_store_first
 from .layout import is_searched, read_source
 from .modes import TEST, is_loaded_in, is_test_path
@@ -142,4 +143,4 @@ def _walk(top: str) -> Iterator[str]:
         if folder == top or {".git", "pyvenv.cfg", "conda-meta"}.isdisjoint([*below, *files]):
             yield from (os.path.join(folder, name) for name in sorted(files) if may_set(name))
             paths = (os.path.join(folder, name) for name in sorted(below) if is_searched(name))
-            waiting += [path for path in paths if not os.path.islink(path)]
+            waiting += [path for path in paths if not is_link(path)]

@@ -15,6 +15,7 @@ from ...model.named_tuple import NamedTuple
 from ...model.settings import PREFIX
 from ...scan.exclusions import GITS, OURS, ScanRules
 from ...scan.finding import Findings
+from ...transports.files.descriptor import is_link
 from ...transports.files.reading import read_found
 from ..location import LOCAL, NAME, PYPROJECT
 from ..manifest.compiled import Manifest
@@ -86,7 +87,7 @@ def used(
             project = os.path.relpath(here, directory)
         below = []
         for entry in entries:
-            if entry.is_symlink():
+            if is_link(entry):
                 continue
             if entry.is_dir():
                 if not entry.name.startswith(".") and not rules.leave_out(entry.path, True):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import errno
 import os
+import stat
 import sys
 from collections.abc import Callable, Mapping
 from typing import Final, Literal, TypeAlias
@@ -30,6 +31,7 @@ BLOCKED_BY_MACOS: Final = (
     "blocked by privacy settings: give your terminal Full Disk Access in System Settings > Privacy & Security, "
     "then restart it"
 )
+IN_CLOUD: Final = "only in the cloud, and was not downloaded"
 
 
 class Failures(NamedTuple):
@@ -113,6 +115,22 @@ def reason(error: OSError) -> str:
     if error.errno == errno.ELOOP:
         return "a symbolic link"
     return error.strerror or "not readable"
+
+
+def is_link(entry: os.DirEntry[str] | str) -> bool:
+    """Whether this is a symbolic link or one of Windows' junctions, which Python reports as ordinary directories."""
+    if sys.platform != "win32":
+        return os.path.islink(entry) if isinstance(entry, str) else entry.is_symlink()
+    try:
+        status = os.lstat(entry) if isinstance(entry, str) else entry.stat(follow_symlinks=False)
+    except OSError:
+        return False
+    return status.st_reparse_tag in (stat.IO_REPARSE_TAG_SYMLINK, stat.IO_REPARSE_TAG_MOUNT_POINT)
+
+
+def is_in_cloud(status: os.stat_result) -> bool:
+    """Whether reading a file would download it: macOS's SF_DATALESS, or Windows' RECALL_ON_DATA_ACCESS or OFFLINE."""
+    return bool(getattr(status, "st_flags", 0) & 0x40000000 or getattr(status, "st_file_attributes", 0) & 0x401000)
 
 
 def flush_file(descriptor: int, *, data_only: bool = False) -> None:

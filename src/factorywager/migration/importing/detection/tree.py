@@ -12,6 +12,7 @@ from typing import Final, Literal, NamedTuple
 
 from ....project.dotenv.file_names import is_dotenv_name
 from ....project.dotenv.layout import is_searched
+from ....transports.files.descriptor import is_link
 from ....transports.files.reading import read_found
 
 # Far above what large monorepos need; they end the search of a folder that is no project, such as a home directory.
@@ -112,7 +113,7 @@ class Tree:
             try:
                 with os.scandir(folder) as entries:
                     for _, entry in zip(range(left), entries, strict=False):
-                        (below if entry.is_dir(follow_symlinks=False) else files).append(entry.name)
+                        (below if not is_link(entry) and entry.is_dir() else files).append(entry.name)
             except OSError:
                 continue
             left -= len(files) + len(below)
