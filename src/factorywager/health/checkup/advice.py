@@ -11,13 +11,15 @@ import re
 import sys
 import warnings
 from collections.abc import Collection, Sequence
+from functools import partial
 from typing import Final
 
 from ...errors import DeadlineError, FactoryWagerError
 from ...flow import Deadline, Flow, blocking
 from ...formats import registry
+from ...migration.importing.finding import is_home
 from ...model.ref import Ref
-from ...model.shell import quote_argument
+from ...model.shell import chain_commands, quote_argument
 from ...project.location import USUAL_DOTENV
 from .findings import Exposure, Fix, shorten_path
 from .rehearsals import Prospect, Rehearsals, spell_path
@@ -31,7 +33,8 @@ _RUN_SHELL: Final = "Then open a new shell, and start programs that need these v
 MANUAL: Final = "No automatic fix: "
 _IN_GENERAL: Final = (
     "If you no longer need the secret, delete it or log out. If its program can read it from a variable NAME, run "
-    "`fw set --service my.logins NAME`, delete it from the file, and use `NAME=fw://my.logins/NAME fw run -- COMMAND`."
+    "`fw set --service my.logins NAME`, delete it from the file, and use "
+    f"`{chain_commands('fw run -- COMMAND', variables={'NAME': 'fw://my.logins/NAME'})}`."
 )
 _COMMITTED: Final = "The secret is committed, and stays in git's history. Revoke it and use a new one."
 # For the tools that accept their secret in a variable: that variable.
@@ -56,7 +59,7 @@ _BY_TOOL: Final = {
     "wrangler": "Run `wrangler login --use-keyring` to keep the login in your keyring. Linux needs secret-tool for it.",
     "npm": (
         "Run `fw set --service my.logins NPM_TOKEN`, replace the token with ${NPM_TOKEN}, "
-        "and use `NPM_TOKEN=fw://my.logins/NPM_TOKEN fw run -- npm …`."
+        f"and use `{chain_commands('fw run -- npm …', variables={'NPM_TOKEN': 'fw://my.logins/NPM_TOKEN'})}`."
     ),
     "git-config": "Remove the credentials from the URL or header, run `fw integrate git`, and log in when git asks.",
     "aws-cache": "These credentials expire. Delete the file to remove them now.",
@@ -103,7 +106,7 @@ class _Adviser:
         if exposure.kind in ("login", "text"):
             return self._fix_login(exposure)
         # A manifest in the home directory would give its secrets to everything below it.
-        is_project = exposure.kind == "dotenv" and shorten_path(exposure.project or "") != "~"
+        is_project = exposure.kind == "dotenv" and not is_home(os.path.realpath(exposure.project or ""))
         return self._fix_project(exposure) if is_project else self._fix_profile(exposure)
 
     def _format_options(self, prospect: Prospect) -> str:
@@ -123,15 +126,16 @@ class _Adviser:
         files = [os.path.relpath(file, folder) for file in exposure.files]
         named = [] if set(files) <= set(USUAL_DOTENV) else map(quote_path, files)
         target = f"{folder}/." if folder.endswith("\n") else folder  # a command substitution drops final newlines
-        command = " ".join([f"cd {quote_path(target)} && fw import", *named]) + self._format_options(prospect)
+        command = " ".join(["fw import", *named]) + self._format_options(prospect)
+        in_folder = partial(chain_commands, directory=quote_path(target))
         if prospect.moves and prospect.protected:  # not automatic, because the stored value may be the newer one
             return _make_manual(
                 f"A protected value is already stored for {', '.join(prospect.protected)}, and cannot be compared. "
-                f"To overwrite stored values with these, run `{command} --force`. "
+                f"To overwrite stored values with these, run `{in_folder(f'{command} --force')}`. "
                 "Otherwise, delete those lines and run `fw checkup` again.",
                 *prospect.notes,
             )
-        return _settle_fix(Fix(command), prospect, _RETRY)
+        return _settle_fix(Fix(in_folder(command)), prospect, _RETRY)
 
     def _split_project(self, exposure: Exposure, folder: str, clashing: Sequence[str]) -> Fix:
         """Import each clashing file from its own folder, and then the others."""
@@ -145,7 +149,7 @@ class _Adviser:
         if rest := tuple(file for file in exposure.files if file not in clashing):
             fixes.append(self._fix_project(exposure._replace(files=rest)))
         commands = dict.fromkeys(fix.command for fix in fixes if fix.command)
-        return Fix(" && ".join(commands) or None, tuple(step for fix in fixes for step in fix.steps))
+        return Fix(chain_commands(*commands) or None, tuple(step for fix in fixes for step in fix.steps))
 
     def _fix_profile(self, exposure: Exposure) -> Fix:
         """Each file gets its own service, since two profiles may give one variable different values."""
@@ -162,14 +166,14 @@ class _Adviser:
         step = "Then load the file with `fw run --env-file FILE -- COMMAND`." if form == "dotenv" else _RUN_SHELL
         if exposure.tool == "direnv":
             step = "Then run `direnv allow`, and start programs that need these variables with `fw run -- COMMAND`."
-        return _settle_fix(Fix(" && ".join(commands), (step,)), prospect, _IN_GENERAL)
+        return _settle_fix(Fix(chain_commands(*commands), (step,)), prospect, _IN_GENERAL)
 
     def _fix_login(self, exposure: Exposure) -> Fix:
         tool, path = exposure.tool or "", exposure.files[0]
         by_hand = _BY_TOOL.get(tool, _IN_GENERAL)
         command, environment = f"fw integrate {tool}{self._store}", dict(os.environ)
         if tool == "npm" and not exposure.is_in_use and path.endswith(".npmrc") and sys.platform != "win32":
-            command = f"NPM_CONFIG_USERCONFIG={quote_path(path)} {command}"
+            command = chain_commands(command, variables={"NPM_CONFIG_USERCONFIG": quote_path(path)})
             environment["NPM_CONFIG_USERCONFIG"] = path
         elif tool not in _INTEGRATED or not exposure.is_in_use:
             return _make_manual(by_hand)._replace(variable=_VARIABLES.get(tool))
@@ -221,7 +225,7 @@ def _fix_key(path: str) -> Fix:
     except OSError:
         is_accepted = True
     # ssh-keygen rejects a key that others can read, and cannot rewrite a read-only one.
-    command = f"ssh-keygen -p -f {file}" if is_accepted else f"chmod 600 {file} && ssh-keygen -p -f {file}"
+    command = chain_commands(*([] if is_accepted else [f"chmod 600 {file}"]), f"ssh-keygen -p -f {file}")
     return Fix(command, ("Then `ssh-add` keeps the key unlocked for your session.",))
 
 

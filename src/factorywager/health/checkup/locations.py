@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import sys
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
@@ -26,7 +27,7 @@ class Source(NamedTuple):
 
 
 # Tool, format and paths.  A path is relative to the home directory or starts with a variable.  `$CONFIG` is each of the
-# platforms' folders for settings; `+` stands for a space; the last parts of a path may have a `*`.
+# platforms' folders for settings; `+` stands for a space; the later parts of a path may have a `*`.
 _TABLE: Final = """
 npm         npmrc     $NPM_CONFIG_USERCONFIG $npm_config_userconfig .npmrc
 aws         aws       $AWS_SHARED_CREDENTIALS_FILE $AWS_CONFIG_FILE .aws/credentials .aws/config
@@ -34,34 +35,38 @@ aws-cache   json      .aws/sso/cache/*.json .aws/cli/cache/*.json
 git         git-credentials  .git-credentials $CONFIG/git/credentials
 git-config  text      $GIT_CONFIG_GLOBAL .gitconfig $CONFIG/git/config
 docker      docker    $DOCKER_CONFIG/config.json .docker/config.json .dockercfg
-podman      docker    $XDG_RUNTIME_DIR/containers/auth.json
+podman      docker    $XDG_RUNTIME_DIR/containers/auth.json $CONFIG/containers/auth.json
 cargo       cargo     $CARGO_HOME/credentials.toml $CARGO_HOME/credentials .cargo/credentials.toml .cargo/credentials
 kubectl     kube      $KUBECONFIG .kube/config
 terraform   json      .terraform.d/credentials.tfrc.json $APPDATA/terraform.d/credentials.tfrc.json
-terraform   text      $TF_CLI_CONFIG_FILE .terraformrc $APPDATA/terraform.rc .tofurc
+terraform   text      $TF_CLI_CONFIG_FILE .terraformrc $APPDATA/terraform.rc .tofurc $APPDATA/tofu.rc
 pip         pip       $PIP_CONFIG_FILE $CONFIG/pip/pip.conf .pip/pip.conf $APPDATA/pip/pip.ini pip/pip.ini
 twine       pypirc    .pypirc
 uv          toml      $UV_CONFIG_FILE $CONFIG/uv/uv.toml
 gh          gh        $GH_CONFIG_DIR/hosts.yml $CONFIG/gh/hosts.yml $APPDATA/GitHub+CLI/hosts.yml
-glab        yaml      $GLAB_CONFIG_DIR/config.yml $CONFIG/glab-cli/config.yml
+glab        yaml      $GLAB_CONFIG_DIR/config.yml $CONFIG/glab-cli/config.yml $LOCALAPPDATA/glab-cli/config.yml
 netrc       netrc     $NETRC .netrc _netrc
 postgresql  pgpass    $PGPASSFILE .pgpass $APPDATA/postgresql/pgpass.conf
 postgresql  pg-service  $PGSERVICEFILE .pg_service.conf $APPDATA/postgresql/.pg_service.conf
 mysql       mysql     .my.cnf $MYSQL_HOME/my.cnf
 wrangler    toml      $CONFIG/.wrangler/config/*.toml Library/Preferences/.wrangler/config/*.toml
+wrangler    toml      $APPDATA/xdg.config/.wrangler/config/*.toml .wrangler/config/*.toml
 vault       token     .vault-token
 huggingface token     $HF_TOKEN_PATH $HF_HOME/token $XDG_CACHE_HOME/huggingface/token .cache/huggingface/token
 vercel      json      .local/share/com.vercel.cli/auth.json $CONFIG/com.vercel.cli/auth.json
+vercel      json      $APPDATA/xdg.data/com.vercel.cli/auth.json $APPDATA/com.vercel.cli/Data/auth.json
 sh          shell     .profile .bashrc .bash_profile .bash_login .bash_aliases .bash_exports .kshrc $BASH_ENV
 sh          shell     .zshrc .zshenv .zprofile .zlogin .zshrc.local .bashrc.local .bashrc.d/* .oh-my-zsh/custom/*.zsh
 sh          shell     $ZDOTDIR/.zshrc $ZDOTDIR/.zshenv $ZDOTDIR/.zprofile $ZDOTDIR/.zlogin $CONFIG/zsh/.zshrc
 fish        fish      $CONFIG/fish/config.fish $CONFIG/fish/conf.d/*.fish
 fish        script    $CONFIG/fish/fish_variables
-powershell  script    $CONFIG/powershell/*rofile.ps1 Documents/*PowerShell/*rofile.ps1
-powershell  script    $OneDrive/Documents/*PowerShell/*rofile.ps1
+powershell  script    $CONFIG/powershell/*rofile.ps1 $DOCUMENTS/*PowerShell/*rofile.ps1
+powershell  script    $OneDrive/*/PowerShell/*rofile.ps1 $OneDrive/*/WindowsPowerShell/*rofile.ps1
+powershell  script    $PSModulePath/../*rofile.ps1
 mcp         mcp       $CLAUDE_CONFIG_DIR/.claude.json .claude.json $CODEX_HOME/config.toml .codex/config.toml
 mcp         mcp       .cursor/mcp.json .gemini/settings.json .codeium/windsurf/mcp_config.json
 mcp         mcp       $CONFIG/Claude/claude_desktop_config.json $CONFIG/opencode/opencode.json*
+mcp         mcp       $LOCALAPPDATA/Packages/Claude_*/LocalCache/Roaming/Claude/claude_desktop_config.json
 mcp         mcp       $CONFIG/Code*/User/mcp.json $CONFIG/Code*/User/settings.json
 ssh         key       .ssh/* .ssh/*/*
 """
@@ -99,16 +104,19 @@ def list_locations(home: str, environment: Mapping[str, str]) -> Iterator[tuple[
     defaults = {"APPDATA": "AppData/Roaming", "LOCALAPPDATA": "AppData/Local"}
     variables = {**{name: os.path.join(home, path) for name, path in defaults.items()}, **environment}
     config = [variables.get("XDG_CONFIG_HOME", ""), "~/.config", "~/Library/Application Support", variables["APPDATA"]]
+    homes = [home, variables.get("HOME", "")] if sys.platform == "win32" else [home]  # git, npm and ssh prefer HOME
+    # On macOS, a look into Documents opens a privacy dialog.
+    folders = {"$CONFIG": config, "$DOCUMENTS": [] if sys.platform == "darwin" else ["~/Documents"]}
     for tool, form, *paths in map(str.split, _TABLE.strip().splitlines()):
         for path in paths:
             first, _, rest = path.replace("+", " ").partition("/")
             if not first.startswith("$"):
-                bases, rest = [home], path
-            elif first == "$CONFIG":
-                bases = config
+                bases, rest = homes, path
+            elif first in folders:
+                bases = folders[first]
             else:
                 value = variables.get(first[1:]) or variables.get(first[1:].upper(), "")
-                bases = value.split(os.pathsep) if first == "$KUBECONFIG" else [value]
+                bases = value.split(os.pathsep) if first in ("$KUBECONFIG", "$PSModulePath") else [value]
             for base in filter(None, bases):
                 yield os.path.abspath(home + base[1:] if base.startswith("~/") else base), Source(rest, tool, form)
 

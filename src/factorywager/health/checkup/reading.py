@@ -17,11 +17,10 @@ from ...formats import registry, sops
 from ...formats.classification import is_public_name, is_value, judged, suspect
 from ...formats.found import Found
 from ...formats.names import shown_alone
-from ...migration.importing.finding import find_top
+from ...migration.importing.finding import find_top, is_home
 from ...migration.importing.readers import is_project_folder
 from ...migration.mcp.configs import is_mcp_file, parse_config
 from ...migration.mcp.tokens import find_tokens
-from ...model.home import user_home
 from ...model.op_references import has_op_reference
 from ...model.plurals import format_count
 from ...scan.copies import Hit
@@ -301,8 +300,8 @@ def _find_project(folder: str) -> str:
     """The root of a folder's repository; without one, the outermost project that contains the folder."""
     if (top := find_top(folder)) is not None:
         return top
-    project, home = folder, user_home()
-    while folder != home and (above := os.path.dirname(folder)) not in (folder, home):
-        folder = above
+    project = folder
+    while folder != os.path.dirname(folder) and not is_home(os.path.realpath(folder)):
         project = folder if is_project_folder(folder) else project
+        folder = os.path.dirname(folder)
     return project

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import sys
 from collections.abc import Collection
 from typing import Final, NamedTuple
 
@@ -20,15 +21,19 @@ NOT_SEARCHED: Final = (
     "test data",
     "browser profiles",
     "git history",
+    "files that are only in the cloud",
     "files committed in other people's repositories",
 )
 
-# Dependencies and caches, at any depth.
+# Dependencies, caches and media libraries, at any depth.
 _DEPENDENCIES: Final = re.compile(
     r"node_modules|bower_components|(?:site|dist)-packages|vendor(?:ed)?|third[_-]?party|Pods|DerivedData|__pycache__"
     r"|\.(?:git|hg|svn|venv|tox|nox|yarn|pnpm-store|next|nuxt|turbo|gradle|\w*cache)|testdata|_*fixtures_*"
     r"|(?:mini|ana)conda3|miniforge3|micromamba|google-cloud-sdk|Sdk|[^@]+@v[0-9]+\.[0-9].*"
+    r"|.*\.(?:photos?|migratedphoto|music|tv|imovie)library|Photo Booth Library"
 )
+# In the home directory: macOS would ask for access to the media library.
+_MEDIA: Final = ("Music", "Movies") if sys.platform == "darwin" else ()
 # Files that mark a browser profile, a Python environment, a cache or a macOS app.
 _MARKERS: Final = (
     "Web Data",
@@ -45,6 +50,8 @@ _PROGRAM_DATA: Final = re.compile(
     r"|lib(?:64|exec)?|src|index|checkouts|repository|candidates|wrapper|store|sdk|marketplaces|elpa|flatpak|doc|man"
     r"|.*logs|_?te?mp|icons|fonts|history|indexeddb|service worker|\.?(?:trash|steam|wine|mozilla|thunderbird)"
     r"|\.?factorywager"
+    # macOS denies access to its own data, or asks first.
+    r"|com\.apple\..*|AddressBook|CallHistory\w+|CloudDocs|DifferentialPrivacy|FaceTime|FileProvider|Knowledge|MobileSync"
 )
 # In a project: where only files with well-known names, such as .env, are read.
 _SAMPLES: Final = re.compile(
@@ -52,11 +59,14 @@ _SAMPLES: Final = re.compile(
     r"|docs?|build|dist|out|target|obj|coverage|deps|cache)_*"
     r"|.*[-_](?:tests?|fixtures|examples)|test[-_].*"
 )
+_PACKAGES: Final = "AppData/Local/Packages"  # Windows gives each packaged app its own AppData there
 # Below the home directory: the folders in which each program has its own folder, and how deep they are searched.
 _SHARED: Final = {
     **dict.fromkeys((".config", ".local/share", ".local/state", ".var/app", "snap"), 6),
     **dict.fromkeys(("Library/Application Support", "Library/Preferences", "AppData/Roaming", "AppData/Local"), 6),
     **dict.fromkeys(("Library", "AppData", ".var"), 1),
+    **dict.fromkeys((_PACKAGES, f"{_PACKAGES}/*", f"{_PACKAGES}/*/LocalCache"), 1),
+    **dict.fromkeys((f"{_PACKAGES}/*/LocalCache/Roaming", f"{_PACKAGES}/*/LocalCache/Local"), 6),
     ".local": 3,
     ".cache": 2,
 }
@@ -138,11 +148,12 @@ class Scope(NamedTuple):
     def enter_folder(self, name: str) -> Scope | None:
         """The scope of a subfolder; ``None`` if it is not searched."""
         inner = self._replace(place=None, depth=self.depth + 1)
-        if self.place is not None and (place := f"{self.place}/{name}".lstrip("/")) in _SHARED:
+        place = f"{self.place}/{'*' if self.place == _PACKAGES else name}".lstrip("/")
+        if self.place is not None and place in _SHARED:
             return inner._replace(place=place, levels=_SHARED[place])
         if self.place == "" and name.startswith("."):
             inner = inner._replace(levels=5)
-        elif _DEPENDENCIES.fullmatch(name):
+        elif _DEPENDENCIES.fullmatch(name) or place in _MEDIA:
             return None
         elif self.levels is not None:
             inner = inner._replace(levels=self.levels - 1)

@@ -9,6 +9,7 @@ from __future__ import annotations
 import glob
 import os
 import stat
+import sys
 import threading
 import time
 from collections import deque
@@ -20,6 +21,7 @@ from ...errors import NotFoundError
 from ...flow.progress import OnProgress, Progress
 from ...model.home import user_home
 from ...project.dotenv.layout import is_within
+from ...transports.files.descriptor import IN_CLOUD, is_in_cloud, is_link, reason
 from ...transports.files.reading import read_found
 from ...transports.repositories import top_of
 from .clones import Clone
@@ -29,6 +31,10 @@ from .reading import describe_names, examine_file
 from .scope import LONGEST, SMALL, Scope
 
 _STALL_SECONDS: Final = 5.0
+_DIALOG_SECONDS: Final = 120.0  # for all of macOS's privacy dialogs together
+_SLOW_SECONDS: Final = 0.5  # a call that takes longer in a guarded folder is taken for a dialog
+# macOS blocks the first access to each of these until the user has answered a dialog.
+_GUARDED: Final = ("Desktop", "Documents", "Downloads", "Library/Mobile Documents", "Library/CloudStorage", "/Volumes")
 # Links and other file systems come late, so that a slow one does not hide the rest; unlikely files come last.
 _FIRST, _LATE, _LAST = range(3)
 
@@ -62,9 +68,17 @@ class Searched(NamedTuple):
 
 
 def search_files(
-    paths: Sequence[str], environment: Mapping[str, str], seconds: float, on_progress: OnProgress
+    paths: Sequence[str],
+    environment: Mapping[str, str],
+    seconds: float,
+    on_progress: OnProgress,
+    *,
+    may_wait: bool = False,
 ) -> Searched:
     """Search absolute paths for at most ``seconds``; with the home directory, also where the tools' variables point.
+
+    Args:
+        may_wait: whether someone can answer macOS's privacy dialogs; that time is not counted.
 
     Raises:
         NotFoundError: one of the paths does not exist.
@@ -76,7 +90,7 @@ def search_files(
         search.queues[_FIRST].append(_Task(base, partial(search.expand, base, source)))
     for path in filter(os.path.isabs, (environment.get(name, "") for name in SETTINGS_VARIABLES)):
         search.queues[_LATE].append(_Task(path, partial(search.add_settings, path)))
-    search.finish(seconds, on_progress)
+    search.finish(seconds, _DIALOG_SECONDS if may_wait else 0, on_progress)
     return Searched(_merge_projects(search.exposures), sorted(set(search.gaps)), len(search.files), search.covers_home)
 
 
@@ -90,15 +104,17 @@ class _Search:
         self._paths = paths
         self._home = home
         self._real_home = home and os.path.realpath(home)
+        self._guarded = [os.path.join(home or os.sep, name) for name in _GUARDED] if sys.platform == "darwin" else []
         self._folders: set[str] = set()
         self._lock = threading.Lock()
         self._worker: threading.Thread | None = None
         self._current = ("", 0.0)  # the worker's path, and when it began
         self._failure: BaseException | None = None
 
-    def finish(self, seconds: float, on_progress: OnProgress) -> None:
+    def finish(self, seconds: float, dialog_seconds: float, on_progress: OnProgress) -> None:
         """Run all tasks, and those that they add."""
-        deadline = time.monotonic() + seconds
+        now = time.monotonic()
+        deadline = now + seconds
         while True:
             with self._lock:
                 worker = self._worker
@@ -112,17 +128,23 @@ class _Search:
             if not worker.is_alive():
                 return
             with self._lock:
-                (path, began), now = self._current, time.monotonic()
-                if now > deadline:
+                (path, began), before, now = self._current, now, time.monotonic()
+                is_dialog = now - began > _SLOW_SECONDS and any(is_within(path, each) for each in self._guarded)
+                if is_dialog and dialog_seconds > 0:
+                    dialog_seconds -= now - before
+                    deadline += now - before
+                elif now > deadline:
                     self._worker = None
                     left = sum(map(len, self.queues))
                     why = f"timed out after {seconds:g} s with {left:,} paths to go; try `fw checkup --timeout 300`"
                     self.gaps.append(Gap(path, why))
                     return
-                if now - began > _STALL_SECONDS:
+                elif now - began > _STALL_SECONDS:
                     self._worker = None
-                    self.gaps.append(Gap(path, f"no response in {_STALL_SECONDS:g} s"))
-            on_progress(Progress("checking folders", len(self._folders)))
+                    advice = "; if macOS asks for access, allow it and run `fw checkup` again" if is_dialog else ""
+                    self.gaps.append(Gap(path, f"no response in {now - began:.0f} s{advice}"))
+            what = "waiting: answer macOS's dialog if there is one" if is_dialog else "checking folders"
+            on_progress(Progress(what, len(self._folders)))
 
     def _work(self) -> None:
         results: list[_Task | Exposure | Gap] = []
@@ -147,7 +169,7 @@ class _Search:
             except (FileNotFoundError, NotADirectoryError):
                 continue
             except OSError as error:
-                results.append(Gap(task.path, (error.strerror or "cannot be read").lower()))
+                results.append(Gap(task.path, reason(error)))
             except BaseException as error:  # noqa: BLE001 - `finish` raises it
                 self._failure = error
                 return
@@ -188,31 +210,35 @@ class _Search:
         elif settings is None:
             yield Gap(path, "not a regular file")
 
-    def _list(self, folder: str, real: str, device: int, outer: Scope) -> Iterator[_Task]:
+    def _list(self, folder: str, real: str, device: int, outer: Scope) -> Iterator[_Task | Gap]:
         if real in self._folders:
             return
-        if (own_device := os.stat(folder).st_dev) != device:
-            yield _Task(folder, partial(self._list, folder, real, own_device, outer), rank=_LATE)
+        if (status := os.stat(folder)).st_dev != device:
+            yield _Task(folder, partial(self._list, folder, real, status.st_dev, outer), rank=_LATE)
             return
         self._folders.add(real)
+        if sys.platform == "darwin" and is_in_cloud(status):  # on Windows, such a folder may have local files
+            yield Gap(folder, IN_CLOUD)
+            return
         with os.scandir(folder) as listing:
             entries = {entry.name: entry for entry in listing}
         scope = (Scope(place="") if real == self._real_home else outer).inspect_folder(real, entries)
         if scope is None:
             return
         for name, entry in entries.items():
-            path, place = entry.path, os.path.join(real, name)
-            if entry.is_dir(follow_symlinks=False):
+            path, place, is_linked = entry.path, os.path.join(real, name), is_link(entry)
+            if is_linked and _is_system_link(entry):
+                continue
+            if not is_linked and entry.is_dir():
                 if name == ".git":
                     config = os.path.join(path, "config")
                     yield _Task(config, partial(self._read, Source(config, "git-config", "text", is_in_use=False)))
                 elif (inner := scope.enter_folder(name)) is not None:
                     yield _Task(path, partial(self._list, path, place, device, inner))
                 continue
-            is_link = entry.is_symlink()
-            if is_link and (folder in self._paths or scope.place) and (inner := scope.enter_folder(name)) is not None:
+            if is_linked and (folder in self._paths or scope.place) and (inner := scope.enter_folder(name)) is not None:
                 yield _Task(path, partial(self._follow, path, real, inner), rank=_LATE)
-            found, rank = _Found(scope, None if is_link else place), _LATE if is_link else _FIRST
+            found, rank = _Found(scope, None if is_linked else place), _LATE if is_linked else _FIRST
             if (source := recognize_file(folder, name)) is None:
                 source = Source(path, scope.name_tool(name) or "other", "unknown", is_in_use=False)
                 found = found._replace(size=scope.limit_size(name, len(entries)))
@@ -220,7 +246,7 @@ class _Search:
             if found.size:
                 yield _Task(path, partial(self._read, source, found), rank=rank)
 
-    def _follow(self, link: str, parent: str, scope: Scope) -> Iterator[_Task]:
+    def _follow(self, link: str, parent: str, scope: Scope) -> Iterator[_Task | Gap]:
         """Search a folder that is linked at the top, such as ``~/code``, unless the link leads upwards."""
         real = os.path.realpath(link)
         if os.path.isdir(real) and not is_within(parent, real):
@@ -229,19 +255,21 @@ class _Search:
     def _read(self, source: Source, found: _Found | None = None) -> Iterator[_Task | Exposure | Gap]:
         scope, real, size = found or _Found()
         is_expected = size == LONGEST  # to have credentials; any other file that cannot be read or parsed is no gap
-        if not is_expected and not os.access(source.path, os.R_OK):
+        try:
+            status = os.stat(source.path)
+            real = real or os.path.realpath(source.path)
+            # A pipe, such as that of `fw env-file`, has no contents at rest, and opening it would wake its writer.
+            if real in self.files or not stat.S_ISREG(status.st_mode) or (not is_expected and status.st_size > size):
+                return
+            if is_in_cloud(status) or status.st_size > LONGEST:
+                if size > SMALL:  # its name suggests credentials
+                    yield Gap(source.path, IN_CLOUD if is_in_cloud(status) else f"larger than {LONGEST >> 20} MB")
+                return
+            raw, clone = read_found(real, LONGEST), scope.clone
+        except OSError as error:  # only opening shows that Windows has locked a file, such as ntuser.dat.LOG1
+            if is_expected or (os.access(source.path, os.R_OK) and not isinstance(error, PermissionError)):
+                raise
             return
-        status = os.stat(source.path)
-        real = real or os.path.realpath(source.path)
-        # A pipe, such as that of `fw env-file`, has no contents at rest, and opening it would wake its writer.
-        if real in self.files or not stat.S_ISREG(status.st_mode) or (not is_expected and status.st_size > size):
-            return
-        if not is_expected and _is_in_cloud(status):
-            return
-        if status.st_size > LONGEST:
-            yield Gap(source.path, f"larger than {LONGEST >> 20} MB")
-            return
-        raw, clone = read_found(real, LONGEST), scope.clone
         if clone is not None and (scope.is_sample or clone.is_foreign) and clone.is_committed(real, raw):
             return
         self.files.add(real)
@@ -265,9 +293,11 @@ class _Search:
         return clone.is_foreign and clone.is_committed(script, read_found(script, LONGEST))
 
 
-def _is_in_cloud(status: os.stat_result) -> bool:
-    """Whether reading a file would download it: macOS's SF_DATALESS, or Windows' RECALL_ON_DATA_ACCESS."""
-    return bool(getattr(status, "st_flags", 0) & 0x40000000 or getattr(status, "st_file_attributes", 0) & 0x400000)
+def _is_system_link(link: os.DirEntry[str]) -> bool:
+    """Whether it is one of Windows' junctions for old programs, such as ``My Documents``, which nobody may list."""
+    if sys.platform != "win32":
+        return False
+    return bool(link.stat(follow_symlinks=False).st_file_attributes & stat.FILE_ATTRIBUTE_SYSTEM)
 
 
 def _merge_projects(exposures: Sequence[Exposure]) -> list[Exposure]:

@@ -29,6 +29,7 @@ from ...errors import ArgumentValueError, FactoryWagerError
 from ...model.home import user_home
 from ...model.plurals import format_count
 from ...model.ref import describe_store
+from ...model.settings import has_display
 from ..checkup.advice import MANUAL, list_fixes
 from ..checkup.findings import Exposure, Fix, Gap, shorten_path
 from ..checkup.reading import examine_environment
@@ -50,7 +51,10 @@ class Options(CommonOptions):
 def run(session: Session, options: Options) -> Result[Checkup]:
     paths = _resolve_paths(options.paths)
     with of_a_scan(session.output) as progress:
-        exposures, gaps, files, covers_home = search_files(paths, os.environ, options.timeout, progress)
+        may_wait = session.interactive and has_display()
+        exposures, gaps, files, covers_home = search_files(
+            paths, os.environ, options.timeout, progress, may_wait=may_wait
+        )
     store = ""
     protected: set[Ref] = set()
     if covers_home:
@@ -88,7 +92,7 @@ def run(session: Session, options: Options) -> Result[Checkup]:
                     "what": each.what,
                     "names": list(each.names),
                     "command": fix.command and name_program(fix.command),
-                    "steps": [step.replace("NAME", fix.variable or "NAME") for step in fix.steps],
+                    "steps": [name_program(step.replace("NAME", fix.variable or "NAME")) for step in fix.steps],
                 }
                 for where, each, fix in rows
             ],

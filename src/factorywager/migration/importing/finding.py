@@ -34,9 +34,11 @@ _MOST_NAMED: Final = 5  # files in a hint
 
 
 def find_top(folder: str) -> str | None:
-    """The root of a folder's repository.  A repository of the whole home, as for dotfiles, does not count."""
-    top = top_of(folder)
-    return None if top is None or _is_home(top) else top
+    """The root of a folder's repository.  One that is or surrounds the folder's home directory does not count."""
+    top, home = top_of(folder), os.path.realpath(user_home() or os.sep)
+    if top is None or is_home(top):
+        return None
+    return None if is_within(os.path.realpath(folder), home) and is_within(home, os.path.realpath(top)) else top
 
 
 def may_include(root: str, folder: str) -> bool:
@@ -44,7 +46,7 @@ def may_include(root: str, folder: str) -> bool:
 
     That of the home directory may not: it applies to every folder below it that is not in a repository.
     """
-    return root == folder or (not _is_home(root) and root in list_search_path(folder))
+    return root == folder or (not is_home(root) and root in list_search_path(folder))
 
 
 def locate_file(given: str) -> str:
@@ -65,7 +67,7 @@ def find_files(root: str, survey: Survey, known: Sequence[str], deadline: Deadli
     """
     own = [path for path in (*(os.path.join(root, name) for name in USUAL_DOTENV), *known) if os.path.lexists(path)]
     found = list(map(locate_file, own))
-    if not _is_home(root) and (own or find_top(root) is not None or is_app(root)):
+    if not is_home(root) and (own or find_top(root) is not None or is_app(root)):
         candidates = [path for path in survey.files if _is_candidate(path, root)]
         with_files = {os.path.dirname(path) for path in (*own, *candidates)}
         for path in candidates:
@@ -135,5 +137,6 @@ def _is_candidate(path: str, root: str) -> bool:
     return os.path.isfile(path) and _NO_APPS.isdisjoint(os.path.relpath(folder, root).split(os.sep))
 
 
-def _is_home(folder: str) -> bool:
+def is_home(folder: str) -> bool:
+    """Whether a folder, given without links, is the home directory or the root of the file system."""
     return folder in (os.path.realpath(user_home() or os.sep), os.path.dirname(folder))

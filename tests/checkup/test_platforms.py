@@ -1,0 +1,107 @@
+"""`fw checkup` knows where tools keep their files on Windows and macOS, and waits for macOS's privacy dialogs."""
+
+from __future__ import annotations
+
+import json
+import os
+import sys
+import threading
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from factorywager.flow.progress import Progress, ignore
+from factorywager.health.checkup import search
+from factorywager.health.checkup.search import search_files
+
+VALUE = "q7Zk2Lm9Xw4Rt8Bv1Nc6Hy3Jd5Fs0PgA"
+MCP = json.dumps({"mcpServers": {"a": {"command": "a", "env": {"API_TOKEN": VALUE}}}})
+JSON = json.dumps({"token": VALUE})
+PIP = f"[global]\nindex-url = https://u:{VALUE}@pypi.internal/simple"
+PROFILE = f'$env:API_TOKEN = "{VALUE}"'
+HISTORY = f"gh auth login --with-token ghp_{VALUE}u8Ke"
+PYTHON = "AppData/Local/Packages/PythonSoftwareFoundation.Python.3.12_qbz5n2kfra8p0/LocalCache"
+CLAUDE = "AppData/Local/Packages/Claude_pzs8sxrjxfjjc/LocalCache/Roaming/Claude"
+
+# The tool or kind that each file is reported as, and its text.
+PLACES = {
+    f"{CLAUDE}/claude_desktop_config.json": ("mcp", MCP),
+    f"{PYTHON}/Roaming/pypoetry/auth.toml": ("poetry", f'[pypi-token]\npassword = "{VALUE}"'),
+    "AppData/Local/glab-cli/config.yml": ("glab", f"hosts:\n  gitlab.com:\n    token: {VALUE}"),
+    "AppData/Local/pnpm/config/rc": ("pnpm", f"//npm.internal/:_authToken={VALUE}"),
+    "AppData/Roaming/Code/User/mcp.json": ("mcp", MCP.replace("mcpServers", "servers")),
+    "AppData/Roaming/com.vercel.cli/Data/auth.json": ("vercel", JSON),
+    "AppData/Roaming/Microsoft/Windows/PowerShell/PSReadLine/ConsoleHost_history.txt": ("history", HISTORY),
+    "AppData/Roaming/pip/pip.ini": ("pip", PIP),
+    "AppData/Roaming/tofu.rc": ("terraform", f'credentials "a.internal" {{\n  token = "{VALUE}"\n}}'),
+    "AppData/Roaming/xdg.config/.wrangler/config/default.toml": ("wrangler", f'oauth_token = "{VALUE}"'),
+    "AppData/Roaming/xdg.data/com.vercel.cli/auth.json": ("vercel", JSON),
+    "OneDrive/Dokumente/WindowsPowerShell/Microsoft.PowerShell_profile.ps1": ("powershell", PROFILE),
+    "OneDrive/Desktop/shop/.env": ("dotenv", f"API_TOKEN={VALUE}"),
+    "Library/Application Support/Claude/claude_desktop_config.json": ("mcp", MCP),
+    "Library/Application Support/com.vercel.cli/auth.json": ("vercel", JSON),
+    "Library/Preferences/.wrangler/config/default.toml": ("wrangler", f'oauth_token = "{VALUE}"'),
+    "Library/Preferences/pnpm/rc": ("pnpm", f"//npm.internal/:_authToken={VALUE}"),
+    ".local/share/powershell/PSReadLine/ConsoleHost_history.txt": ("history", HISTORY),
+}
+
+
+@pytest.fixture
+def laptop() -> Path:
+    return Path(os.environ["HOME"])
+
+
+def _write_file(path: Path, text: str = f"API_TOKEN={VALUE}") -> str:
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(text + "\n")
+    return str(path)
+
+
+def test_each_tools_own_folder_is_checked(laptop: Path) -> None:
+    expected = {_write_file(laptop / name, text): tool for name, (tool, text) in PLACES.items()}
+    found = search_files([str(laptop)], {"ONEDRIVE": str(laptop / "OneDrive")}, 300, ignore)
+    assert {each.files[0]: each.tool or each.kind for each in found.exposures} == expected
+
+
+@pytest.mark.parametrize("folder", ["", "notes"])
+def test_a_repository_above_the_home_is_no_project(
+    folder: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    home = tmp_path / "outer/home"
+    (tmp_path / "outer/.git").mkdir(parents=True)
+    _write_file(home / folder / ".env")
+    monkeypatch.setenv("HOME", str(home))
+    (row,) = search_files([str(home)], {}, 300, ignore).exposures
+    assert row.project == str(home / folder)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("may_wait", "answers"), [(True, True), (True, False), (False, False)])
+def test_a_privacy_dialog_is_waited_for_but_not_forever(
+    may_wait: bool, answers: bool, laptop: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The dialog is a mock: a listing that blocks.  The answer comes after both time limits have passed."""
+    _write_file(laptop / "Documents/shop/.env")
+    answered, scandir, waits = threading.Event(), os.scandir, []
+
+    def ask(path: Any) -> Any:
+        if str(path).startswith(str(laptop / "Documents")):
+            answered.wait()
+        return scandir(path)
+
+    def watch(progress: Progress) -> None:
+        waits.extend([progress] if "dialog" in progress.what else [])
+        if answers and len(waits) > 40:  # each takes at least 0.1 s
+            answered.set()
+
+    monkeypatch.setattr(os, "scandir", ask)
+    monkeypatch.setattr(sys, "platform", "darwin")
+    monkeypatch.setattr(search, "_STALL_SECONDS", 2)
+    monkeypatch.setattr(search, "_DIALOG_SECONDS", 300 if answers else 0.5)
+    try:
+        found = search_files([str(laptop)], {}, 4 if answers else 300, watch, may_wait=may_wait)
+    finally:
+        answered.set()
+    gaps = [(gap.where, "if macOS asks for access" in gap.why) for gap in found.gaps]
+    assert (len(found.exposures), gaps) == ((1, []) if answers else (0, [(str(laptop / "Documents"), True)]))
