@@ -347,7 +347,7 @@ def test_a_timer_makes_backups_without_a_person(command: CommandLine, key: str) 
     assert line.startswith("17 12 * * * ")
     subprocess.run(["/bin/sh", "-c", line.split(" ", 5)[5].replace(r"\%", "%")], env=command.env, cwd="/", check=True)
     agent = plistlib.loads(command("vault", "backup", str(folder), "--to", key, "--install-timer", "launchd").out)
-    assert agent["StartInterval"] == 86_400
+    assert agent["StartCalendarInterval"] == {"Hour": 12, "Minute": 17}
     (made,) = os.listdir(folder)
     assert command("vault", "restore", f"{folder}/{made}", "--key", "key").status == 0
 

@@ -57,8 +57,11 @@ def install(
         path = timer.install_units(dry_run=options.dry_run)
         step = f"run `systemctl --user enable --now {timer.name}.timer` to start the timer"
     elif kind == "launchd" and requested == AUTO:  # scripts that specify launchd save the output themselves
+        is_replaced = timer.agent_path.exists()  # launchd keeps the definition that it has loaded
         path = timer.install_agent(dry_run=options.dry_run)
-        step = f"the timer starts at your next login; to start it now, run {_load_agent(shlex.quote(str(path)))}"
+        unload = f"`launchctl bootout gui/$(id -u)/{timer.name}`, then " if is_replaced else ""
+        load = _load_agent(shlex.quote(str(path)))
+        step = f"the timer starts at your next login; to start it now, run {unload}{load}"
     elif kind == "task-scheduler" and is_here:
         path = timer.install_task(dry_run=options.dry_run)
         text = f'schtasks /create /tn {timer.name} /xml "{path}" /f'

@@ -92,6 +92,7 @@ class Gathering:
         yield "the team file", self._team()
         yield "the dotenv files", self._search_dotenv_files()
         yield "the git hooks", self._check_git_hooks()
+        yield "the backup timers", self._check_timers()
         yield "plaintext copies", self._copies()
         yield "usage", self._readers()
 
@@ -255,6 +256,12 @@ class Gathering:
             self._add(warnings=(yield from find_dotenv_warnings(resolver)))
         except ArgumentValueError as error:  # an app's manifest
             self.miss("the dotenv files", error)
+
+    def _check_timers(self) -> Flow[None]:
+        from ..backup.timer_warnings import find_timer_warnings
+
+        found = yield from find_timer_warnings(self.overview.now)
+        self._add(warnings=[*self.overview.warnings, *found])
 
     def _check_git_hooks(self) -> Flow[None]:
         from ..scan.hook import find_hook_warnings

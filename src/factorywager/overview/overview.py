@@ -53,7 +53,7 @@ class OverviewParts(NamedTuple):
         variables: the project's variable of each entry that has one.
         missing: variables that the project requires and that no source has.
         failures: sources that could not be read, each with the reason.
-        warnings: about the project's dotenv files and git hooks, each a sentence with advice.
+        warnings: about the project's dotenv files, git hooks and backup timers, each a sentence with advice.
         by_hand: entries whose next value a person creates, by that file.
         due: what the project's file wants replaced, each as a clause.
         governed: the entries for which that file sets a date.

@@ -52,7 +52,8 @@ WantedBy=timers.target
 """
 
 _CRON: Final = {"hourly": "17 * * * *", "daily": "17 12 * * *"}  # noon: most computers are on
-_SECONDS: Final = {"hourly": 3600, "daily": 86_400}
+# launchd makes up for these after sleep, but drops a StartInterval (launchd.plist(5)).
+_CALENDAR: Final = {"hourly": {"Minute": 17}, "daily": {"Hour": 12, "Minute": 17}}
 
 
 class Timer(NamedTuple):
@@ -103,10 +104,14 @@ class Timer(NamedTuple):
             path = _write_file(place / name, os.fsencode(text), dry_run=dry_run)
         return path
 
+    @property
+    def agent_path(self) -> Path:
+        """Where `install_agent` writes."""
+        return _require_home(user_home()) / f"Library/LaunchAgents/{self.name}.plist"
+
     def install_agent(self, *, dry_run: bool) -> Path:
         """Write the property list where launchd loads it at the next login.  Raises what `install_units` does."""
-        path = _require_home(user_home()) / f"Library/LaunchAgents/{self.name}.plist"
-        return _write_file(path, f"{self.text_for('launchd')}\n".encode(), dry_run=dry_run)
+        return _write_file(self.agent_path, f"{self.text_for('launchd')}\n".encode(), dry_run=dry_run)
 
     def install_task(self, *, dry_run: bool) -> Path:
         """Write the XML file for `schtasks` to register.  Raises what `install_units` does."""
@@ -138,7 +143,9 @@ class Timer(NamedTuple):
                 "Label": self.name,
                 "ProgramArguments": self._command,
                 "WorkingDirectory": self.directory,
-                "StartInterval": _SECONDS[self.every],
+                "StartCalendarInterval": _CALENDAR[self.every],
+                "RunAtLoad": self.every == "daily",  # a Mac that was shut down at noon makes up for nothing
+                "StandardErrorPath": str(_require_home(user_home()) / f"Library/Logs/{self.name}.log"),
                 "EnvironmentVariables": dict(self.environment),
             }
             return plistlib.dumps(agent).decode().rstrip()

@@ -32,6 +32,7 @@ from ..file import rehearse, save
 from ..gathering import Gathering
 from ..lines import Head, encoded
 from ..sheets import MOST, new_sheets, printed
+from ..timer_warnings import record_activity
 from .keys import new_passphrase
 
 if TYPE_CHECKING:
@@ -107,9 +108,8 @@ def run(session: Session, options: Options) -> Result[BackupMade]:
         size = save(place, recipients, lines, over=options.force and not is_folder)
         if is_folder:
             retention.write_index(os.path.basename(place), gathering.hashes)
-        if is_alone(session.store) and not gathering.lost:
-            with suppress(StoreError, OSError):  # the backup is made, whether or not `status` knows of it
-                backups.note(session.store)
+        if not gathering.lost:
+            _record_backup(session, options.file)
     removed: Sequence[str] = ()
     is_safe = not gathering.lost and not (sheets and options.json)  # the words come last, and may not be read
     if options.keep is not None and is_safe and not options.dry_run:
@@ -137,6 +137,14 @@ def run(session: Session, options: Options) -> Result[BackupMade]:
         )
     document = _document(session, options, sheets, gathering, file=place, size=size, removed=removed)
     return Result(lambda: document, note=notes, failure=failure)
+
+
+def _record_backup(session: Session, destination: str) -> None:
+    with suppress(StoreError, OSError):  # the backup is made, whether or not `status` knows of it
+        if is_alone(session.store):
+            backups.note(session.store)
+    if os.path.isdir(destination):
+        record_activity(os.path.realpath(destination), _name_store(session))
 
 
 def _document(
@@ -217,19 +225,19 @@ def _timed(session: Session, options: Options, kind: str) -> Result[BackupMade]:
         place,
         (
             *("vault", "backup", place, "--quiet", "--no-input"),
-            # by its name: a scheduler may not reach the keyring, and `auto` would save the vault instead
-            f"--store={session.store if is_alone(session.store) else session.settings.store}",
+            f"--store={_name_store(session)}",
             *(f"--to={recipient}" for recipient in recipients),
             f"--keep={options.keep or _KEPT_BY_TIMER}",
         ),
         session.settings.given(),
         "daily",
     )
+    result = install(session, timer, kind, options, lambda made: _document(session, options, sheets, timer=made))
+    if not options.dry_run:
+        record_activity(place, _name_store(session))
+    return result
 
-    return install(
-        session,
-        timer,
-        kind,
-        options,
-        lambda made: _document(session, options, sheets, timer=made),
-    )
+
+def _name_store(session: Session) -> str:
+    """The store's own name: a scheduler may not reach the keyring, and `auto` would save the vault instead."""
+    return session.store if is_alone(session.store) else session.settings.store

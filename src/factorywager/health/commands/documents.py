@@ -162,6 +162,6 @@ class StatusReport(TypedDict):
     entries: int
     found: list[StatusFinding]
     missing: Annotated[list[str], Schema(description="the project's required variables that have no value")]
-    warnings: Annotated[list[str], Schema(description="warnings about the project's imported dotenv files")]
+    warnings: Annotated[list[str], Schema(description="warnings about dotenv files, git hooks and backup timers")]
     unknown: Annotated[list[str], Schema(description="checks that could not be completed, with the reason")]
     backup: Annotated[Moment | None, Schema(description="when this store was last backed up on this computer")]

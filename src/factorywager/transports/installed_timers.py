@@ -1,0 +1,112 @@
+"""Find the backup timers that are installed, in the schedulers' own files, so that a removed one is gone at once."""
+
+from __future__ import annotations
+
+import os
+import re
+import shlex
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from ..errors import FactoryWagerError
+from ..flow import Deadline, Flow
+from ..model.home import config_directory, user_home
+from .files.reading import read_found, text_of
+from .processes import Command, Run, find
+from .timers import has_scheduler
+
+_NAME: Final = "factorywager-backup-*"
+_LONGEST: Final = 1 << 20  # bytes
+_PATIENCE: Final = 5.0  # seconds for crontab
+
+
+class InstalledTimer(NamedTuple):
+    """A timer that runs `vault backup`.
+
+    Attributes:
+        words: its command line.
+        diagnosis: where its errors are, as a clause.
+        path: of its definition; ``None`` for cron.
+        skips_sleep: whether a run is dropped while the computer sleeps, as in the launchd agents of 1.4.0.
+    """
+
+    directory: str
+    words: Sequence[str]
+    environment: Mapping[str, str]
+    diagnosis: str
+    path: Path | None = None
+    skips_sleep: bool = False
+
+
+def find_backup_timers() -> Flow[list[InstalledTimer | Path]]:
+    """Return this user's backup timers, and the paths of those that cannot be read."""
+    found: list[InstalledTimer | Path] = []
+    config = config_directory()
+    places: list[tuple[str | None, str, Callable[[Path, bytes], InstalledTimer]]] = [
+        (config and os.path.dirname(config), f"systemd/user/{_NAME}.service", _read_unit),
+        (user_home(), f"Library/LaunchAgents/{_NAME}.plist", _read_agent),
+        (config, f"timers/{_NAME}.xml", _read_task),
+    ]
+    for folder, pattern, read in places:
+        for path in sorted(Path(folder).glob(pattern)) if folder else ():
+            if path.suffix == ".service" and not path.with_suffix(".timer").is_file():
+                continue
+            try:
+                found.append(read(path, read_found(path.resolve(), _LONGEST)))
+            except Exception:  # noqa: BLE001 - the user may have edited it, and plistlib documents no errors
+                found.append(path)
+    if has_scheduler("cron"):
+        with suppress(FactoryWagerError):  # this user may not use cron
+            listed = yield Run(Command([find("crontab", os.environ), "-l"], os.environ), Deadline(_PATIENCE))
+            for line in os.fsdecode(listed.output).splitlines():
+                with suppress(ValueError):  # not a line of ours
+                    found.append(_read_cron_line(line))
+    return found
+
+
+def _read_unit(path: Path, raw: bytes) -> InstalledTimer:
+    lines = re.findall(r"^(\w+)=(.*?)\r?$", os.fsdecode(raw).replace("%%", "%"), re.MULTILINE)
+    assigned = [word for key, text in lines if key == "Environment" for word in shlex.split(text)]
+    words = shlex.split(dict(lines)["ExecStart"].replace("$$", "$"))
+    diagnosis = f"`systemctl --user status {path.stem}.timer {path.name}` shows why"
+    return InstalledTimer(dict(lines)["WorkingDirectory"], words, _read_variables(assigned), diagnosis, path)
+
+
+def _read_agent(path: Path, raw: bytes) -> InstalledTimer:
+    import plistlib
+
+    agent = plistlib.loads(raw)
+    diagnosis = (
+        f"its errors are in {agent.get('StandardErrorPath')}, and macOS may deny it a folder such as Documents or an "
+        f"external disk"
+    )
+    words, variables = agent["ProgramArguments"], agent.get("EnvironmentVariables", {})
+    if "StandardErrorPath" not in agent:
+        diagnosis = f"`launchctl list {path.stem}` shows its last exit status"
+    return InstalledTimer(agent["WorkingDirectory"], words, variables, diagnosis, path, "StartInterval" in agent)
+
+
+def _read_task(path: Path, raw: bytes) -> InstalledTimer:
+    from html import unescape
+
+    fields = {tag: unescape(text) for tag, text in re.findall(r"<(\w+)>([^<]*)</", text_of(raw))}
+    words = [word.replace('"', "") for word in re.findall(r'(?:"[^"]*"|\S)+', fields["Arguments"])]
+    diagnosis = f"`schtasks /query /v /fo list /tn {path.stem}` shows whether it is registered, and its last result"
+    return InstalledTimer(fields["WorkingDirectory"], words, _read_variables(words), diagnosis, path)
+
+
+def _read_cron_line(line: str) -> InstalledTimer:
+    if line.lstrip().startswith("#") or " -m factorywager vault backup " not in line:
+        raise ValueError
+    words = shlex.split(line.replace(r"\%", "%"))
+    directory = words[words.index("cd") + 1]
+    diagnosis = (
+        "cron skips it while the computer is off or asleep; to see an error, run the command that `crontab -l` shows"
+    )
+    return InstalledTimer(directory, words, _read_variables(words), diagnosis)
+
+
+def _read_variables(words: Sequence[str]) -> dict[str, str]:
+    return dict(word.split("=", 1) for word in words if re.match(r"\w+=", word))

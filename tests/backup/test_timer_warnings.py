@@ -1,0 +1,109 @@
+"""`status` warns about a backup timer that saves nothing.  No scheduler runs here; `crontab` is a mock."""
+
+from __future__ import annotations
+
+import json
+import os
+import plistlib
+import re
+import time
+from pathlib import Path
+
+import pytest
+
+from factorywager.model.home import config_directory
+from factorywager.transports.timers import Timer
+from harness.command_line import CommandLine
+
+KEY = "age1cxtmdxzys90qdesdlplz6zc3nyd4ha9wrxf5y5eq4q2gegv6g5aq3vq0qy"
+KINDS = {
+    "systemd": "systemctl --user status",
+    "launchd": "Library/Logs",
+    "task": "schtasks /query",
+    "cron": "crontab -l",
+}
+
+
+def _install(command: CommandLine, kind: str) -> Path:
+    """Write a timer as `--install-timer` does on its system; returns the folder of the backups."""
+    folder = command.directory / ("R&D's backups" if kind == "task" else "R&D's 100% $backups")
+    folder.mkdir()
+    assert command("set", "token", stdin=b"example-value").status == 0
+    words = ["vault", "backup", str(folder), "--store=vault", f"--to={KEY}", "--keep=5"]
+    timer = Timer("factorywager-backup-0", "", str(folder), words, _select_settings(command), "daily")
+    if kind == "cron":
+        crontab = command.directory / "crontab"
+        crontab.write_text(f"#!/bin/sh\ncat <<'END'\nMAILTO=me\n@daily it's other\n{timer.text_for(kind)}\nEND\n")
+        crontab.chmod(0o755)
+        command.env["PATH"] = f"{command.directory}:{command.env['PATH']}"
+    else:
+        {"systemd": timer.install_units, "launchd": timer.install_agent, "task": timer.install_task}[kind](
+            dry_run=False
+        )
+    return folder
+
+
+def _select_settings(command: CommandLine) -> dict[str, str]:
+    return {name: text for name, text in command.env.items() if name == "FACTORYWAGER_HOME"}
+
+
+def _age_records(command: CommandLine) -> None:
+    then = time.time() - 4 * 86_400
+    for top in (command.env["HOME"], config_directory() or "", *_select_settings(command).values()):
+        for path in (*Path(top).rglob("timer.*"), *Path(top).rglob("factorywager-backup-*")):
+            os.utime(path, (then, then))
+
+
+def _list_warnings(command: CommandLine) -> list[str]:
+    warnings: list[str] = json.loads(command("status", "--json").out)["warnings"]
+    return warnings
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("kind", KINDS)
+def test_status_warns_until_the_timer_has_saved_a_backup(command: CommandLine, kind: str) -> None:
+    folder = _install(command, kind)
+    for _ in ("never", "long ago"):
+        _age_records(command)
+        (warning,) = _list_warnings(command)
+        assert (f"no backup to {folder}" in warning, KINDS[kind] in warning) == (True, True)
+        assert command("vault", "backup", str(folder), "--store=vault", f"--to={KEY}").status == 0
+        assert _list_warnings(command) == []
+
+
+@pytest.mark.long
+def test_only_the_timer_s_own_folder_counts(command: CommandLine) -> None:
+    folder = command.directory / "backups"
+    folder.mkdir()
+    assert command("set", "token", stdin=b"example-value").status == 0
+    assert command.on_a_mac("vault", "backup", "backups", "--store=vault", f"--to={KEY}", "--install-timer").status == 0
+    assert _list_warnings(command) == []
+    _age_records(command)
+    assert command("vault", "backup", ".", f"--to={KEY}").status == 0
+    folder.rmdir()
+    assert "that folder is missing" in command("status").err
+    (agent,) = Path(command.env["HOME"], "Library/LaunchAgents").iterdir()
+    agent.write_text("<plist")
+    assert f"cannot read the backup timer {agent}" in command("status").err
+    agent.unlink()
+    assert _list_warnings(command) == []
+
+
+@pytest.mark.long
+def test_an_agent_of_an_earlier_release_can_be_updated(command: CommandLine) -> None:
+    assert command.on_a_mac("vault", "backup", ".", f"--to={KEY}", "--keep=5", "--install-timer").status == 0
+    (path,) = Path(command.env["HOME"], "Library/LaunchAgents").iterdir()
+    current = plistlib.loads(path.read_bytes())
+    old = {key: value for key, value in current.items() if not key.startswith(("Start", "Standard", "RunAt"))}
+    path.write_bytes(plistlib.dumps(old | {"StartInterval": 86_400}))
+    (warning,) = _list_warnings(command)
+    (advice,) = re.findall(r"fw (vault .*)`", warning)
+    assert "launchctl bootout" in command.on_a_mac(*advice.split()).err
+    assert plistlib.loads(path.read_bytes()) == current
+    assert _list_warnings(command) == []
+
+
+def test_launchd_catches_up_and_logs_errors() -> None:
+    agent = plistlib.loads(Timer("name", "", "/", ["rotate"], {}).text_for("launchd").encode())
+    assert (agent["StartCalendarInterval"], "StartInterval" in agent) == ({"Minute": 17}, False)
+    assert agent["StandardErrorPath"] == f"{os.environ['HOME']}/Library/Logs/name.log"
