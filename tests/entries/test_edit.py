@@ -84,7 +84,7 @@ def test_a_real_editor_leaves_no_copy(program: str, keys: str, homes: CommandLin
     terminal = Terminal(line, env={**homes.env, "TERM": "xterm", "EDITOR": path}, directory=homes.directory)
     terminal.expect(OLD)
     (folder,) = {path.parent for path in _copies()}
-    assert folder.name.startswith("factorywager-run-")
+    assert folder.name.startswith("fw-run-")
     terminal.type(keys.format(NEW))
     terminal.expect("stored com.factorywager.cli/token")
     assert terminal.end() == 0
@@ -105,7 +105,7 @@ def test_the_editor_gets_a_private_folder(token: CommandLine) -> None:
 @pytest.mark.parametrize(
     ("name", "options"),
     [
-        ("code", ["--wait", "--new-window", "--disable-extensions", "--user-data-dir", "{}/code"]),
+        ("code", ["--wait", "--new-window", "--disable-extensions", "--no-cached-data", "--user-data-dir", "{}/code"]),
         ("emacsclient", []),
     ],
 )

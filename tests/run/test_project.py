@@ -208,7 +208,7 @@ def _traces() -> list[str]:
     found = []
     for base in (Path("/dev/shm"), Path(os.environ["XDG_RUNTIME_DIR"])):
         names = (name for _, below, files in os.walk(base) for name in (*below, *files))  # which may vanish meanwhile
-        found += [name for name in names if name.startswith("factorywager-run-")]
+        found += [name for name in names if name.startswith("fw-run-")]
     for each in Path("/proc").glob("[0-9]*/cmdline"):
         try:
             text = each.read_bytes()

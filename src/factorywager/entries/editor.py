@@ -35,7 +35,8 @@ _EMACS: Final = "(setq make-backup-files nil auto-save-default nil auto-save-lis
 
 def _code(folder: str) -> list[str]:
     # it keeps copies of what it saves below the user's directory, and extensions may send the text elsewhere
-    return ["--wait", "--new-window", "--disable-extensions", "--user-data-dir", f"{folder}/code"]
+    options = ["--wait", "--new-window", "--disable-extensions", "--no-cached-data"]  # that cache has some 50 MB
+    return [*options, "--user-data-dir", f"{folder}/code"]
 
 
 # By the beginning of the program's name, its links followed: what keeps the text out of other files.

@@ -30,7 +30,8 @@ if TYPE_CHECKING:
 if sys.platform == "win32":
     raise ImportError("this module is for Unix")
 
-_PREFIX: Final = "factorywager-run-"
+# Editors and tmux make sockets in the folder.  On macOS such a path has at most 103 bytes, of which TMPDIR takes 57.
+_PREFIX: Final = "fw-run-"
 _SHARED: Final = "/dev/shm"  # noqa: S108 - a tmpfs for everyone: what is made there is private
 _IN_MEMORY: Final = (b"tmpfs", b"ramfs")
 
@@ -162,7 +163,7 @@ class FolderFiles:
     """
 
     def __init__(self, environment: Mapping[str, str] = os.environ, base: str | None = None) -> None:
-        name = _PREFIX + os.urandom(12).hex()
+        name = _PREFIX + os.urandom(5).hex()
         # The imports are here, because the process that removes the folder must import nothing (`child`).
         if base is None and sys.platform == "darwin":
             from tempfile import gettempdir

@@ -24,7 +24,7 @@ _DISKUTIL: Final = "/usr/sbin/diskutil"
 _HDIUTIL: Final = "/usr/bin/hdiutil"
 _NEWFS: Final = "/sbin/newfs_hfs"
 
-_MEMORY: Final = "ram://32768"  # sectors of 512 bytes: 16 MiB
+_MEMORY: Final = "ram://262144"  # sectors of 512 bytes: 128 MiB, since `edit` puts VS Code's profile there
 _PATIENCE: Final = 30.0  # seconds for all commands
 _BETWEEN_LOOKS: Final = 0.02  # seconds
 _TRIES: Final = 3  # to eject it: something may look at the volume at that moment
