@@ -143,6 +143,10 @@ def run_line(argv: Sequence[str], output: Output, alone: bool, begin: Callable[.
 
         refuse(line.command, options)
 
+    if "WSL_DISTRO_NAME" in os.environ:  # `is_wsl`, without its import
+        from ..project.location import enter_stored_spelling
+
+        enter_stored_spelling()
     session = (begin or Session)(line.command, options, output, alone=alone)
     if session.settings.store == FORWARDED:
         from ..forwarding.refusal import reject_writing_command

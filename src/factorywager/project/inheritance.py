@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final
 
 from ..model import Secret
 from ..model.settings import HOOK_STATE, Settings
+from ..model.wsl import share_with_windows
 from ..transports.files.reading import read_found
 from .outcome import ValueOutcome, ValueStatus, wipe
 from .record import DECLARED, EXTENDED, GIVEN, SETTING, Origin, describe_choice, find_key, read_record, write_record
@@ -132,7 +133,7 @@ def record_values(
     modes: Collection[str] = (),
     when: int = 0,
 ) -> dict[str, str]:
-    """Return the record for this process's environment once these values are added to it; call it before that.
+    """Return the record, and ``WSLENV``, for this process's environment with these values; call it before adding them.
 
     Args:
         resolver: of their project, if they have one.
@@ -149,7 +150,8 @@ def record_values(
         os.fsencode(name): os.fsencode(values[name] if name in values else os.environ[name]) for name in origins
     }
     record = write_record(variables, {os.fsencode(name): origin for name, origin in origins.items()})
-    return {name.decode(): text.decode() for name, text in record.items()}
+    shared = share_with_windows({**os.environ, **values}, values)
+    return {name.decode(): text.decode() for name, text in record.items()} | shared
 
 
 def read_inherited(declaration: Declaration, environment: Mapping[str, str]) -> ValueOutcome | None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from contextlib import suppress
 from itertools import islice
 from typing import Final
 
@@ -40,6 +41,21 @@ def here() -> str:
         return os.getcwd()
     except FileNotFoundError:
         return ""
+
+
+def enter_stored_spelling() -> None:
+    """Spell the current directory as its drive does.  In WSL, ``cd shop`` enters ``Shop`` and keeps what was typed.
+
+    Projects are allowed and imports recorded by their paths, so the same folder must always have the same one.
+    """
+    path = os.sep
+    with suppress(OSError):
+        for name in filter(None, here().split(os.sep)):
+            others = os.listdir(path) if os.path.lexists(os.path.join(path, name.swapcase())) else [name]
+            same = (each for each in others if each.lower() == name.lower())
+            path = os.path.join(path, name if name in others else next(same, name))
+        if here() not in ("", path):
+            os.chdir(path)
 
 
 def may_have_project(directory: str) -> bool:

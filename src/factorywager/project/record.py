@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from .manifest.compiled import Manifest
 
 # `run` only adds to these, so they stay the caller's.
-EXTENDED: Final = ("NODE_OPTIONS", "RUBYLIB", "RUBYOPT", "TOX_OVERRIDE")
+EXTENDED: Final = ("NODE_OPTIONS", "RUBYLIB", "RUBYOPT", "TOX_OVERRIDE", "WSLENV")
 
 # The kinds of variables: declared by a project, one of its settings, or given by a reference or in an env file.
 DECLARED, SETTING, GIVEN = "d", "s", "g"

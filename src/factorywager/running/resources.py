@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Protocol
 
 from ..errors import ArgumentValueError, ConflictError, FactoryWagerError, PlatformError
 from ..model.named_tuple import NamedTuple
+from ..model.wsl import is_wsl, share_with_windows
 from ..project.record import write_record
 from ..transports.launch import Program
 from .environment import respell_names, spelled
@@ -190,6 +191,8 @@ class RunResources:
         paths = self._write_files(given.files)
         environment = {**given.prepared.environment, **paths}
         environment |= write_record(environment, given.origins)
+        if is_wsl() and not self.request.contain:
+            environment |= _share_with_windows(given, environment, paths)
         if given.of_npm is not None:
             from .tool_files import name_global_file
 
@@ -242,3 +245,14 @@ class RunResources:
             self.end_leases()
             if self.broker is not None:
                 self.broker.close()
+
+
+def _share_with_windows(
+    given: CommandInput, environment: Mapping[bytes, bytes], paths: Mapping[bytes, bytes]
+) -> dict[bytes, bytes]:
+    """``WSLENV`` for what the command is given, and for the caller's own values of the project's variables."""
+    prepared = given.prepared
+    names = map(os.fsdecode, (*given.origins, *prepared.secret, *prepared.written, *prepared.spellings))
+    texts = {os.fsdecode(name): os.fsdecode(value) for name, value in environment.items()}
+    shared = share_with_windows(texts, names, [*map(os.fsdecode, paths)])
+    return {os.fsencode(name): os.fsencode(text) for name, text in shared.items()}

@@ -93,6 +93,7 @@ def write_output(options: Options, text: str) -> None:
     Raises:
         ConflictError: it exists, and ``--force`` was not given.
     """
+    from ...transports.files.modes import warn_unless_private
     from ...transports.files.private import create_whole
     from ...transports.files.writing import write_over
 
@@ -104,6 +105,8 @@ def write_output(options: Options, text: str) -> None:
         raise ConflictError(
             f"{options.output} already exists", hint="choose another file, or add --force to overwrite it"
         )
+    if options.secrets or options.all:
+        warn_unless_private(options.output)
 
 
 def _export(session: Session, options: Options, selection: Selection) -> tuple[dict[str, str], str, list[str]]:

@@ -34,6 +34,7 @@ from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import FactoryWagerError, NotFoundError
 from ...model.settings import HOOK_STATE, is_behind_broker
+from ...model.wsl import share_with_windows
 from ...project import current
 from ..exports.hooks import HOOKS, Watched, script
 
@@ -254,7 +255,7 @@ def _values(
         resolver.require(found)
     except FactoryWagerError as error:
         notes.append(_said(error))
-    return values
+    return values and values | share_with_windows({**own_variables, **values}, values)
 
 
 def _name_untrusted_members(session: Session) -> list[str]:

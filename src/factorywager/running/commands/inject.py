@@ -56,12 +56,14 @@ def run(session: Session, options: Options) -> Result[Injected]:
     values = _values(session, options, holes)
     text = filled(parts, values)
     if options.output is not None:
+        from ...transports.files.modes import warn_unless_private
         from ...transports.files.writing import rehearse_over, write_over
 
         if options.dry_run:
             rehearse_over(options.output)
         else:
             write_over(options.output, text.encode(), 0o600)
+            warn_unless_private(options.output)
     shown = options.output is None and not options.dry_run
 
     def document() -> Injected:

@@ -240,9 +240,10 @@ def _check_owner(path: str, found: os.stat_result, failures: Failures) -> None:
     if os.name != "nt" and found.st_mode & stat.S_IWOTH:
         from shlex import quote
 
-        raise AccessDeniedError(
-            f"{path} is writable by all users", hint=f"run `chmod o-w {quote(path)}`", store=failures.store
-        )
+        from .modes import advise_chmod
+
+        hint = advise_chmod(path, f"chmod o-w {quote(path)}")
+        raise AccessDeniedError(f"{path} is writable by all users", hint=hint, store=failures.store)
 
 
 def status_of(path: str, failures: Failures = PLAIN) -> os.stat_result:

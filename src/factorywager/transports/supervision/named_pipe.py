@@ -8,6 +8,7 @@ it has, which can take milliseconds on a busy machine, shares the previous reade
 # pathlib has no calls on descriptors
 from __future__ import annotations
 
+import errno
 import os
 import signal
 import socket
@@ -24,6 +25,7 @@ from .child import forked, remove_at_end
 if sys.platform == "win32":
     raise ImportError("this module is for Unix")
 
+_UNSUPPORTED: Final = (errno.EOPNOTSUPP, errno.EPERM, errno.ENOSYS, errno.EIO)  # a Windows drive in WSL, FAT, FUSE
 _TRIES: Final = 10
 _LAST_READERS: Final = 0.2  # seconds in which a reader that has found the path, and not opened it yet, is released
 
@@ -42,14 +44,14 @@ class NamedPipe:
         self._spare = os.path.join(directory, f".{name}.next")
         try:
             os.mkfifo(self._path, 0o600)
-        except AttributeError:
-            raise PlatformError(
-                "this system does not support named pipes (FIFOs)",
-                hint="use `fw run` to pass the secrets as environment variables",
-            ) from None
         except FileExistsError:
             raise taken(path) from None
-        except OSError as error:
+        except (AttributeError, OSError) as error:
+            if not isinstance(error, OSError) or error.errno in _UNSUPPORTED:
+                raise PlatformError(
+                    f"cannot create {path}: this file system does not support named pipes (FIFOs)",
+                    hint="use `fw run` to pass the secrets as environment variables",
+                ) from None
             raise PLAIN.of(error, path, "use") from None
         self._held = remove_at_end(lambda: _remove(self._path, self._spare))
         self._readers, here = socket.socketpair()
