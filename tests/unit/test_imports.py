@@ -230,7 +230,7 @@ RUNNING = READING - {"entries", "entries.commands"} | {
     "project", "project.current", "project.location", "project.sources", "project.sources.bulk",
     "running", "running.commands", "running.commands.run", "running.environment", "running.preparation",
     "running.execution", "running.plan", "running.references", "running.resources",
-    "running.recording", "project.record", "model.digests",
+    "running.recording", "project.record", "model.digests", "model.wsl",
     # it looks whether a `.env` beside the project's file has other values
     "detection", "detection.credential_patterns", "detection.spelling", "detection.tokens",
     "formats", "formats.document", "formats.dotenv", "formats.found", "formats.names",

@@ -252,7 +252,7 @@ def _share_with_windows(
 ) -> dict[bytes, bytes]:
     """``WSLENV`` for what the command is given, and for the caller's own values of the project's variables."""
     prepared = given.prepared
-    names = map(os.fsdecode, (*given.origins, *prepared.secret, *prepared.written, *prepared.spellings))
+    names = [*map(os.fsdecode, (*given.origins, *prepared.secret, *prepared.written)), *prepared.spellings]
     texts = {os.fsdecode(name): os.fsdecode(value) for name, value in environment.items()}
     shared = share_with_windows(texts, names, [*map(os.fsdecode, paths)])
     return {os.fsencode(name): os.fsencode(text) for name, text in shared.items()}
