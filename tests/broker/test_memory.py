@@ -18,7 +18,7 @@ from .upstream import Upstream
 
 MEBIBYTE = 1 << 20
 BODY = 200 * MEBIBYTE
-MOST = 40 * MEBIBYTE
+MOST = 12 * MEBIBYTE  # above the peak at startup, which depends on the Python and on its bytecode cache
 
 PROGRAM = """
 import asyncio, json, socket, sys
@@ -42,10 +42,14 @@ asyncio.run(broker.serve(listener))
 """
 
 
+def _read_peak(pid: int) -> int:
+    return int(Path(f"/proc/{pid}/status").read_text().partition("VmHWM:")[2].split()[0]) * 1024
+
+
 @pytest.mark.long
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 @pytest.mark.unmeasured
-def test_a_body_of_any_length_takes_40_mebibytes_at_most(upstream: Upstream, authority: Authority) -> None:
+def test_memory_does_not_grow_with_the_body(upstream: Upstream, authority: Authority) -> None:
     received = []
 
     def take(connection: ssl.SSLSocket) -> None:
@@ -65,7 +69,7 @@ def test_a_body_of_any_length_takes_40_mebibytes_at_most(upstream: Upstream, aut
     with subprocess.Popen(command, stdout=subprocess.PIPE) as broker:
         try:
             port, password, own = json.loads(broker.stdout.readline())
-            status = Path(f"/proc/{broker.pid}/status")
+            at_start = _read_peak(broker.pid)
             for method, path, length in (("POST", "/take", BODY), ("GET", "/give", 0)):
                 context = ssl.create_default_context(cadata=own)
                 client = http.client.HTTPSConnection("127.0.0.1", port, context=context, timeout=100)
@@ -78,7 +82,7 @@ def test_a_body_of_any_length_takes_40_mebibytes_at_most(upstream: Upstream, aut
                     got += len(data)
                 client.close()
             assert (received, got) == ([BODY], BODY)
-            peak = int(status.read_text().partition("VmHWM:")[2].split()[0]) * 1024
-            assert peak <= MOST, f"{peak / MEBIBYTE:.0f} MiB"
+            growth = _read_peak(broker.pid) - at_start
+            assert growth <= MOST, f"{growth / MEBIBYTE:.0f} MiB"
         finally:
             broker.kill()
