@@ -70,6 +70,11 @@ class Wine:
         settings = f"home = {self.path(self.python_home)}\ninclude-system-site-packages = true\n"
         scripts.with_name("pyvenv.cfg").write_text(settings)
         shutil.copy(install_newest_python().parent / "Lib/venv/scripts/nt/venvlauncher.exe", scripts / "python.exe")
+        # This launcher is newer than our Python, which expects its own path as argv[0], as its own launcher passes it.
+        packages = scripts.with_name("Lib") / "site-packages"
+        packages.mkdir(parents=True)
+        base = self.path(self.python_home / "python.exe")
+        (packages / "base.pth").write_text(f"import sys; sys._base_executable = {base!r}\n")
         write_launchers(scripts, self.path(scripts / "python.exe"))
         return self.path(scripts / "fw.exe")
 

@@ -72,6 +72,9 @@ def python(*arguments: str) -> list[str]:
     """The argv of this Python, isolated (``-I``): neither ``PYTHON*`` variables nor the current directory matter."""
     if getattr(sys, "frozen", False):  # by PyInstaller, for example: it would start itself
         raise PlatformError("this feature needs a Python interpreter, which this frozen application does not include")
+    if sys.platform == "win32" and arguments[:1] == ("-S",):
+        # It needs no virtual environment, whose python.exe is a launcher that would keep its pipes open until it ends.
+        return [getattr(sys, "_base_executable", sys.executable), "-I", *arguments]
     return [sys.executable, "-I", *arguments]
 
 
