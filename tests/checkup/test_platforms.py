@@ -13,6 +13,8 @@ import pytest
 
 from factorywager.flow.progress import Progress, ignore
 from factorywager.health.checkup import search
+from factorywager.health.checkup.advice import list_fixes
+from factorywager.health.checkup.findings import Exposure
 from factorywager.health.checkup.search import search_files
 
 VALUE = "q7Zk2Lm9Xw4Rt8Bv1Nc6Hy3Jd5Fs0PgA"
@@ -74,6 +76,17 @@ def test_a_repository_above_the_home_is_no_project(
     monkeypatch.setenv("HOME", str(home))
     (row,) = search_files([str(home)], {}, 300, ignore).exposures
     assert row.project == str(home / folder)
+
+
+def test_a_key_on_a_windows_drive_gets_no_chmod(laptop: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """WSL's drive is a mock: a mount point where everything has mode 777."""
+    key = _write_file(laptop / "c/id_rsa")
+    for path in (laptop / "c", laptop / "c/id_rsa"):
+        path.chmod(0o777)
+    monkeypatch.setattr(os.path, "ismount", lambda path: Path(path).name == "c")
+    (fix,) = list_fixes([Exposure("ssh-key", "key without a passphrase", (key,))])
+    assert fix.command is None
+    assert "`ssh-keygen.exe -p -f id_rsa`" in fix.steps[0]
 
 
 @pytest.mark.long

@@ -21,6 +21,7 @@ from ...migration.importing.finding import is_home
 from ...model.ref import Ref
 from ...model.shell import chain_commands, quote_argument
 from ...project.location import USUAL_DOTENV
+from ...transports.files.modes import ignores_modes
 from .findings import Exposure, Fix, shorten_path
 from .rehearsals import Prospect, Rehearsals, spell_path
 
@@ -220,6 +221,11 @@ def _fix_key(path: str) -> Fix:
     file = quote_path(path)
     if path.lower().endswith(".ppk"):
         return _make_manual("Set a passphrase with PuTTYgen.")
+    if ignores_modes(path):
+        return _make_manual(
+            "ssh rejects keys on a drive without file permissions. Move the key to ~/.ssh in Linux, or use Windows' "
+            f"`ssh-keygen.exe -p -f {quote_path(os.path.basename(path))}` in its folder."
+        )
     try:
         is_accepted = sys.platform == "win32" or os.stat(path).st_mode & 0o277 == 0o200
     except OSError:
