@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 from ..errors import ArgumentError, ArgumentTypeError, CorruptError, StoreError, UnreadableWarning, warn
 from ..flow import Flow
 from ..flow.blocking import forget
+from ..flow.request import DEFAULT_TIMEOUT
 from ..flow.verb import verb
 from ..model import Ref, Secret
 from ..model.operation import NOBODY, Caller, Verb
@@ -59,7 +60,9 @@ class SecretsBody:
         store: a store name such as ``"vault"``, a store object, or a `Choice` of stores. Defaults to
             ``FACTORYWAGER_STORE``, or ``auto`` if that is not set. The variable is read at the first operation.
         service: the default service, so that ``get("name")`` is enough.
-        timeout: the time limit for each operation, in seconds, including all of its steps.
+        timeout: the time limit for each operation, in seconds, including all of its steps. The time that a
+            person takes to answer a keyring's dialog does not count: each dialog gets this limit anew, or two minutes
+            by default.
         interactive: whether it may prompt to unlock the keyring or a protected secret. With ``None``, it may if
             ``FACTORYWAGER_INTERACTIVE`` allows it or, if that is not set, if there is a terminal or display.
         strict: raise an error instead of a warning when a call goes against a best practice.
@@ -85,7 +88,7 @@ class SecretsBody:
         store: str | Store | Choice | None = None,
         *,
         service: str | None = None,
-        timeout: float | None = 30.0,
+        timeout: float | None = DEFAULT_TIMEOUT,
         interactive: bool | None = None,
         strict: bool = False,
         observers: Collection[Observer] | None = (),

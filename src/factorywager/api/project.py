@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from ..errors import AccessDeniedError, ArgumentTypeError, BestPracticeWarning, FallbackWarning, NotFoundError, warn
 from ..flow import Deadline, Flow, Work
+from ..flow.request import DEFAULT_TIMEOUT
 from ..model import Secret
 from ..model.named_tuple import NamedTuple
 from ..model.operation import Caller
@@ -80,7 +81,7 @@ class ProjectCall:
         self._profiles = self._settings.profiles
         self._secrets = where.get("secrets")
         self._is_brokered = is_behind_broker() and self._secrets is None and not real
-        self._timeout = where.get("timeout", 30.0)
+        self._timeout = where.get("timeout", DEFAULT_TIMEOUT)
         self._mint = where.get("mint", False)
 
     def resolver(self) -> Flow[Resolver]:

@@ -116,7 +116,7 @@ class ChainedOperations:
 
         .. versionadded:: 1.4
         """
-        return self._but(timeout=deadline.remaining())
+        return self._but(timeout=deadline.to_timeout())
 
     def terms(self) -> Terms:
         """The conditions of an operation that begins now."""

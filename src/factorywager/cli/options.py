@@ -16,6 +16,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, ClassVar, Final, TypeVar, dataclass_transform, overload
 
 from ..errors import ArgumentValueError
+from ..flow.request import DEFAULT_TIMEOUT
 from ..stores.provider import NAMES as STORES
 
 T = TypeVar("T")
@@ -311,7 +312,7 @@ class CommonOptions(Declared):
     )
     json: bool = flag("--json", help="print the result as JSON")
     timeout: float = option(
-        "--timeout", "SECONDS", "timeout for each operation (default: 30)", read=_seconds, default=30.0
+        "--timeout", "SECONDS", "timeout for each operation (default: 30)", read=_seconds, default=DEFAULT_TIMEOUT
     )
     no_input: bool = flag("--no-input", help="never prompt; fail instead")
     color: str = option(

@@ -11,6 +11,16 @@ from ..errors import DeadlineError
 # Seconds.  poll(2) takes 24 days at most, a lock 292 years, and a float can be infinite.
 LONGEST: Final = 1_000_000.0
 
+DIALOG_SECONDS: Final = 120.0  # to notice a dialog and type a password; a caller's own timeout replaces it
+_NO_DIALOG: Final = 0.1  # seconds; nobody answers faster
+
+
+class _DefaultTimeout(float):
+    """Seconds of a timeout that the caller did not choose."""
+
+
+DEFAULT_TIMEOUT: Final[float] = _DefaultTimeout(30)
+
 _pauses: Final[list[list[float]]] = []  # the start and end of each, in order; the end is infinite while it lasts
 
 
@@ -23,6 +33,31 @@ class pause_deadlines:  # noqa: N801 - used like a function
 
     def __exit__(self, *exception: object) -> None:
         self._span[1] = time.monotonic()
+
+
+class wait_for_dialog:  # noqa: N801 - used like a function
+    """A context for a call that may show one of the keyring's dialogs. The time of an answered one does not count.
+
+    It yields the deadline for that call: `DIALOG_SECONDS`, or the whole timeout if the caller has chosen one.
+    """
+
+    def __init__(self, deadline: Deadline, may_prompt: bool) -> None:
+        self._deadline = deadline
+        self._is_paused = may_prompt and not deadline.passed
+
+    def __enter__(self) -> Deadline:
+        if not self._is_paused:
+            return self._deadline
+        self._span = [time.monotonic(), float("inf")]
+        _pauses.append(self._span)
+        seconds = self._deadline.seconds
+        return Deadline(DIALOG_SECONDS if isinstance(seconds, _DefaultTimeout) else seconds)
+
+    def __exit__(self, kind: object, error: object, traceback: object) -> None:
+        if self._is_paused:
+            self._span[1] = time.monotonic()
+            if isinstance(error, DeadlineError) or self._span[1] - self._span[0] < _NO_DIALOG:
+                _pauses.remove(self._span)
 
 
 class Deadline:
@@ -42,6 +77,11 @@ class Deadline:
         """The seconds left, never below zero; ``None`` for no limit."""
         return None if self._at is None else max(0.0, self._at - (self._now() if _pauses else time.monotonic()))
 
+    def to_timeout(self) -> float | None:
+        """`remaining`, as the timeout of a further operation. What is left of the default is a default too."""
+        left = self.remaining()
+        return _DefaultTimeout(left or 0) if isinstance(self.seconds, _DefaultTimeout) else left
+
     def _now(self) -> float:
         """The monotonic clock, without the pauses that began after this deadline was set."""
         now = time.monotonic()
@@ -49,7 +89,7 @@ class Deadline:
             return now
         counted = created = self._at - self.seconds
         paused = 0.0
-        for start, end in _pauses:
+        for start, end in tuple(_pauses):
             if start >= created and min(end, now) > counted:  # pauses of several threads overlap
                 paused += min(end, now) - max(start, counted)
                 counted = min(end, now)
@@ -71,8 +111,9 @@ class Deadline:
         Args:
             unsent: see `DeadlineError`.
         """
+        seconds = self.seconds or 0
         error = DeadlineError(
-            f"{what} within {self.seconds:g} s",
+            f"{what} within {round(seconds, 2) or seconds:g} s",
             hint=hint or "increase the timeout (timeout=), or run `fw doctor`",
         )
         error.unsent = unsent

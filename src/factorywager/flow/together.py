@@ -79,7 +79,8 @@ class Together(Request["list[Ended[T]]"]):
 
         tasks = [asyncio.ensure_future(_ended_async(flow)) for flow in self._flows]
         try:
-            await asyncio.wait(tasks, timeout=self._deadline.remaining())
+            while (await asyncio.wait(tasks, timeout=self._deadline.remaining()))[1] and not self._deadline.passed:
+                pass  # see `pause_deadlines`
             return [task.result() if task.done() else self._late() for task in tasks]
         finally:
             for task in tasks:

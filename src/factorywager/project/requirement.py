@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from ..errors import CorruptError, ExpiredWarning, FactoryWagerError, NotFoundError, again, warn
 from ..model.ref import describe_store
@@ -43,7 +43,7 @@ def check(manifest: Manifest, outcomes: Mapping[str, ValueOutcome], *, at_run: b
     invalid = [each for each in outcomes.values() if each.status is ValueStatus.INVALID]
     present = [name for name, each in outcomes.items() if each.is_present]
     groups = manifest.broken_groups(present, list(outcomes))
-    lines = [*map(describe_problem, [*failed, *missing, *invalid]), *map(str, groups)]
+    lines = [*_describe_failures(failed), *map(describe_problem, [*missing, *invalid]), *map(str, groups)]
     if not lines:
         return
     text = lines[0] if len(lines) == 1 else "\n  ".join([_head(failed, missing, invalid, groups), *lines])
@@ -137,6 +137,16 @@ def _head(
     )
     problems = [f"{count} {one if count == 1 else many}" for count, one, many in counted if count]
     return f"{', '.join(problems)}:"
+
+
+def _describe_failures(failed: Sequence[ValueOutcome]) -> Iterator[str]:
+    """Yield a line for each failure. One that has affected several variables, such as a timeout, is reported once."""
+    groups: dict[int, list[ValueOutcome]] = {}
+    for each in failed:
+        groups.setdefault(id(each if each.is_protected else each.error or each), []).append(each)
+    for first, *others in groups.values():
+        names = ", ".join(each.name for each in (first, *others))
+        yield f"{names} could not be read: {first.error}" if others else describe_problem(first)
 
 
 def describe_problem(outcome: ValueOutcome, *, with_places: bool = True) -> str:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final, TypeVar
 
 from ...errors import DeadlineError, HistoryWarning, warn
 from ...flow import Abandonable, Flow
+from ...flow.request import wait_for_dialog
 from ...model import Info, Ref, Secret
 from ..abilities import Diagnosis
 from ..store import Option, Options, Terms
@@ -107,11 +108,13 @@ class KeychainStore:
         def call() -> T:
             loaded = frameworks.load(*self._paths)
             loaded.check_process()
-            with loaded.interaction.during(terms):
+            with loaded.interaction.during(terms._replace(deadline=deadline)):
                 return action(loaded)
 
         try:
-            result: T = yield Abandonable(call, terms.deadline)
+            # macOS does not say whether a call is waiting for a person.
+            with wait_for_dialog(*terms) as deadline:
+                result: T = yield Abandonable(call, deadline)
         except DeadlineError as error:
             error.hint = _LATE_HINT
             raise

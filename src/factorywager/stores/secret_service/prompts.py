@@ -7,6 +7,7 @@ from collections.abc import Sequence
 
 from ...errors import CanceledError, DeadlineError, InteractionNotAllowedError, LockedError, UnavailableError
 from ...flow import Flow, Lock, forks
+from ...flow.request import wait_for_dialog
 from ...transports.bus.requests import Call, Hear
 from ...transports.bus.wire import conversation as dbus
 from ...transports.bus.wire.received import Received
@@ -51,7 +52,7 @@ class DaemonPrompts:
             StaleSessionError: the daemon was replaced before the prompt was shown.
             LockedError: the daemon returned without a prompt, and they are still locked.
         """
-        yield self._lock.acquire(terms.deadline)
+        yield from self._wait_for_turn(terms)
         try:
             # Another caller may have unlocked them while this one waited; then no prompt is needed.
             opened, prompt = api.unlocked((yield from link.ask(api.unlock(objects), terms.deadline)))
@@ -83,11 +84,16 @@ class DaemonPrompts:
                 hint="run the command interactively, or make the change in your keyring app",
                 store=STORE,
             )
-        yield self._lock.acquire(terms.deadline)
+        yield from self._wait_for_turn(terms)
         try:
             return (yield from self._show(link, prompt, terms))
         finally:
             self._lock.release()
+
+    def _wait_for_turn(self, terms: Terms) -> Flow[None]:
+        """Take the lock, which another caller holds while its dialog is open."""
+        with wait_for_dialog(*terms) as deadline:
+            yield self._lock.acquire(deadline)
 
     def _show(self, link: SessionLink, prompt: str, terms: Terms) -> Flow[Received]:
         if self._dialog == "cooling":
@@ -105,12 +111,14 @@ class DaemonPrompts:
         rule = api.completed_rule(prompt)
         answer: Answer = "unanswered"
         self._on("shown")
+        deadline = terms.deadline
         try:
             # The rule first, so that a prompt that completes at once is heard.
             calls = [dbus.add_match(rule), api.show_prompt(prompt)]
             for reply in (yield Call(link.bus, calls, terms.deadline)):
                 checked(reply)
-            signal: Received = yield Hear(link.bus, subscription, terms.deadline)
+            with wait_for_dialog(*terms) as deadline:
+                signal: Received = yield Hear(link.bus, subscription, deadline)
             if api.is_owner_change(signal):
                 answer = "daemon replaced"
             else:
@@ -118,7 +126,7 @@ class DaemonPrompts:
         except DeadlineError:
             # The dialog stays on the screen: Prompt.Dismiss on an open prompt aborts GNOME Keyring 42, and it survives
             # a disconnection.  If it is answered later, it still unlocks the keyring.
-            raise terms.deadline.error(
+            raise deadline.error(
                 "the keyring prompt was not answered",
                 hint="check your desktop for the keyring dialog, answer it and try again",
             ) from None
