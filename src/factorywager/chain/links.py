@@ -261,6 +261,26 @@ class ChangeLog:
         return result
 
 
+class NewProjects:
+    """Puts a project's first secret into the vault, if the user has moved the other projects there (`SplitKeyring`).
+
+    Args:
+        is_project: whether a service is a project's.
+    """
+
+    verbs = frozenset({Verb.SET, Verb.SET_MANY, Verb.GET_OR_CREATE})
+    every_read = False
+
+    def __init__(self, is_project: Callable[[str], bool]) -> None:
+        self._is_project = is_project
+
+    def __call__(self, operation: Operation, context: Context, onward: Onward) -> Flow[Any]:
+        store, service = (yield from context.choose()), operation.service
+        if hasattr(store, "claim_service") and service is not None and not operation.caller.rehearsing:
+            yield from store.claim_service(service, self._is_project, context.terms)
+        return (yield from onward())
+
+
 class Guarded:
     """A link whose failure afterwards is reported as a warning, so that the caller gets the store's own outcome.
 

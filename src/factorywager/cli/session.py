@@ -56,6 +56,7 @@ class Session:
         alone: whether the process ends with this run.
         purpose: the tool that the store is asked for (`Caller.purpose`); set before the first operation.
         links: further links of the chain.
+        new_services: the services of projects that this run is creating, whose manifests may not exist yet.
     """
 
     links: Sequence[Link] = ()
@@ -64,6 +65,7 @@ class Session:
         self.command = command
         self.alone = alone
         self.purpose: str | None = None
+        self.new_services: set[str] = set()
         self.options = options
         self.output = output
         self.settings = Settings.current(
@@ -218,11 +220,12 @@ class Session:
 
     def operations_on(self, store: Store | Choice, name: str | None = None) -> Operations:
         """Operations on a store, under the same terms; the caller closes them.  ``name``: of a different store."""
+        from ..chain.links import NewProjects
         from ..model.operation import Caller
         from ..model.settings import is_sandboxed
         from ..operations import Operations
 
-        links = (*self.links, self.changes)
+        links = (*self.links, self.changes, NewProjects(self._is_project_service))
         if self.alone and (name or self.settings.store) == "memory" and self.command not in ("bench", "doctor"):
             from .memory_refusal import MemoryRefusal
 
@@ -245,6 +248,11 @@ class Session:
             unlocker=self.unlocker,
             caller=Caller("factorywager", self.command, self.settings.reason, self.purpose, internal=internal),
         )
+
+    def _is_project_service(self, service: str) -> bool:
+        from ..project.naming import is_project_service
+
+        return service in self.new_services or is_project_service(self, service)
 
     @cached_property
     def unlocker(self) -> Unlocker:

@@ -295,15 +295,25 @@ def list_members(session: Session, variable: str) -> list[Project]:
     ]
 
 
-def _map_services(session: Session) -> dict[str, Project]:
+def list_project_services(session: Session) -> set[str]:
+    """The services that `is_project_service` accepts here, or in any folder that was imported or set up."""
+    from .folders import recorded
+
+    services = set(session.once(_map_services))
+    for folder, service in recorded():
+        services |= {service, *_map_services(session, folder)}
+    return services
+
+
+def _map_services(session: Session, folder: str | None = None) -> dict[str, Project]:
     found: dict[str, Project] = {}
-    if not may_have_project(here()):
+    if not may_have_project(folder or here()):
         return found
     from .. import __version__
     from .project import load
 
     selected = tuple(session.settings.profiles)
-    waiting: list[tuple[str | None, tuple[str, ...]]] = [(None, selected), (None, ())]
+    waiting: list[tuple[str | None, tuple[str, ...]]] = [(folder, selected), (folder, ())]
     for directory, profiles in waiting:
         with suppress(FactoryWagerError):  # a command with --service works in spite of a broken manifest
             project = load(directory, profiles, os.environ, __version__)

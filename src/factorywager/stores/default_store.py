@@ -153,6 +153,11 @@ def is_remembered(settings: Settings) -> bool:
     return _is_final(_read_record(settings))
 
 
+def remember_keyring(settings: Settings) -> None:
+    """Make the keyring the default store, unless one is remembered already."""
+    _write_record(default_home(settings), find_keyring_name())
+
+
 def locate_record(settings: Settings) -> str:
     """Return the path of the file that remembers the default store."""
     return f"{default_home(settings)}{os.sep}{_FILE}"

@@ -6,20 +6,24 @@ metadata costs more than a whole `get`.
 
 from __future__ import annotations
 
+import os
 import sys
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from ..errors import ArgumentValueError, FactoryWagerError, UnavailableError, understood
+from ..model.home import default_home
 from ..model.settings import STORE, Settings, describe
 from . import isolation
 from .choice import Choice, Named, Only
-from .provider import AUTO, BY_NAME, NAMES, BuiltIn, Provider, is_alone
+from .provider import AUTO, BY_NAME, NAMES, BuiltIn, Provider, is_alone, is_native
 from .store import Store
 
 if TYPE_CHECKING:
     from .default_store import DefaultStore
     from .plugins import Plugins
+    from .split import SplitKeyring
 
 _MEMBERS: Final = ("scheme", "summary", "platforms", "open")
 
@@ -108,13 +112,31 @@ class Registry:
                 f"the {name} store does not accept an address",
                 hint=f"remove :// and the address, leaving just `{name}`",
             )
-        return Only(opened(provider, settings))
+        return Only(opened(provider, settings, self))
 
     def open_default(self, settings: Settings) -> DefaultStore:
         """The store that the user has used before; at first, the system keyring if there is one, else the vault."""
         from .default_store import DefaultStore
 
-        return DefaultStore(lambda: self.native(settings), lambda: self._built_in["vault"].open(settings), settings)
+        return DefaultStore(
+            lambda: self.add_moved_services(self.native(settings), settings),
+            lambda: self._built_in["vault"].open(settings),
+            settings,
+        )
+
+    def add_moved_services(self, keyring: Store, settings: Settings) -> Store:
+        """The keyring, together with the projects that the user has moved from it into the vault."""
+        with suppress(UnavailableError):  # there is no home directory
+            if is_native(keyring.name) and os.path.isdir(locate_moved_services(settings)):
+                return self.open_split(settings, keyring)
+        return keyring
+
+    def open_split(self, settings: Settings, keyring: Store | None = None) -> SplitKeyring:
+        """Like `add_moved_services`, even if nothing has been moved yet."""
+        from .split import SplitKeyring
+
+        vault, directory = self._built_in["vault"], locate_moved_services(settings)
+        return SplitKeyring(keyring or self.native(settings), lambda: vault.open(settings), directory)
 
     def native(self, settings: Settings) -> Store:
         """The operating system's own store; nothing is connected yet.
@@ -215,7 +237,12 @@ def open_native(settings: Settings | None = None) -> Store:
     return PROVIDERS.native(Settings.current() if settings is None else settings)
 
 
-def opened(provider: Provider, settings: Settings) -> Store:
+def locate_moved_services(settings: Settings) -> str:
+    """Return the directory that lists the keyring's services that are in the vault. It exists only after a move."""
+    return f"{default_home(settings)}{os.sep}moved-services"
+
+
+def opened(provider: Provider, settings: Settings, registry: Registry = PROVIDERS) -> Store:
     """The provider's store.
 
     Raises:
@@ -224,7 +251,8 @@ def opened(provider: Provider, settings: Settings) -> Store:
     if (isolated := isolation.active()) is not None:
         return isolated
     try:
-        return provider.open(settings)
+        store = provider.open(settings)
+        return registry.add_moved_services(store, settings) if is_native(provider.name) else store
     except FactoryWagerError:
         raise
     except Exception as error:

@@ -15,10 +15,13 @@
 
 static char directory[4000], identity[64] = "python";
 
-/* Where the keychain is and which application this process is; told by the test that loads the double. */
+static void setting(const char *name, char *value, size_t size, const char *otherwise);
+
+/* Where the keychain is and which application this process is; told by the test that loads the double.  The setting
+ * "identity" replaces the latter, as an update of Python does. */
 void double_open(const char *path, const char *application) {
     snprintf(directory, sizeof directory, "%s", path);
-    snprintf(identity, sizeof identity, "%s", application);
+    setting("identity", identity, sizeof identity, application);
 }
 
 const char *settings_identity(void) { return identity; }

@@ -146,6 +146,7 @@ def _import(session: Session, options: Options, named: Sequence[ValueFile], migr
         report.warn()
     force = ask_to_replace(session, migrations, report.batch, may_ask=may_ask and not options.force) or options.force
     batch = report.batch._replace(jobs=[job._replace(force=force) for job in report.batch.jobs])
+    session.new_services.update(job.service for job in batch.jobs)
     try:
         if options.dry_run or len(batch.jobs) > 1:  # no app is changed if another one cannot be
             for job, tally in zip(batch.jobs, report.tallies, strict=True):

@@ -66,6 +66,7 @@ def import_encrypted(
         return Result(text="Nothing was imported.")
     force = confirm_overwriting(session, migrations, list(plan.jobs.values()), may_ask=may_ask and not force) or force
     jobs = [job._replace(force=force) for job in plan.jobs.values()]
+    session.new_services.update(job.service for job in jobs)
     tallies = [Tally() for _ in jobs]
     failure = None
     try:

@@ -225,6 +225,8 @@ def _migrate(
         options.declare,
         place.advice,
     )
+    if job.beside:  # a manifest, or the record of the folder's service
+        session.new_services.add(job.service)
     if place.advice is not None:
         job = _agreed(session, options, migrations, job)
     try:

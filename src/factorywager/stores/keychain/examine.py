@@ -20,7 +20,8 @@ _SINT64: Final = 4  # kCFNumberSInt64Type
 
 _SEALED_HINT = (
     "macOS identifies applications by their code signature, so it prompts once per secret and again after "
-    "each Python update. Run `fw vault init --mode sealed` to protect all your secrets with a single Keychain item"
+    "each Python update. Run `fw vault init --mode sealed --move-projects` to put your projects' secrets behind a "
+    "single Keychain item"
 )
 _LIST_HINT = (
     "add it with `security list-keychains -s`, or other applications such as Bun will not find its secrets "

@@ -46,7 +46,8 @@ class Meaning(NamedTuple):
 
 _UNLOCK = "run `security unlock-keychain` and enter your login password (this also works over SSH)"
 _ALLOW = "choose Always Allow in the dialog, or add this Python to the item's Access Control list in Keychain Access"
-_SEALED = "use a sealed vault (`fw vault init --mode sealed`), which needs only one Keychain item"
+_SEALED = "run `fw vault init --mode sealed --move-projects`, so that your projects need only one Keychain item"
+_VAULT = "use the vault (`--store vault`), which has no such limit"
 _DELETE = "delete it in Keychain Access, or run `security delete-generic-password -s SERVICE -a NAME`"
 _REPORT = "please report this as a bug, and include the output of `fw doctor`"
 _REPAIR = "check the keychain in Keychain Access, and restore it from a backup if it is damaged"
@@ -84,7 +85,9 @@ MEANINGS: Final[dict[int, Meaning]] = {
     -25244: Meaning(AccessDeniedError, "only the application that created this Keychain item can delete it", _DELETE),
     -25317: Meaning(AccessDeniedError, "this Keychain item cannot be modified", _ALLOW),
     -34018: Meaning(
-        AccessDeniedError, "this Python lacks an entitlement that macOS requires", f"use a signed Python, or {_SEALED}"
+        AccessDeniedError,
+        "this Python lacks an entitlement that macOS requires",
+        "use a signed Python, or `--store vault`",
     ),
     -60005: Meaning(AccessDeniedError, "macOS denied authorization", _ALLOW),
     # the keychain itself
@@ -107,8 +110,8 @@ MEANINGS: Final[dict[int, Meaning]] = {
         ConflictError, "the secret already exists in the Keychain", "try again; another process is writing it"
     ),
     -25296: Meaning(ConflictError, "this keychain already exists", _REPORT),
-    -25301: Meaning(TooLongError, "value too long for the macOS buffer", _SEALED),
-    -25302: Meaning(TooLongError, "value too long for the Keychain", _SEALED),
+    -25301: Meaning(TooLongError, "value too long for the macOS buffer", _VAULT),
+    -25302: Meaning(TooLongError, "value too long for the Keychain", _VAULT),
     # statuses that point to a mistake of ours or of macOS
     -4: Meaning(PlatformError, "this version of macOS does not support the Keychain call", _REPORT),
     -36: Meaning(PlatformError, "cannot read or write the keychain file", _REPAIR),
@@ -130,7 +133,7 @@ MEANINGS: Final[dict[int, Meaning]] = {
 _WITHOUT_DIALOG: Final = Meaning(
     InteractionNotAllowedError,
     "macOS needs your permission to read this secret, but prompts are not allowed in this session",
-    f"read the secret once from the Mac's desktop and choose Always Allow, or {_SEALED}",
+    f"read the secret once from the Mac's desktop and choose Always Allow; for fewer dialogs, {_SEALED}",
 )
 
 # The Keychain is there and does not serve now: a reason to wait, not to write elsewhere.

@@ -1,0 +1,194 @@
+"""`SplitKeyring`: the system keyring, with the services that ``fw vault init --move-projects`` has put into the vault.
+
+It has the keyring's name, so history, undo data and timers that were made before the move still belong to it.
+
+Each moved service has one file in a directory (`registry.locate_moved_services`). Creating or deleting that file
+switches the service. A service is in exactly one of the two places: the other is never searched.
+"""
+
+from __future__ import annotations
+
+import builtins
+import os
+from collections.abc import Callable, Mapping, Sequence
+from functools import cached_property
+from hashlib import blake2b
+from typing import TYPE_CHECKING, Any, Final, cast
+
+from ..flow import Deadline, Flow
+from ..model import Ref, Secret
+from ..model.ref import DEMO, HELPERS, is_reserved
+from ..model.secret import is_protected
+from ..model.standard_names import SERVICE
+from .store import Options, Store, Terms
+
+if TYPE_CHECKING:
+    from ..errors import StoreError
+    from ..model import Info
+    from .abilities import Diagnosis, Watch
+    from .snapshots import Snapshot
+    from .vault.store import VaultStore
+    from .whole import WholeEntry
+
+# Abilities are detected by attribute, so `SplitKeyring` has each only if the keyring does. It has no `stamps`.
+_UNCHANGED: Final = ("options", "lasting", "text_only", "longest_value", "check_limits", "reach")
+_FOREIGN: Final = ("list_foreign", "get_foreign", "delete_foreign")
+_ROUTED: Final = ("create", "get_many", "set_each", "delete_many", "list_matching", "rehearse", "watch", "examine")
+
+
+def can_move(service: str) -> bool:
+    """Whether a service may leave the keyring, even if a manifest names it: Bun and our own keys rely on the others."""
+    return not (service in (SERVICE, HELPERS) or is_reserved(service) or service.startswith(DEMO))
+
+
+class SplitKeyring:
+    """
+    Args:
+        open_vault: called when a moved service is first used.
+        directory: lists the moved services.
+    """
+
+    def __init__(self, keyring: Store, open_vault: Callable[[], Store], directory: str) -> None:
+        self.name = keyring.name
+        self.keyring: Any = keyring
+        self.directory = directory
+        self._open_vault = open_vault
+        vars(self).update({name: getattr(keyring, name) for name in (*_UNCHANGED, *_FOREIGN) if hasattr(keyring, name)})
+        vars(self).update({name: getattr(self, f"_{name}") for name in _ROUTED if hasattr(keyring, name)})
+
+    @cached_property
+    def vault(self) -> VaultStore:
+        return cast("VaultStore", self._open_vault())
+
+    def close(self) -> None:
+        self.keyring.close()
+        if "vault" in vars(self):
+            self.vault.close()
+
+    # --- where a service is -------------------------------------------------------------------
+
+    def is_moved(self, service: str) -> bool:
+        try:
+            os.stat(self._locate_mark(service))
+        except FileNotFoundError:
+            return False
+        return True
+
+    def switch(self, service: str, *, to_vault: bool) -> None:
+        """Use the vault or the keyring for a service from now on. Its entries must be there already."""
+        from ..transports.files.private import create_whole, make_directory, remove
+
+        if to_vault:
+            make_directory(self.directory)
+            create_whole(self._locate_mark(service), f"{service}\n".encode())
+        else:
+            remove(self._locate_mark(service))
+
+    def claim_service(self, service: str, is_project: Callable[[str], bool], terms: Terms) -> Flow[None]:
+        """Use the vault for a service that has no entries yet, if it is a project's."""
+        if self.is_moved(service) or not (can_move(service) and os.path.isdir(self.directory) and is_project(service)):
+            return
+        if not ((yield from self.keyring.list(service, terms)) or (yield from self.vault.list(service, terms))):
+            self.switch(service, to_vault=True)
+
+    def _locate_mark(self, service: str) -> str:
+        return f"{self.directory}{os.sep}{blake2b(service.encode(), digest_size=16).hexdigest()}"
+
+    def _select(self, service: str) -> Any:
+        return self.vault if self.is_moved(service) else self.keyring
+
+    # --- reading ------------------------------------------------------------------------------
+
+    def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]:
+        return cast("Flow[Secret | None]", self._select(ref.service).get(ref, terms))
+
+    def exists(self, ref: Ref, terms: Terms) -> Flow[bool]:
+        return cast("Flow[bool]", self._select(ref.service).exists(ref, terms))
+
+    def _get_many(self, service: str, names: Sequence[str] | None, terms: Terms) -> Any:
+        return self._select(service).get_many(service, names, terms)
+
+    def list(self, service: str | None, terms: Terms) -> Flow[builtins.list[Info]]:
+        if service is not None:
+            return cast("builtins.list[Info]", (yield from self._select(service).list(service, terms)))
+        stayed = [info for info in (yield from self.keyring.list(None, terms)) if not self.is_moved(info.service)]
+        moved = [info for info in (yield from self.vault.list(None, terms)) if self.is_moved(info.service)]
+        return sorted(stayed + moved, key=lambda info: (info.service, info.name))
+
+    def _list_matching(self, service: str, accepts: Callable[[str], bool], terms: Terms) -> Flow[Any]:
+        if not self.is_moved(service):
+            return (yield from self.keyring.list_matching(service, accepts, terms))
+        return [info for info in (yield from self.vault.list(service, terms)) if accepts(info.name)]
+
+    def _watch(self, service: str | None, terms: Terms) -> Flow[Watch]:
+        if service is not None:
+            return cast("Watch", (yield from self._select(service).watch(service, terms)))
+        from .snapshots import SnapshotWatch
+
+        def look() -> Flow[Snapshot]:
+            infos = yield from self.list(None, Terms(Deadline(terms.deadline.seconds), terms.interactive))
+            return {Ref(info.service, info.name): hash(info.modified) for info in infos}
+
+        watch = SnapshotWatch(self.name, look)
+        yield from watch.start()
+        return watch
+
+    def _examine(self, terms: Terms) -> Flow[builtins.list[Diagnosis]]:
+        from .abilities import Diagnosis
+
+        findings = [
+            each._replace(state="ok", hint=None) if "--move-projects" in (each.hint or "") else each
+            for each in (yield from self.keyring.examine(terms))
+        ]
+        return [*findings, Diagnosis("ok", "projects", "their secrets are in the vault")]
+
+    # --- writing ------------------------------------------------------------------------------
+
+    def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
+        if self.is_moved(ref.service):
+            yield from self._write_to_vault(ref.service, {ref.name: value}, terms)
+        else:
+            yield from self.keyring.set(ref, value, terms, options)
+
+    def _set_each(
+        self, service: str, values: Mapping[str, Secret], terms: Terms, options: Options
+    ) -> Flow[Mapping[str, StoreError | None]]:
+        if not self.is_moved(service):
+            return dict((yield from self.keyring.set_each(service, values, terms, options)))
+        yield from self._write_to_vault(service, values, terms)
+        return dict.fromkeys(values)
+
+    def _create(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[bool]:
+        if self.is_moved(ref.service):
+            yield from self._ensure_vault(terms)
+        return bool((yield from self._select(ref.service).create(ref, value, terms, options)))
+
+    def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
+        return cast("Flow[bool]", self._select(ref.service).delete(ref, terms))
+
+    def _delete_many(self, service: str, names: Sequence[str], terms: Terms) -> Any:
+        return self._select(service).delete_many(service, names, terms)
+
+    def _rehearse(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Any:
+        return self._select(service).rehearse(service, values, terms)
+
+    def _write_to_vault(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
+        """Add no version to the vault's own history: `protect` and `purge` clean only the keyring's."""
+        from .abilities import Former
+        from .whole import WholeEntry
+
+        def replace(old: WholeEntry | None, new: WholeEntry) -> WholeEntry:
+            assert new.present is not None
+            if old is None:
+                return new
+            return new._replace(created=old.created, former=() if is_protected(new.present.value) else old.former)
+
+        yield from self._ensure_vault(terms)
+        wholes = [WholeEntry(Ref(service, name), Former(value, None)) for name, value in values.items()]
+        yield from self.vault.combine(wholes, replace, terms)
+
+    def _ensure_vault(self, terms: Terms) -> Flow[None]:
+        """If the vault was removed, do not let a write create one whose key is in a file."""
+        from .vault.wire import Mode
+
+        return self.vault.admin.ensure(Mode.SEALED, terms)
