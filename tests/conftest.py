@@ -56,9 +56,9 @@ for number in (signal.SIGQUIT, signal.SIGHUP) if sys.platform != "win32" else ()
     if signal.getsignal(number) is signal.SIG_IGN:
         signal.signal(number, signal.SIG_DFL)
 
-# Skips are for machines that lack a part.  CI installs them all (`.ci/prepare`), so there a skip hides a failure.
+# Skips are for machines that lack a part.  CI installs them all (`.ci/prepare`), and on macOS and Windows it
+# selects only tests that can run there, so in CI a skip hides a failure.
 _IN_CI = os.environ.get("CI", "").lower() in ("1", "true")
-_EVERY_PART_IS_HERE = _IN_CI and sys.platform.startswith("linux")
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -221,7 +221,7 @@ def _in_turn(collector: pytest.Collector) -> Iterator[None]:
 
 
 def _no_skip(report: Any) -> Any:
-    if _EVERY_PART_IS_HERE and report.skipped and not hasattr(report, "wasxfail"):
+    if _IN_CI and report.skipped and not hasattr(report, "wasxfail"):
         report.outcome = "failed"
         report.longrepr = f"skipped, and in CI nothing may be: {report.longrepr}"
     return report

@@ -1,6 +1,6 @@
 # Linux runs everything, through the same script as anybody's own machine.  macOS and Windows run what a Linux machine
-# cannot: the README's commands with the real Keychain and the real Credential Manager, and the library's own parts on
-# those systems.  tests/house/test_workflow.py checks that the commands are the README's.
+# cannot: the README's commands and the conformance suite with the real Keychain and the real Credential Manager.
+# GitHub sets CI=true, so a skipped test fails.  tests/workflow runs these steps under Wine and in the Darwin-like Python.
 name: CI
 
 on:
@@ -15,16 +15,32 @@ concurrency:
   group: ${{ github.workflow }}-${{ github.ref }}
   cancel-in-progress: true
 
+defaults:
+  run:
+    shell: bash  # on Windows too: it stops at the first command that fails
+
 jobs:
   linux:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 75
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1  # v7.0.1
-      - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97  # v7.0.0
         with:
-          python-version: "3.13"
-      - run: .ci/run
+          fetch-depth: 0  # tests read the released commits
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476  # v3.0.0
+        with:
+          micromamba-version: 2.9.0-0
+          init-shell: none
+          generate-run-shell: false
+      - name: Allow user namespaces, for bubblewrap
+        run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      # Tests mount file systems, so they need root, and they expect Debian 12's packages.
+      - name: Run .ci/run on Debian
+        run: >-
+          docker run --rm --init --privileged --shm-size 1g
+          --volume "$PWD:/checkout:ro" --volume "$(command -v micromamba):/usr/local/bin/micromamba:ro"
+          python:3.11-bookworm /checkout/.ci/container
 
   macos:
     runs-on: macos-15
@@ -39,35 +55,76 @@ jobs:
         id: python
         with:
           python-version: ${{ matrix.python }}
-      - run: python -m pip install --require-hashes -r requirements/ci.txt
-      - run: python -m pip install --no-index --no-build-isolation -e ".[test]"
+      # The lock files are complete.  Without --no-deps, the pip of Python 3.11 rejects a dependency that has an extra.
+      - name: Install the test packages
+        run: |
+          python -m pip install --no-deps --require-hashes -r requirements/quick.txt
+          python -m pip install --no-index --no-build-isolation -e ".[test-quick]"
+      # The README's commands install only from these wheels, whose hashes are checked.  pipx also needs one of pip.
+      - name: Download the wheels
+        run: |
+          python -m pip download --no-deps --require-hashes -r requirements/users.txt -d wheels
+          python -m pip download --no-deps --require-hashes -r requirements/quick.txt -r requirements/pip.txt -d wheels
+      - name: Try the demo
+        env:
+          PIP_NO_INDEX: "1"
+          PIP_FIND_LINKS: ${{ github.workspace }}/wheels
+        run: |
+          python3 -m venv .venv && .venv/bin/pip install -q . && .venv/bin/fw --store vault demo
+      - name: Install the command
+        env:
+          PIP_NO_INDEX: "1"
+          PIP_FIND_LINKS: ${{ github.workspace }}/wheels
+          PIPX_DEFAULT_BACKEND: pip
+          PIPX_DEFAULT_PYTHON: ${{ steps.python.outputs.python-path }}
+        run: |
+          pipx install ".[cli]"
+          pipx environment --value PIPX_BIN_DIR >>"$GITHUB_PATH"
       # A default keychain that is unlocked and stays so, and not the runner's own.
-      - run: |
+      - name: Create a keychain
+        run: |
           security create-keychain -p made-up factorywager.keychain
           security set-keychain-settings factorywager.keychain
           security unlock-keychain -p made-up factorywager.keychain
           security list-keychains -d user -s factorywager.keychain
           security default-keychain -d user -s factorywager.keychain
-      - run: python -m factorywager doctor --store keychain
-      # The README's commands install only from these wheels, whose hashes are checked.  pipx also needs one of pip.
-      - run: python -m pip download --require-hashes -r requirements/ci.txt -r requirements/pip.txt -d wheels
+      - name: Check the store
+        run: python -m factorywager doctor --store keychain
+      # The line with --store fails if the import fell back to the vault.
       - name: Follow the README
-        env:
-          PIP_NO_INDEX: "1"
-          PIP_FIND_LINKS: ${{ github.workspace }}/wheels
-          PIPX_DEFAULT_PYTHON: ${{ steps.python.outputs.python-path }}
+        timeout-minutes: 5
         run: |
-          python3 -m venv .venv && .venv/bin/pip install -q . && .venv/bin/fw --store vault demo
-          pipx install ".[cli]"
-          export PATH="$(pipx environment --value PIPX_BIN_DIR):$PATH"
           cp -R .github/project ~/project
           cd ~/project
           cp example.env .env
           fw import
           fw run -- npm start
+          fw run --store keychain -- npm start
           fw import --undo
           cmp example.env .env
-      - run: python -m pytest tests/unit tests/conformance tests/keychain
+      - name: Run the conformance suite
+        run: python -m pytest tests/conformance/test_stores.py -k keychain
+      - name: Run the other tests
+        run: python -m pytest tests/vault/test_{damage,formats,store}.py tests/unit/test_{facade,flow,paths,settings}.py
+      # Homebrew's, because setup-python's builds share a signature, and so the Keychain takes them for one application.
+      - name: Install a second Python
+        run: .ci/install "$(brew --prefix)/bin/python3" "$RUNNER_TEMP/second" requirements/quick.txt test-quick
+      # The Keychain would ask before it reads, and nobody can answer here.  Status 8 says that a prompt is required.
+      # With prompts allowed, a runner that has a desktop shows the dialog, and the command times out with status 11.
+      - name: Read with the second Python
+        timeout-minutes: 2
+        run: |
+          cp -R .github/project ~/upgraded
+          cd ~/upgraded
+          cp example.env .env
+          fw import
+          status=0
+          FACTORYWAGER_INTERACTIVE=0 "$RUNNER_TEMP/second/bin/fw" run -- npm start || status=$?
+          test "$status" = 8
+          fw run -- npm start
+          status=0
+          "$RUNNER_TEMP/second/bin/fw" run --timeout 5 -- npm start || status=$?
+          test "$status" = 8 || test "$status" = 11
 
   windows:
     runs-on: windows-2022
@@ -82,30 +139,50 @@ jobs:
         id: python
         with:
           python-version: ${{ matrix.python }}
-      - run: python -m pip install --require-hashes -r requirements/ci.txt
-      - run: python -m pip install --no-index --no-build-isolation -e ".[test]"
-      - run: python -m factorywager doctor --store credential-manager
-      # The README's commands install only from these wheels, whose hashes are checked.  pipx also needs one of pip.
-      - run: python -m pip download --require-hashes -r requirements/ci.txt -r requirements/pip.txt -d wheels
-      - name: Follow the README
+      - name: Install the test packages
+        run: |
+          python -m pip install --no-deps --require-hashes -r requirements/quick.txt
+          python -m pip install --no-index --no-build-isolation -e ".[test-quick]"
+      - name: Download the wheels
+        run: |
+          python -m pip download --no-deps --require-hashes -r requirements/users.txt -d wheels
+          python -m pip download --no-deps --require-hashes -r requirements/quick.txt -r requirements/pip.txt -d wheels
+      - name: Try the demo
         shell: pwsh
         env:
           PIP_NO_INDEX: "1"
           PIP_FIND_LINKS: ${{ github.workspace }}/wheels
-          PIPX_DEFAULT_PYTHON: ${{ steps.python.outputs.python-path }}
         run: |
           $PSNativeCommandUseErrorActionPreference = $true
           python -m venv .venv
           .venv\Scripts\pip install -q .
           .venv\Scripts\factorywager --store vault demo
+      - name: Install the command
+        env:
+          PIP_NO_INDEX: "1"
+          PIP_FIND_LINKS: ${{ github.workspace }}/wheels
+          PIPX_DEFAULT_BACKEND: pip
+          PIPX_DEFAULT_PYTHON: ${{ steps.python.outputs.python-path }}
+        run: |
           pipx install ".[cli]"
-          $env:PATH = "$(pipx environment --value PIPX_BIN_DIR)$([IO.Path]::PathSeparator)$env:PATH"
+          pipx environment --value PIPX_BIN_DIR >>"$GITHUB_PATH"
+      - name: Check the store
+        run: python -m factorywager doctor --store credential-manager
+      - name: Follow the README
+        shell: pwsh
+        timeout-minutes: 5
+        run: |
+          $PSNativeCommandUseErrorActionPreference = $true
           factorywager hook powershell | Out-String | Invoke-Expression
           Copy-Item -Recurse .github/project ~/project
           cd ~/project
           Copy-Item example.env .env
           fw import
           fw run -- npm start
+          fw run --store credential-manager -- npm start
           fw import --undo
-          git diff --no-index --exit-code example.env .env
-      - run: python -m pytest tests/unit tests/conformance
+          if ((Get-FileHash example.env).Hash -ne (Get-FileHash .env).Hash) { throw '.env was not restored' }
+      - name: Run the conformance suite
+        run: python -m pytest tests/conformance/test_stores.py -k credential
+      - name: Run the other tests
+        run: python -m pytest tests/windows tests/vault/test_{damage,formats,store}.py tests/unit/test_facade.py -k "not fork"

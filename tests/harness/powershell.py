@@ -61,7 +61,9 @@ def locate_profile(env: Mapping[str, str]) -> Path:
     return folder / "Microsoft.PowerShell_profile.ps1"
 
 
-def run_powershell(script: str, env: Mapping[str, str], directory: Path) -> subprocess.CompletedProcess[str]:
+def run_powershell(
+    script: str, env: Mapping[str, str], directory: Path, timeout: float = 120
+) -> subprocess.CompletedProcess[str]:
     """Run a script without a terminal and without the profile."""
     return subprocess.run(
         [install_powershell(), "-NoProfile", "-NonInteractive", "-Command", script],
@@ -70,7 +72,7 @@ def run_powershell(script: str, env: Mapping[str, str], directory: Path) -> subp
         stdin=subprocess.DEVNULL,
         capture_output=True,
         encoding="utf-8",
-        timeout=120,
+        timeout=timeout,
         check=False,
     )
 

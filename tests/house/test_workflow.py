@@ -1,38 +1,25 @@
-"""The workflow for runners that this machine is not: read as they read it, each command looked for."""
+"""Rules for the GitHub workflows. tests/workflow runs the steps of the CI workflow."""
 
 from __future__ import annotations
 
-import importlib.util
 import os
 import re
 import shlex
-import tomllib
-from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import pytest
 import yaml
 
-from factorywager.cli.registry import module_of
-
 ROOT = Path(__file__).parents[2]
 WORKFLOWS = {path.stem: path.read_text() for path in (ROOT / ".github/workflows").iterdir()}
 JOBS = yaml.safe_load(WORKFLOWS["ci"])["jobs"]
 RELEASE = yaml.safe_load(WORKFLOWS["release"])
-EXTRAS = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["optional-dependencies"]
-
-README_STEP = "Follow the README"
-
-# security(1) of macOS, as far as it is used here
-SECURITY = {"create-keychain", "default-keychain", "list-keychains", "set-keychain-settings", "unlock-keychain"}
 
 
-def _lines() -> Iterator[Any]:
-    for job, body in {**JOBS, **RELEASE["jobs"]}.items():
-        for step in (step for step in body["steps"] if step.get("name") != README_STEP):
-            for line in step.get("run", "").splitlines():
-                yield pytest.param(job, line, id=f"{job}: {line}")
+def _list_lines(jobs: dict[str, Any]) -> list[tuple[str, str]]:
+    steps = [(job, step) for job, body in jobs.items() for step in body["steps"]]
+    return [(job, line) for job, step in steps for line in step.get("run", "").splitlines()]
 
 
 def test_every_system_has_a_job_that_ends() -> None:
@@ -50,7 +37,7 @@ def test_actions_are_pinned_by_commit(name: str) -> None:
     used = re.findall(r"uses: *(.*)", WORKFLOWS[name])
     assert used
     for action in used:
-        assert re.fullmatch(r"actions/[a-z-]+@[0-9a-f]{40}  # v\d+\.\d+\.\d+", action)
+        assert re.fullmatch(r"(actions/[a-z-]+|mamba-org/setup-micromamba)@[0-9a-f]{40}  # v\d+\.\d+\.\d+", action)
     by_name: dict[str, set[str]] = {}
     for text in WORKFLOWS.values():
         for action, commit in re.findall(r"uses: *([^@]+)@(.*)", text):
@@ -79,39 +66,41 @@ def test_a_job_follows_the_readme(job: str, language: str, other: str) -> None:
     windows_demo = (ROOT / "docs/installation.md").read_text().partition("## Try it")[2].partition("\n## ")[0]
     text = (ROOT / "README.md").read_text() + windows_demo
     blocks = re.findall(rf"^```(?:sh|{language})\n(.*?)^```", text, re.M | re.S)
-    lines = [re.sub(r" +# .*", "", line) for block in blocks for line in block.splitlines()]
+    lines = [line for block in blocks for line in block.splitlines()]
     wanted = [line for line in lines if "pytest" not in line and not (other and line.startswith(other))]
-    (step,) = [step for step in JOBS[job]["steps"] if step.get("name") == README_STEP]
-    assert "fw import" in wanted
-    assert [line for line in wanted if line not in step["run"].splitlines()] == []
-    assert step["env"]["PIP_NO_INDEX"] == "1"
+    choices = [{re.sub(r" +# .*", "", each) for each in re.split(r" +# or: ", line)} for line in wanted]
+    commands = {line for _, line in _list_lines({job: JOBS[job]})}
+    assert {"fw import"} in choices
+    assert [each for each in choices if each.isdisjoint(commands)] == []
+    for step in JOBS[job]["steps"]:
+        if re.search(r"pipx install|pip install -q", step.get("run", "")):
+            assert step["env"]["PIP_NO_INDEX"] == "1"
 
 
-@pytest.mark.parametrize(("job", "line"), list(_lines()))
-def test_a_command_exists(job: str, line: str) -> None:
+@pytest.mark.parametrize(("job", "line"), _list_lines(RELEASE["jobs"]))
+def test_a_command_of_the_release_exists(job: str, line: str) -> None:
     match shlex.split(line):
         case ["python", "-m", "pip", "install", "--require-hashes", "-r", lock]:
             assert (ROOT / lock).is_file()
-        case ["python", "-m", "pip", "download", "--require-hashes", "-r", lock, "-r", other, "-d", "wheels"]:
-            assert (ROOT / lock).is_file()
-            assert (ROOT / other).is_file()
-        case ["python", "-m", "pip", "install", "--no-index", "--no-build-isolation", "-e", target]:
-            (extra,) = re.fullmatch(r"\.\[(\w+)\]", target).groups()
-            assert extra in EXTRAS
-        case ["python", "-m", "pytest", *paths]:
-            assert all((ROOT / path).is_dir() for path in paths)
-        case ["python", "-m", "factorywager", command, *_]:
-            assert importlib.util.find_spec(module_of(command))
-        case ["security", command, *_]:
-            assert job == "macos"
-            assert command in SECURITY
         case ["test", *_]:
             assert job == "build"
         case ["python", "-m", "pypi_attestations", "sign", *_] | ["uv", "publish", *_]:
             assert job == "publish"
         case [program, *_]:
-            assert job in {"linux", "build"}
+            assert job == "build"
             assert os.access(ROOT / program, os.X_OK)
+
+
+def test_the_keychain_is_created_with_commands_of_security() -> None:
+    """Those of security(1). No emulation has that program."""
+    used = {line.split()[1] for _, line in _list_lines(JOBS) if line.startswith("security ")}
+    assert used == {"create-keychain", "default-keychain", "list-keychains", "set-keychain-settings", "unlock-keychain"}
+
+
+def test_the_scripts_that_the_jobs_start_are_executable() -> None:
+    scripts = set(re.findall(r"\.ci/\w+", WORKFLOWS["ci"]))
+    assert ".ci/container" in scripts
+    assert all(os.access(ROOT / script, os.X_OK) for script in scripts)
 
 
 def test_every_program_of_ci_has_its_packages() -> None:
