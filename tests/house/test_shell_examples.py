@@ -78,8 +78,8 @@ _UNTYPED: Final = {
     "python3 -m venv .venv && .venv/bin/pip install -q . && .venv/bin/fw --store vault demo": "installs from "
     "an index; test_package.py installs the wheel, and tests/demo runs the demo",
     "python3 -m venv .venv && .venv/bin/pip install -q -e '.[test-quick]'": "this is that run",
-    'pipx install ".[cli]"': "installs from an index",
-    'pipx install --force ".[cli]"': "installs from an index",
+    'uv tool install ".[cli]"': "installs from an index",
+    'uv tool install --reinstall ".[cli]"': "installs from an index",
     ".ci/prepare python3": "installs what the benchmarks measure, as do the next ones",
     ".venv/bin/uv pip install --python .venv --group peers": "the same",
     "sudo apt install golang-docker-credential-helpers": "the same",
