@@ -121,6 +121,7 @@ jobs:
           status=0
           FACTORYWAGER_INTERACTIVE=0 "$RUNNER_TEMP/second/bin/fw" run -- npm start || status=$?
           test "$status" = 8
+          fw vault init --mode sealed --move-projects --yes
           fw run -- npm start
           status=0
           "$RUNNER_TEMP/second/bin/fw" run --timeout 5 -- npm start || status=$?
@@ -166,6 +167,8 @@ jobs:
         run: |
           pipx install ".[cli]"
           pipx environment --value PIPX_BIN_DIR >>"$GITHUB_PATH"
+      - name: Install python-keyring, which tests/windows compares with
+        run: python -m pip install --no-deps --require-hashes -r requirements/keyring.txt
       - name: Check the store
         run: python -m factorywager doctor --store credential-manager
       - name: Follow the README

@@ -9,9 +9,11 @@ import subprocess
 import sys
 import venv
 from collections.abc import Iterator
+from importlib.metadata import packages_distributions
 from pathlib import Path
 
 import pytest
+from packaging.utils import canonicalize_name
 
 from harness.crashes import shared
 from harness.parts import require_from_conda
@@ -43,10 +45,16 @@ NOT_RUN = {
         "Install the test packages": _AS_ON_MACOS,
         "Download the wheels": _AS_ON_MACOS,
         "Install the command": _AS_ON_MACOS,
+        "Install python-keyring, which tests/windows compares with": "Wine's Python has it already, and no pip",
         "Try the demo": "needs PowerShell for Windows; tests/start/test_readme.py types its commands into cmd.exe",
     },
 }
+_TEST_PATH = r"tests/\S+"
 SYSTEM_STORES = {"macos": "keychain", "windows": "credential manager"}
+
+
+def _join_commands(job: str) -> str:
+    return "\n".join(step["run"] for step in list_steps(job).values())
 
 
 def _is_slow(job: str, step: str) -> bool:
@@ -76,6 +84,21 @@ def test_each_step_runs_here_or_says_why_not(job: str) -> None:
     for name, reason in NOT_RUN[job].items():
         if reason == _AS_ON_MACOS:
             assert list_steps(job)[name] == list_steps("macos")[name]
+
+
+@pytest.mark.parametrize("job", EMULATED)
+def test_a_job_installs_what_its_test_files_import(job: str) -> None:
+    """The emulations have more packages than the job."""
+    commands = _join_commands(job)
+    locks = "\n".join((ROOT / lock).read_text() for lock in re.findall(r"pip install .* -r (\S+)", commands))
+    installed = {"factorywager", *re.findall(r"^([\w.-]+)==", locks, re.M)}
+    expand = ["bash", "-c", f"find {' '.join(re.findall(_TEST_PATH, commands))} -name '*.py'"]
+    files = subprocess.run(expand, cwd=ROOT, capture_output=True, text=True, timeout=60, check=True).stdout.split()
+    assert files
+    source = "".join((ROOT / file).read_text() for file in files)
+    distributions = packages_distributions()
+    for module in set(re.findall(r"^ *(?:import|from) (\w+)", source, re.M)) & distributions.keys():
+        assert installed & set(map(canonicalize_name, distributions[module])), module
 
 
 def test_actionlint_accepts_the_workflows() -> None:
@@ -141,7 +164,7 @@ def test_the_installation_steps_pass_on_linux(tmp_path: Path) -> None:
     ("job", "platform"), [("macos", "aarch64-apple-darwin"), ("windows", "x86_64-pc-windows-msvc")]
 )
 def test_the_locked_packages_have_wheels_for_the_runner(job: str, platform: str, tmp_path: Path) -> None:
-    locks = {lock for step in list_steps(job).values() for lock in re.findall(r"requirements/\w+\.txt", step["run"])}
+    locks = set(re.findall(r"requirements/\w+\.txt", _join_commands(job)))
     assert locks
     install = [sys.executable, "-m", "uv", "pip", "install", "--dry-run", "--require-hashes", "--only-binary", ":all:"]
     for python in JOBS[job]["strategy"]["matrix"]["python"]:
