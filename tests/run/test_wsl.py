@@ -120,3 +120,5 @@ def test_nothing_on_a_windows_drive_passes_for_private(command: CommandLine, dri
         assert "other users may be able to read out" in command(*words, "-o", "out", "--force").err
         assert "other users" not in command(*words, "-o", str(drive.parent / "out"), "--force").err
     assert "does not support named pipes" in command("env-file", "pipe").err
+    rejected = command("vault", "init", env={"FACTORYWAGER_HOME": str(drive / "vault")})
+    assert ("no file permissions" in rejected.err, "chmod" in rejected.err) == (True, False)

@@ -288,9 +288,11 @@ def check_status(found: os.stat_result, path: str, failures: Failures = PLAIN) -
             store=failures.store,
         )
     if found.st_mode & 0o077:
+        from .modes import advise_chmod
+
         raise AccessDeniedError(
             f"{path} is accessible to other users (mode {stat.S_IMODE(found.st_mode):04o})",
-            hint=f"run `{_correction(found, path)}`",
+            hint=advise_chmod(path, _correction(found, path)),
             store=failures.store,
         )
 
