@@ -74,7 +74,11 @@ def test_a_secret_as_a_file_has_a_path_that_windows_can_open(command: CommandLin
     manifest = '[project]\nname = "shop"\n[secrets]\nKEY = { as = { file = "key.pem", variable = "KEY_FILE" } }\n'
     (command.directory / "factorywager.toml").write_text(manifest)
     assert command("set", "KEY", stdin=TOKEN.encode()).status == 0
-    listed, path = command("run", "--", "printenv", "WSLENV", "KEY_FILE").out.split()
+    program = command.directory / "app.exe"  # a mock
+    program.write_text("#!/bin/sh\nprintenv WSLENV KEY_FILE\n")
+    program.chmod(0o755)
+    assert command("run", "--", "printenv", "KEY_FILE").out.startswith(b"/proc/")
+    listed, path = command("run", "--", "./app.exe").out.split()
     assert (listed, os.path.basename(path)) == (b"KEY_FILE/wp", b"key.pem")
 
 

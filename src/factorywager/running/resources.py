@@ -162,7 +162,8 @@ class RunResources:
         """Open what these declarations need, before their values are read."""
         variables = [file.variable for name in names if (file := manifest.declarations[name].file)]
         if self.holder is None and variables and os.name != "nt":  # Unix forks, which must precede the values
-            if self.request.files == "folder" or self.request.contain or not hasattr(os, "memfd_create"):
+            needs_name = self.request.files == "folder" or _may_be_windows_program(self.request.command[0])
+            if needs_name or self.request.contain or not hasattr(os, "memfd_create"):
                 self.open_folder(variables)
             else:
                 from ..transports.supervision.files import MemoryFiles
@@ -245,6 +246,18 @@ class RunResources:
             self.end_leases()
             if self.broker is not None:
                 self.broker.close()
+
+
+def _may_be_windows_program(name: str) -> bool:
+    """Whether a command in WSL is an .exe or is on a Windows drive.  Windows cannot open ``/proc/PID/fd/N``."""
+    if not is_wsl():
+        return False
+    from shutil import which
+
+    from ..transports.files.modes import ignores_modes
+
+    path = which(name) or name
+    return os.path.realpath(path).lower().endswith(".exe") or ignores_modes(path)
 
 
 def _share_with_windows(

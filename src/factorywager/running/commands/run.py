@@ -32,7 +32,6 @@ from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ArgumentValueError, PlatformError
 from ...model.settings import BROKER_ENV, knows_broker
-from ...model.wsl import is_wsl
 from ..environment import inherited, is_filtered
 from ..execution import carry_out
 from ..plan import RunPlan, build_plan
@@ -68,11 +67,12 @@ class Options(ScopedOptions):
     sandbox: bool = flag(
         "--sandbox", help="sandbox a package install (project files and the public network only, no secrets)"
     )
-    files: str | None = option(
+    files: str = option(
         "--files",
         "WHERE",
-        "how to provide secrets that are passed as files: memory (the default) or folder (the default in WSL)",
+        "how to provide secrets that are passed as files: memory or folder",
         choices=("memory", "folder"),
+        default="memory",
     )
     allow_disk: bool = flag(
         "--allow-disk",
@@ -161,7 +161,7 @@ def _read_options(options: Options) -> RunRequest:
         options.mask_with,
         options.mask_report,
         options.contain or options.sandbox,
-        options.files or ("folder" if is_wsl() else "memory"),  # a Windows program cannot open /proc/PID/fd/N
+        options.files,
     )
 
 
