@@ -97,6 +97,6 @@ def test_vault_unlock_names_a_step_that_works(wine: Wine, tmp_path: Path) -> Non
     done = wine.factorywager("vault", "unlock", env=env)
     assert done.status == 10
     assert "requires the Linux kernel keyring" in done.err
-    (step,) = re.findall("`factorywager (.*?)`", done.err)
+    (step,) = re.findall("`fw (.*?)`", done.err)
     assert wine.factorywager(*step.split(), env=known).status == 0
     assert wine.factorywager("get", "-n", "name", env=env).out == b"made up"
