@@ -104,6 +104,7 @@ def drive(command: CommandLine, tmp_path: Path) -> Iterator[Path]:
 
 
 @pytest.mark.long
+@pytest.mark.release  # needs /dev/fuse and a loop device, which containers lack
 def test_a_project_on_a_windows_drive_works_in_any_case(command: CommandLine, drive: Path) -> None:
     _import_project(command)
     assert command("allow", "--shell").status == 0
@@ -117,6 +118,7 @@ def test_a_project_on_a_windows_drive_works_in_any_case(command: CommandLine, dr
 
 
 @pytest.mark.long
+@pytest.mark.release  # needs /dev/fuse and a loop device, which containers lack
 def test_nothing_on_a_windows_drive_passes_for_private(command: CommandLine, drive: Path) -> None:
     _import_project(command)
     (command.directory / "template").write_text("{{ API_TOKEN }}")
