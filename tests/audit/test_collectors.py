@@ -163,3 +163,10 @@ def test_an_export_says_what_it_cannot_give(
         path.write_bytes(content)
     assert main(export) == 14
     assert "but the log has only" in capfd.readouterr().err
+
+
+def test_opentelemetry_keeps_its_scope_and_attribute_names() -> None:
+    """They look like module names, but collectors' queries depend on them."""
+    (logs,) = json.loads(FORMS["otlp"](event(), "laptop"))["resourceLogs"][0]["scopeLogs"]
+    assert logs["scope"] == {"name": "factorywager.audit"}
+    assert {each["key"] for each in logs["logRecords"][0]["attributes"]} >= {"factorywager.entries"}
