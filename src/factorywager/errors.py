@@ -317,7 +317,7 @@ E = TypeVar("E", bound=Exception)
 
 
 def again(error: E) -> E:
-    """A copy of an error, for one of several callers who get it, each with its own entry."""
+    """Return a copy of an error, so that several callers can each attach their own secret to it."""
     from copy import copy
 
     return copy(error)
@@ -332,7 +332,7 @@ def out_of_files(number: int | None) -> bool:
 
 
 def understood(error: BaseException) -> BaseException:
-    """The error to raise instead of one that Python raised because it could not import a module of ours.
+    """Translate a failure to import one of this library's modules into a FactoryWager error.
 
     Modules are imported when they are first needed, which may be when no file can be opened any more, in a ``__del__``
     at the interpreter's exit, or in a second interpreter.  Every other error is returned as it is.

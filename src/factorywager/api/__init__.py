@@ -1,1 +1,1 @@
-"""The code that ``aio.py`` and ``blocking.py`` share, which is nearly all of it."""
+"""The implementation shared by ``aio.py`` and ``blocking.py``."""

@@ -1,4 +1,4 @@
-"""The call forms of ``Bun.secrets``: the arguments, the order of their checks, and Bun's own messages.
+"""Validate arguments as ``Bun.secrets`` does: the same call forms, order of checks and error messages.
 
 They were observed in Bun 1.4.4, and a test asks Bun again.  The checks run in this order: the options' type, service
 and name, value, persist, emptiness, NUL bytes, and UTF-8, which Bun does not check.
@@ -187,9 +187,9 @@ def read_text(value: object) -> Secret:
 
 
 def read_made(make: Callable[[], object]) -> Secret | Request[Secret]:
-    """The value that a caller's function returns, checked by `read_text`; a refused value is in no frame of the error.
+    """Call ``make`` and validate its result with `read_text`. A rejected value is in no frame of the traceback.
 
-    A coroutine function's value is that of the request.
+    For a coroutine function, return a request that awaits the value.
     """
     made = make()
     return _Awaited(made) if hasattr(made, "__await__") else _read_made(made)

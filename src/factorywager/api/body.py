@@ -1,6 +1,7 @@
-"""`SecretsBody`: the verbs of `Secrets` and `AsyncSecrets`, declared once.
+"""`SecretsBody`: the methods of `Secrets` and `AsyncSecrets`, declared once.
 
-Each verb checks its arguments when it is called and returns a flow; the facade decides how the flow is driven.
+Each method validates its arguments when it is called and returns a flow, which the subclass runs synchronously or with
+asyncio.
 """
 
 from __future__ import annotations
@@ -136,9 +137,9 @@ class SecretsBody:
             self._look_first(self._operations.cache)
 
     def _look_first(self, cache: Cache) -> None:
-        """Have ``get`` and ``get_many`` look into the cache before anything else.
+        """Make ``get`` and ``get_many`` check the cache first.
 
-        Both are replaced on the instance, so that a facade without a cache does not pay for the look.
+        Both are replaced on the instance, so that an object without a cache does not pay for the check.
         """
         from ..chain.cached import shortcut, shortcut_many
 
@@ -147,11 +148,11 @@ class SecretsBody:
         facade.get = shortcut(facade.get, cache, self._service, MISSING, give)
         facade.get_many = shortcut_many(facade.get_many, cache, self._service, give)
 
-    # makes the result for a value at hand; ``None`` for the value itself
+    # wraps a cached value as a method's result; ``None`` returns the value itself
     _at_once: Give | None = None
 
     def _passed(self, service: str, names: tuple[str, ...], value: T) -> Any:
-        """Give a value from the cache, as an operation that passes the chain."""
+        """Return a cached value as an operation that still runs through the middleware."""
         verb = Verb.GET if isinstance(value, str) else Verb.GET_MANY
         return self._drive(self._operations.kept(verb, service, names, value))
 
@@ -362,7 +363,7 @@ class SecretsBody:
 
 
 def copies(seconds: float | None = None) -> Offline | None:
-    """The sealed copies that serve for so long while a server cannot be reached; by default the settings decide."""
+    """Return the encrypted offline cache with this lifetime, or ``None`` if it is off. Defaults to the settings."""
     if seconds is None and (seconds := Settings.current().offline) is None:
         return None
     from ..offline import Offline

@@ -1,4 +1,4 @@
-"""`ManagerBody` and `ConfigBody`: a manager of one service, and a configuration over the store and the environment."""
+"""The shared implementations of the secrets manager (`ManagerBody`) and the hybrid configuration (`ConfigBody`)."""
 
 from __future__ import annotations
 
@@ -178,7 +178,7 @@ class ConfigBody(BoundBody):
         return self._find(self._ref(name), variable, read=read)
 
     def _resolve_as_before(self, name: str, env: str | None) -> Flow[str]:
-        """The value, at last from where version 1.3, which had these calls and no others, would have found it."""
+        """Resolve a value, falling back to the current project or to where version 1.3 would have found it."""
         ref = self._ref(name)
         variables = standard_names.variables_of(self._service, name) if env is None else (env,)
         found = self._find(ref, *variables)

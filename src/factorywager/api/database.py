@@ -1,4 +1,4 @@
-"""`Database`: the five database credentials of `store-db`, and the URL made of them."""
+"""`DatabaseCredentials`: the five values of `fw store-db`, and the URL built from them."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _HEX = b"0123456789ABCDEF"
 
 
 class Database(NamedTuple):
-    """The address of a database, and the login.  ``port`` is text, as it is stored."""
+    """A database's address and credentials. ``port`` is a string, as it is stored."""
 
     host: str
     port: str

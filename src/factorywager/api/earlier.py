@@ -1,7 +1,8 @@
-"""The entries that programs written for version 1.3 have in the default service, though their `Secrets` has another.
+"""Fallback to the default service, for programs written for version 1.3 whose `Secrets` has another service.
 
-There, `SecretsManager` and `HybridConfig` ignored that service.  An entry that is missing in it is read from the
-default service, with a warning; nothing is written there.  This module is imported only for such a `Secrets`.
+In 1.3, `SecretsManager` and `HybridConfig` ignored that service. A secret that is missing there is therefore read from
+the default service, with a warning. Nothing is written to the default service. This module is imported only for such a
+`Secrets`.
 """
 
 from __future__ import annotations

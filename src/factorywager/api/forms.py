@@ -1,7 +1,7 @@
-"""The documented call forms, as type checkers see them; `arguments` checks the same at run time.
+"""The documented call signatures, for type checkers. `arguments` checks the same rules at run time.
 
-Each is generic in what a call returns: a value in the blocking facade, an awaitable in the other.  Nothing here is
-imported when a program runs.
+Each is generic in its return type: a value in the blocking API, an awaitable in the asyncio one. This module is never
+imported at run time.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""`hybrid`: the search of `HybridConfig`: first in the store (development), then in the environment (deployment)."""
+"""The lookup behind `HybridConfig`: first the store (development), then the environment (deployment)."""
 
 from __future__ import annotations
 

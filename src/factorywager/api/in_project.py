@@ -1,8 +1,8 @@
-"""The entries of the program's project, for programs that name no service.
+"""Look up secrets in the current project, for programs that specify no service.
 
-`import` stores a project's values in the project's own service.  `SecretsManager` and `HybridConfig` without a service
-look there after the default one.  If both have an entry, `HybridConfig` takes the project's; `SecretsManager` takes the
-default one's, to which it also writes.
+`fw import` stores a project's values in the project's own service. `SecretsManager` and `HybridConfig` without a
+service look there after the default service. If both have the secret, `HybridConfig` uses the project's, and
+`SecretsManager` uses the default service's, because that is where it writes.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Find a program's project: from the current directory, or else from the program's own files.
 
-A timer, a service or cron does not start a program in the directory in which a person does.
+Timers, services and cron start a program in a different directory than its user does.
 """
 
 from __future__ import annotations

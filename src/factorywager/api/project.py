@@ -58,14 +58,14 @@ if TYPE_CHECKING:
 
 
 class ProjectCall:
-    """One call: its project, and the resolver of its values.
+    """The context of one library call: finds the project, and opens and closes its resolver.
 
     Args:
         where: see `Where`.
         real: read secrets from their sources even under ``fw run --broker``.
 
     Raises:
-        ArgumentTypeError: there is no argument of that name.
+        ArgumentTypeError: ``where`` has an unknown key.
     """
 
     def __init__(self, where: Where, *, real: bool = False) -> None:
@@ -322,9 +322,9 @@ def read_imported(path: str, commented: Sequence[str] = ()) -> Flow[dict[str, st
 
 
 def _there(resolver: Resolver, names: Sequence[str], environment: Mapping[str, str]) -> dict[str, ValueOutcome]:
-    """The declarations whose variables are there, and stay as they are.
+    """Return the outcomes of the declarations whose variables are already set, and are left unchanged.
 
-    A reference does not: who has set it (``flask run``, an editor) has read a `.env` file, and follows none.
+    References are excluded: whatever set them (``flask run``, an editor) read a `.env` file without resolving them.
     """
     found = {}
     for name in names:

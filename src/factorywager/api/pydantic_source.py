@@ -76,7 +76,7 @@ class ProjectSource(PydanticBaseSettingsSource):
 
 
 class _Environment(EnvSettingsSource):
-    """The source of the environment, with a project's values in its place."""
+    """An `EnvSettingsSource` that reads a project's values instead of the environment."""
 
     def variables(self, declared: Iterable[str]) -> dict[str, str]:
         """The declarations for the class, and the variable that each stands for, as the class writes it."""
@@ -134,11 +134,7 @@ class _Environment(EnvSettingsSource):
 
 
 class _Text(str):
-    """The text of a project's value.
-
-    Attributes:
-        outcome: what else is known about it.
-    """
+    """A value's text, together with the `ValueOutcome` that it came from."""
 
     outcome: ValueOutcome
 
@@ -152,7 +148,7 @@ class _Text(str):
 
 
 class _Hidden(str):
-    """A secret's text, which pydantic takes as any other, and quotes as stars when another field is wrong."""
+    """A secret's text. pydantic treats it as a string, but its repr is redacted in validation errors."""
 
     __slots__ = ()
 

@@ -1,4 +1,4 @@
-"""`RotationBody`: the rotations of one service's entries, as `factorywager rotate` does them."""
+"""`RotationBody`: the library's equivalent of `fw rotate`, for the secrets of one service."""
 
 from __future__ import annotations
 

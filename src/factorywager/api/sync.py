@@ -1,4 +1,4 @@
-"""`SyncBody`: keeps one service's entries in step with those of another store, as `factorywager sync` does."""
+"""`SyncBody`: the library's equivalent of `fw sync`, which keeps one service in sync with another store."""
 
 from __future__ import annotations
 

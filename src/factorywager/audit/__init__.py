@@ -1,23 +1,22 @@
-"""The audit log: which program did what with which entry, in files that reveal later changes to them.
+"""The audit log: a tamper-evident record of which program did what with which secret.
 
-`Audited` is the link that passes every operation to the log, once `factorywager audit on` has made one.  It stands
-outside the links that may refuse an operation, so that refusals are recorded too.  Without a log, nothing of it is
-imported.
+`AuditMiddleware` passes every operation to the log, once `fw audit on` has created one. It wraps the middleware that
+may reject an operation, so rejections are recorded too. Without a log, the rest of this package is not imported.
 
-=============  =============================================================================================
-`recorder`     `Recorder`: the flow around a recorded operation; `cached_reads`: the reads that a cache answered
-`log`          `Log`: writes records, from any number of threads and processes
-`writing`      `Writer`: mends and extends the files while the log's lock is held
+=============  ======================================================================================
+`recorder`     `AuditRecorder` records one operation; `cached_reads` counts cache hits
+`log`          `AuditLog` writes records, from any number of threads and processes
+`writing`      `LogWriter` repairs and appends to the files while the log's lock is held
 `identity`     describes this process
-`switching`    turns the log on and off; its first seed, which a store keeps
-`reading`      `LogReader`: the records, with their names
-`summaries`    `summarize_log`: who used which entry when, from new records only; `summary_files`: its cache
-`walking`      `walk`: checks one segment after the other, of a large log several at once
-`verifying`    finds missing and changed records, and compares the log with what others remember of it
-`anchors`      places outside the files that remember the log's end
-=============  =============================================================================================
+`switching`    turns the log on and off, and keeps its initial seed in a store
+`reading`      `LogReader` reads the records and decrypts their names
+`summaries`    `summarize_log` tells who used which secret when; `summary_files` is its cache
+`walking`      `check_segments` checks the segments in order, or in parallel for a large log
+`verifying`    finds missing and modified records, and compares the log with its anchors
+`anchors`      copies of the log's end position, kept outside its files
+=============  ======================================================================================
 
-The format is in ``audit/format/``.
+The file format is in ``audit/format/``.
 """
 
 from __future__ import annotations
@@ -41,10 +40,11 @@ _LOOK_AGAIN: Final = 5.0  # seconds after which a program that runs already noti
 
 
 class Audited:
-    """
+    """The middleware that records operations in the audit log, if the log is on.
+
     Args:
-        cache: the reads that it answers are counted.
-        demanded: refuse operations that cannot be recorded, whatever the user has chosen.
+        cache: its hits are counted.
+        demanded: reject operations that cannot be recorded, regardless of the user's settings.
     """
 
     verbs: frozenset[Verb] | None = None

@@ -1,8 +1,8 @@
-"""`LogAnchor`: the end of a log, remembered outside its files.
+"""Anchors: copies of the log's end position, kept outside its files to detect truncation.
 
-No file can show that its own end was cut off.  So the kernel remembers the latest record until the machine restarts,
-and the store that has the log's first seed remembers one now and then.  Programs that run as this user can change both,
-but not a checkpoint that has left the machine (`checkpoints`).
+A file cannot show that its own end was cut off. So the kernel keyring holds the latest record's MAC until reboot, and
+the store that has the log's seed saves one periodically. Programs that run as this user can change both, but not a
+checkpoint that has left the machine (`checkpoints`).
 """
 
 from __future__ import annotations
@@ -100,9 +100,9 @@ def _key(log: str) -> bytes:
 
 
 def replaced(directory: str, state: LogState, by: str, anchor: LogAnchor | None) -> list[RecordDraft]:
-    """The record that a log needs before ``by`` remembers it anew, if it had other records once.
+    """Return a ``replaced`` record if the log does not match the anchor that ``by`` is about to overwrite.
 
-    An old copy of a log may have grown past what ``by`` remembers, so the code counts, and not the number alone.
+    An old copy of the log may have grown past the anchor, so the MAC is compared as well as the number.
     """
     number = state.step.number
     if anchor is None or not anchor.number:

@@ -1,7 +1,7 @@
-"""`Checks`: remember the segments that were found whole, so that the next check only compares their bytes.
+"""Cache which segments were verified, so that the next check only has to hash their bytes.
 
-Checking each record takes ten times as long as one hash of all of them.  The file has a code under a key that is made
-from the log's seed: a program that can forge it can write a different log as well.
+Checking each record takes ten times as long as hashing the segment. The cache has a MAC under a key derived from the
+log's seed; a program that can forge it can forge the log too.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ _NAME: Final = "checked"
 
 
 class WholeSegment(NamedTuple):
-    """A segment, or its beginning, that has all its records and none that a reader must be told of.
+    """A segment, or a prefix of one, that has all its records and none that need reporting.
 
     Attributes:
         size: how many bytes it has.
@@ -48,9 +48,10 @@ class WholeSegment(NamedTuple):
 
 
 class Checks:
-    """
+    """The cache of segments that earlier checks found intact.
+
     Args:
-        seed: the log's first.
+        seed: the log's initial seed.
     """
 
     def __init__(self, directory: str, seed: bytes) -> None:

@@ -138,7 +138,7 @@ def events(log: str, entries: Iterable[AuditEntry]) -> Iterator[tuple[AuditEvent
 
 
 class Clock:
-    """Decides which records were written before a certain time, although each has the time of its own program.
+    """Decides which records precede a point in time, although their timestamps may be out of order.
 
     A program can be given any time (faketime(1)), and a clock can be put back.  So a record is from before only if it
     is not earlier than those in front of it; any other one hides neither itself nor what is in front of it.

@@ -1,4 +1,4 @@
-"""`Recorder`: the flow around a recorded operation."""
+"""`AuditRecorder`: run an operation and write its audit record."""
 
 from __future__ import annotations
 

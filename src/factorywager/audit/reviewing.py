@@ -1,4 +1,4 @@
-"""`review`: the records that a person should look at, because nothing like them was there before."""
+"""Find unusual activity in the audit log, compared with its earlier records."""
 
 from __future__ import annotations
 

@@ -34,7 +34,7 @@ _LARGEST: Final = 1 << 27  # bytes, eight times a segment
 
 
 class Action(NamedTuple):
-    """What records have in common that differ only in time and outcome.
+    """An operation by a program on some secrets: what records that differ only in time and outcome share.
 
     Attributes:
         command: of the command line; empty for the library.
@@ -88,9 +88,10 @@ class Summary(NamedTuple):
 
 
 class SummaryFiles:
-    """
+    """Loads and saves the encrypted summary of each segment.
+
     Args:
-        seed: the log's first.
+        seed: the log's initial seed.
         is_writable: whether `save` has an effect.
     """
 

@@ -1,8 +1,8 @@
-"""`verify`: check an audit log for missing or changed records, and compare it with what others remember of it.
+"""Check an audit log for missing or modified records, and compare it with its anchors.
 
-The codes show changes between records.  A log whose last records were cut off is detected only where something outside
-its files remembers them (`anchors`).  So the answer is never just "yes": it contains how far the log is complete, and
-according to which memory; what follows, which is whole but not confirmed; and which memories could not be asked.
+The MACs reveal changes within the log. Truncation is only detected against an anchor outside its files (`anchors`). So
+the result is never just "intact". It says how far the log is confirmed complete and by which anchor, how many later
+records are valid but unconfirmed, and which anchors were unavailable.
 """
 
 from __future__ import annotations
@@ -63,7 +63,7 @@ def describe_witness(by: str) -> str:
 
 
 class Remembered(NamedTuple):
-    """An anchor of the log, and its place outside the log's files."""
+    """An anchor and the name of the place that holds it."""
 
     by: str
     anchor: LogAnchor

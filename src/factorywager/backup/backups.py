@@ -1,6 +1,6 @@
-"""Backups that this computer makes: the time of the last one, and their names in a folder.
+"""Tracks the backups made on this computer: when the last one was made, and their file names in a folder.
 
-A backup of another computer is left alone.
+Backups made by other computers are left alone.
 """
 
 from __future__ import annotations
@@ -32,13 +32,13 @@ def note(store: str) -> None:
 
 
 def identify() -> None:
-    """Give this home its `identity`, unless it has one or cannot be written to."""
+    """Create the random ID that `read_identity` returns, unless it exists or the home is not writable."""
     with suppress(StoreError, OSError):
         _make(_IDENTITY, os.urandom(_IDENTITY_BYTES))
 
 
 def identity() -> bytes:
-    """Random bytes that only this home has, by which its backups are known among others; see `identify`."""
+    """Return the random ID that tells this home's backups from others; see `ensure_identity`."""
     found = bytearray(_IDENTITY_BYTES)
     with suppress(StoreError):
         read_private(records_home(ROOM, _IDENTITY), memoryview(found))

@@ -1,4 +1,7 @@
-"""The file of a backup: written whole or not at all, read back before it gets its name, checked before it is used."""
+"""Reads and writes encrypted backup files.
+
+A file is written atomically, and is read back and verified before it gets its final name.
+"""
 
 from __future__ import annotations
 
@@ -67,7 +70,7 @@ def save(path: str, recipients: Sequence[Recipient], lines: Iterable[bytes], *, 
 
 
 def rehearse(path: str, *, over: bool) -> None:
-    """Refuse what `save` would refuse, before a person is asked for anything."""
+    """Raise the errors that `write_backup` would raise for this path, before the user is prompted."""
     folder = os.path.dirname(path) or os.curdir
     if not os.path.isdir(folder):
         raise _FAILURES.make(NotFoundError, f"directory not found: {folder}")

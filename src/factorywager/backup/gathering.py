@@ -1,7 +1,7 @@
-"""`Gathering`: everything that belongs to a store, read so that it fits together although others write meanwhile.
+"""Collects everything in a store for a backup, consistently even while other processes write.
 
-The records of runs come first, and then the entries: whatever a run has done by then is in the entries, so that it can
-be resumed.
+Run records are read before the entries. Whatever a run had done by then is therefore in the entries, so it can be
+resumed.
 """
 
 from __future__ import annotations

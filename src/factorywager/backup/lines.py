@@ -1,4 +1,4 @@
-"""The text of a backup: a line of JSON for each value.  No I/O."""
+"""Encodes and decodes the plaintext of a backup: one line of JSON per value. No I/O."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ class BackupEntry(NamedTuple):
 
 
 class Folder(NamedTuple):
-    """The service of a folder without a project file.
+    """The service assigned to a folder that has no manifest.
 
     Attributes:
         path: begins with ``~`` if the folder is in the user's home.

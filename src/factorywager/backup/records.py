@@ -1,4 +1,4 @@
-"""Records that the program keeps beside a store: runs that can be resumed or undone, and leaks."""
+"""Backs up and restores the records kept beside a store: runs that can be resumed or undone, and leaks."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ _KEYS: Final = frozenset({ledger.KEY.name, "key"})  # of fingerprints
 
 
 class RecordKind:
-    """The records of one kind about a store.
+    """One kind of a store's records, such as its rotations.
 
     Args:
         operations: on the store, which keeps the key of these records.

@@ -1,4 +1,4 @@
-"""`Restoring`: the contents of a backup put into a store, beside what is there."""
+"""Merges the contents of a backup into a store."""
 
 from __future__ import annotations
 

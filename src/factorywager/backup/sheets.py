@@ -1,8 +1,8 @@
-"""Recovery sheets: words on paper that stand for a key of age, to which any number of backups can be encrypted.
+"""Recovery sheets: printed words that encode an age key, to which any number of backups can be encrypted.
 
-The secret of 16 bytes is written as twenty words, or split into several sheets of which some are enough.  The words are
-shares of SLIP-0039, of one group and without a passphrase, so that other programs read them too.
-Source: https://github.com/satoshilabs/slips/blob/master/slip-0039.md
+The 16-byte secret is written as twenty words, or split into N sheets of which any M recover it. The words are SLIP-0039
+shares, with one group and no passphrase, so other programs can read them too. Source:
+https://github.com/satoshilabs/slips/blob/master/slip-0039.md
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""`analysis`: explain the figures, and compare them with those that the specification promises."""
+"""Explains benchmark results, and compares them with the targets in the specification."""
 
 from __future__ import annotations
 

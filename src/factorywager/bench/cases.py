@@ -1,4 +1,4 @@
-"""`Cases`, a collection of what is measured, and `Bench`, which measures one store by the cases that suit it."""
+"""Collects benchmark cases, and measures a store with those that apply to it."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The picture: a bar per measurement, on one logarithmic scale, as SVG and in a terminal."""
+"""Draws measurements as a bar chart with a logarithmic scale, in SVG or as text."""
 
 from __future__ import annotations
 

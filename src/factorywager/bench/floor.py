@@ -1,6 +1,6 @@
-"""`Floor`: the time the daemon itself takes: bytes written, bytes read, and nothing parsed.
+"""Measures the Secret Service daemon alone: raw D-Bus round trips, without parsing the replies.
 
-It has a connection of its own, because it needs the bare socket, which the library's connections never hand out.
+It opens its own connection, because the library's connections do not expose their socket.
 """
 
 from __future__ import annotations

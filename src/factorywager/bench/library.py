@@ -1,4 +1,4 @@
-"""The cases of this library, on `Secrets` and `AsyncSecrets` that the caller makes."""
+"""Benchmark cases for this library, on a `Secrets` or `AsyncSecrets` that the caller provides."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`Case`, `measure`, `Measurement`: a case, the rounds in which every case takes its turn, and the samples.
+"""Measures benchmark cases in interleaved rounds.
 
 All cases are measured in one run and take turns, so that other load on the machine affects all of them alike.
 Medians are quoted, because a single slow sample describes the machine and not the case.

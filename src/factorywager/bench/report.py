@@ -1,4 +1,4 @@
-"""The report: a document for programs and a table for people."""
+"""Formats benchmark results as a JSON document and as a table."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`Scratch`: a temporary service in a store, with made-up values."""
+"""A temporary service in a store, filled with test values."""
 
 from __future__ import annotations
 

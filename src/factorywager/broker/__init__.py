@@ -1,6 +1,6 @@
-"""The broker: programs use credentials that they do not have.
+"""The broker: a local proxy that lets programs use credentials without seeing them.
 
-A program gets placeholders.  The broker is a proxy on this machine, which puts a value into the requests that a rule of
-the project allows, and passes everything else on as it is.  It is a process of its own (`process.py`), or on Windows a
-thread of `run` (`thread.py`).
+A program gets placeholders. The broker replaces them with the real values in requests that the project's rules allow,
+and forwards everything else unchanged. It runs as a separate process (`process.py`), or on Windows as a thread of `fw
+run` (`thread.py`).
 """

@@ -1,7 +1,8 @@
-"""`AwsRequest`: a request that its client has signed for AWS with a placeholder, and that is signed anew.
+"""Re-signs AWS requests (Signature Version 4) that a client signed with a placeholder.
 
-The placeholder is found by its work: signed with it once more, the request has the same signature.  So no variable
-needs a certain name, and a request that this program reads differently than its client is refused, not signed wrongly.
+The placeholder is identified by signing the request with each candidate and comparing signatures. So no variable needs
+a particular name, and a request that the broker parses differently from its client is rejected instead of being signed
+wrongly.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ _CHANGED: Final = ("accept-encoding", "content-length")  # by the broker, and AW
 
 
 class AwsRequest:
-    """See the module.
+    """A request whose AWS signature may have been made with a placeholder.
 
     Args:
         request: as the client has sent it.

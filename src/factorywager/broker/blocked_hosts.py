@@ -24,7 +24,7 @@ _RANDOM: Final = re.compile(r"[a-z0-9_]{28}")  # longer than words are
 
 
 class BlockedHosts:
-    """See the module.
+    """The servers that a command was blocked from reaching during one run.
 
     Args:
         root: the project's directory.

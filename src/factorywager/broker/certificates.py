@@ -1,4 +1,4 @@
-"""`Authority`: signs the certificates with which the broker answers for a host, for one session.
+"""A CA for one broker session, which issues the certificates that the broker presents to clients.
 
 Its key is only in this process's memory.  `ssl` reads a server's key from a path alone, so that key is encrypted under
 a password that only this process has, and on Linux the path leads to no file (memfd_create(2)).
@@ -32,7 +32,7 @@ _MOST_HOSTS: Final = 200  # a rule may stand for any number of them
 
 
 class Authority:
-    """See the module.
+    """An in-memory CA that issues a TLS server certificate for each host.
 
     Attributes:
         pem: its own certificate, which clients have to trust.

@@ -1,4 +1,4 @@
-"""One request, made by a process of its own behind the broker, so that the broker treats it like any program's.
+"""Sends one HTTP request from a separate process behind the broker, which treats it like any other.
 
 Standard input has the request as a JSON document.  Standard output gets a line with the answer's status and headers, or
 with the error, and below it the answer's text as it arrives.  The caller enforces the time limit.

@@ -1,4 +1,4 @@
-"""`Credential`: a variable whose value the broker puts into requests."""
+"""A secret that the broker inserts into requests, and the protocol for its source."""
 
 from __future__ import annotations
 
@@ -10,14 +10,14 @@ from ..project.manifest.requests import AllowedRequest
 
 
 class Credential(NamedTuple):
-    """A variable of the project, as the broker knows it, or a tool's login.
+    """A project variable or a tool's login, with its placeholder and rules.
 
     Attributes:
-        name: the variable's, which refusals and records have, or that of the login's entry.
-        placeholder: the text that the program has in the value's place.
+        name: the variable's name, or the name of the login's entry. Rejections and usage records show it.
+        placeholder: the text that the program gets instead of the value.
         value: ``None`` if it is not stored yet.
         requests: the requests that may carry it.
-        is_login: whether it is one that `logins` has; the store has recorded that the tool asked for it.
+        is_login: whether it came from a credential helper (`logins.py`); the store has already recorded that read.
     """
 
     name: str
@@ -36,7 +36,7 @@ class Credential(NamedTuple):
 
 
 class Credentials(Protocol):
-    """Where the broker has its credentials from.  It calls all but `now` on worker threads."""
+    """The source of the broker's credentials. All methods except `get_cached` are called on worker threads."""
 
     def now(self) -> Sequence[Credential]:
         """The credentials as they were read last; costs nothing."""

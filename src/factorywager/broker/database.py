@@ -1,4 +1,4 @@
-"""`Database`: a server of PostgreSQL or Redis as a value names it."""
+"""Parses PostgreSQL and Redis URLs, and checks that a rule allows the connection."""
 
 from __future__ import annotations
 
@@ -22,10 +22,11 @@ _ENGINES: Final = (
 
 
 class Database(NamedTuple):
-    """
+    """The database server that a secret's URL points to.
+
     Attributes:
         engine: `POSTGRESQL` or `REDIS`.
-        url: without the login.
+        url: without the credentials.
     """
 
     engine: str

@@ -1,4 +1,4 @@
-"""`at_broker`: the URL that leads a program to its database through the broker."""
+"""Rewrites a database URL so that a program connects through the broker."""
 
 from __future__ import annotations
 

@@ -18,7 +18,7 @@ _BETWEEN_CHECKS: Final = 0.2  # seconds; a connection to a closed loopback port 
 
 
 class DirectConnections:
-    """See the module.
+    """Serves DNS and direct connections in the sandbox, and works out which host each connection is for.
 
     Args:
         accepted: is called with each connection, and the host and port that its client asked for.

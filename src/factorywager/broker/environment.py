@@ -1,7 +1,7 @@
-"""The environment of a program behind the broker: its way out, and the authorities that it trusts.
+"""Builds the environment of a program behind the broker: its proxy settings and trusted CAs.
 
-One file has the authorities of the program's caller and that of the session.  Each family of programs has a variable of
-its own for such a file; where the caller has set one, its authorities stay.
+One bundle holds the caller's CAs and the session's CA. Each family of programs has its own variable for such a bundle;
+if the caller has set one, its CAs stay trusted.
 """
 
 from __future__ import annotations
@@ -52,11 +52,12 @@ _DECIDING: Final = frozenset({"allow", "rule add"})
 
 
 class Authorities(NamedTuple):
-    """
+    """The CA certificates that the caller trusts.
+
     Attributes:
-        pem: their certificates.
-        warnings: what is wrong with the caller's variables, one line each.
-        paths: the files that have them.
+        pem: the certificates.
+        warnings: problems with the caller's variables, one line each.
+        paths: the files that the certificates came from.
     """
 
     pem: bytes

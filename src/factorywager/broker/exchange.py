@@ -1,4 +1,4 @@
-"""`admitted`: the head of a request as the server gets it, with values in the place of placeholders, or a `Refusal`."""
+"""Checks a request against the rules, and replaces its placeholders with values or rejects it."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ _NO_HEADER: Final = re.compile(rb"[\x00\n\v\f\r]|\A[ \t]|[ \t]\Z")  # RFC 9110, 
 
 
 class Request(NamedTuple):
-    """The head of a request.
+    """An HTTP request as the client sent it, usually without its body.
 
     Attributes:
         method, target, headers: as the client has written them.
@@ -57,7 +57,7 @@ class Request(NamedTuple):
 
 
 class Admitted(NamedTuple):
-    """A head that may be sent.
+    """A request that passed the rules, with values in place of its placeholders.
 
     Attributes:
         used: the credentials whose values are in it.
@@ -107,7 +107,7 @@ def admitted(request: Request, credentials: Iterable[Credential]) -> Admitted:
 
 
 class _Filling:
-    """The work of `admitted`."""
+    """Replaces the placeholders in each part of one request, and tracks which credentials were used."""
 
     def __init__(self, request: Request, credentials: Iterable[Credential]) -> None:
         self.used: dict[str, Credential] = {}

@@ -1,4 +1,4 @@
-"""`fields`: those of a request's body, as a form or a JSON object has them, each with its place."""
+"""Finds the fields of a form or JSON request body, with their offsets."""
 
 from __future__ import annotations
 
@@ -22,12 +22,13 @@ _DECODER: Final = json.JSONDecoder()
 
 
 class Field(NamedTuple):
-    """
+    """A field of a request body.
+
     Attributes:
-        name: with the escapes of a URL, as a rule has it.
-        begin, end: of its value within the body.
-        value: without escapes.
-        written: gives another value the escapes that it needs there.
+        name: URL-encoded, as in a rule.
+        begin, end: the offsets of its value in the body.
+        value: decoded.
+        written: encodes a replacement value for this kind of body.
     """
 
     name: str

@@ -1,7 +1,7 @@
-"""`Forwarding`: passes the requests of one client on, and their answers back.
+"""Forwards one client's HTTP/1.1 requests, and the responses to them.
 
-A client has one connection to a server at a time, so each of the two notices what the other does as if there were
-nothing between them.  Bodies pass piece by piece.
+A client has one upstream connection at a time, so each side sees what the other does as if there were no proxy. Bodies
+are streamed.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ Event: TypeAlias = "h11.Event | type[h11.NEED_DATA] | type[h11.PAUSED]"
 
 
 class Peer:
-    """A client or a server, and the HTTP that it speaks.
+    """An HTTP/1.1 connection to a client or a server.
 
     Args:
         role: the broker's: ``h11.SERVER`` for a client.
@@ -79,7 +79,7 @@ class Peer:
 
 
 class Forwarding:
-    """See the module.
+    """Forwards the HTTP/1.1 requests of one client connection.
 
     Args:
         values: what may be put into requests; ``None``: they are passed on as they are.

@@ -1,8 +1,8 @@
-"""`Http2`: passes an HTTP/2 connection on, with values in the heads of its requests.  gRPC speaks nothing else.
+"""Relays an HTTP/2 connection, which gRPC requires, and inserts values into its request headers.
 
-The client has one connection to the server, on which each request keeps its number.  So flow control, limits, pings
-and ends are a matter of these two, as if there were nothing between them.  That is why no body changes its length here:
-where an answer repeats a value, the placeholder is cut or extended.
+The client has one upstream connection, on which each request keeps its stream ID. Flow control, limits, pings and
+shutdown are therefore left to the two ends. That is why no body changes its length here: if a response repeats a value,
+the placeholder is truncated or padded to fit.
 """
 
 from __future__ import annotations
@@ -59,7 +59,7 @@ class _Exchange(NamedTuple):
 
 
 class Http2:
-    """See the module.
+    """Relays the frames of one HTTP/2 connection between a client and a server.
 
     Args:
         client: a connection with TLS, whose client has chosen HTTP/2.

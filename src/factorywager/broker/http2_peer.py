@@ -1,4 +1,4 @@
-"""`Http2Peer`: a client or a server that speaks HTTP/2: the frames that it sends, and those that it is to get."""
+"""Reads and writes the frames of one side of an HTTP/2 connection."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _TABLE: Final = 4096  # bytes of fields that everybody keeps at first (RFC 9113,
 
 
 class Received(NamedTuple):
-    """A frame; all those of a head are one.
+    """A received frame. HEADERS and its CONTINUATION frames are merged into one.
 
     Attributes:
         data: its bytes as they have come; none for a head.
@@ -33,9 +33,9 @@ class Received(NamedTuple):
 
 
 class Http2Peer:
-    """See the module.
+    """An HTTP/2 connection to a client or a server.
 
-    `put` sets the order of what it is to get, because the fields of a head refer to those of earlier ones.
+    Frames are sent in the order of the `put` calls, because HPACK headers refer to earlier ones.
     """
 
     def __init__(self, stream: Stream) -> None:

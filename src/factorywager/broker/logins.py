@@ -1,6 +1,6 @@
-"""`Logins`: what this program's helpers have handed over for tools behind the broker (`tools.placeholders`).
+"""Credentials that our credential helpers pass to the broker for tools that run behind it.
 
-Each counts in requests to the server that the tool has named, and needs no rule.
+Each may be sent to the server that the tool asked about, without a rule.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ _REALM: Final = re.compile(rb'Bearer .*?\brealm="https://([^/"?#]+)', re.IGNOREC
 
 
 class Logins:
-    """See the module."""
+    """The logins received from credential helpers, by name and server."""
 
     def __init__(self) -> None:
         self._known: dict[tuple[str, str], Credential] = {}

@@ -25,7 +25,7 @@ _TTL: Final = 3600
 
 
 class NameServer:
-    """See the module."""
+    """Answers DNS queries with stand-in addresses, and maps those back to names."""
 
     def __init__(self) -> None:
         self._addresses: dict[str, IPv4Address] = {}

@@ -1,4 +1,4 @@
-"""`Opening`: what the command of `run` needs before it starts: a port, the session's password, and a CA bundle."""
+"""Sets up what a command needs to reach the broker: a port, the session's password and a CA bundle."""
 
 from __future__ import annotations
 
@@ -20,22 +20,23 @@ if TYPE_CHECKING:
 
 
 class Opening:
-    """
+    """The listening socket, password and CA of one broker session.
+
     Args:
-        folder: a place for the CA bundle, which lasts as long as the broker.
-        listener: where the broker waits for its clients, or a sandbox's `PrivateNetwork.link`.
+        folder: where the CA bundle is written; it lasts as long as the broker.
+        listener: the socket for the broker's clients, or a sandbox's `PrivateNetwork.link`.
 
     Attributes:
         network: the sockets of the command's sandbox, if it has one.
-        password: of this session.
-        authority: of this session.
-        trusted: the certificates of the caller's authorities, as PEM.
-        answer: for `run`: the fields of `process.BrokerAnswer`.
+        password: the session's proxy password.
+        authority: the session's CA.
+        trusted: the caller's CA certificates, as PEM.
+        answer: the reply to `fw run`: the fields of `process.BrokerConnectionInfo`.
 
     Raises:
         UnavailableError: a package is missing.
-        ArgumentValueError: the caller's own proxy is one that cannot be used.
-        StorageFullError, PlatformError: the file cannot be written.
+        ArgumentValueError: the caller's own proxy cannot be used.
+        StorageFullError, PlatformError: the bundle cannot be written.
     """
 
     def __init__(self, folder: ValueFiles, listener: socket.socket) -> None:

@@ -37,10 +37,11 @@ _WORDS: Final = re.compile(r"(?:[A-Za-z][a-z]{0,14}[0-9]{0,2}|[0-9]{1,4})(?:(?:[
 
 
 class Part(NamedTuple):
-    """
+    """The position of one secret part of a structured value.
+
     Attributes:
         place: `USER`, `PASSWORD`, `PATH`, ``?name`` for a query parameter, or ``;name`` for a field.
-        begin, end: its position in the value.
+        begin, end: its offsets in the value.
     """
 
     place: str

@@ -1,8 +1,8 @@
-"""`placeholder`: the text that a program has in the place of a value.  It is new for each run.
+"""Generates the placeholder that a program gets instead of a value. It is new for each run.
 
-It has the form of the real thing, because some clients check the form before they send anything, and its length, where
-that is known: then an answer that repeats the value is as long as its header says.  Nothing else of the value is in it
-but the issuer's mark, or the public parts of a URL (see `shapes`).
+It has the format of the real value, because some clients validate that before they send anything. It also has its
+length, if known, so that a response that repeats the value keeps its Content-Length. It contains nothing else from the
+value except the issuer's prefix, or the public parts of a URL (see `shapes`).
 """
 
 from __future__ import annotations

@@ -11,7 +11,7 @@ from .refusal import Refusal
 
 
 class PlainForwarding(Forwarding):
-    """See the module."""
+    """Forwards `http://` requests directly, or through the user's HTTP proxy."""
 
     def _admit_unchanged(self, request: Request) -> Admitted:
         if not request.target.startswith("/"):  # in a URL for a proxy, it could change the host

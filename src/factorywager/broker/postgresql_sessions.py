@@ -1,6 +1,6 @@
-"""`PostgreSqlSessions`: leads clients of PostgreSQL to their servers, with passwords that they do not have.
+"""Proxies PostgreSQL connections for clients that have only a placeholder for the password.
 
-A client sends its placeholder as the password.  The broker logs in with the real one, and passes everything else on.
+The broker logs in with the real password, and relays everything else.
 """
 
 from __future__ import annotations
@@ -60,7 +60,7 @@ class _Peer:
 
 
 class PostgreSqlSessions:
-    """See the module.
+    """Authenticates and relays the PostgreSQL connections of one broker.
 
     Args:
         tls: returns the context for a client that asks for TLS.

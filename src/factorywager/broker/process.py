@@ -1,4 +1,4 @@
-"""`BrokerProcess`: the broker as a process of its own, beside the command that `run` becomes.
+"""Runs the broker as a separate process, next to the command that `fw run` executes.
 
 It starts first, so that its imports take place while `run` reads the store.  Then `run` hands over the values by a
 socket: no argument, variable or file has them.  The broker ends once the command and all its descendants have
@@ -50,7 +50,7 @@ class BrokerAnswer(NamedTuple):
 
 
 class BrokerProcess:
-    """See the module.
+    """Starts the broker's process, and sends it the credentials.
 
     Args:
         debug: whether its own mistakes are shown on standard error.

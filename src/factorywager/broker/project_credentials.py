@@ -1,4 +1,4 @@
-"""`ProjectCredentials`: the credentials of a project, as the broker beside one run has them."""
+"""The credentials and host policy of a project, for the broker of one run."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ _BETWEEN_READS: Final = 2.0
 
 
 class ProjectCredentials(HostPolicy):
-    """See `credential.Credentials`.
+    """A `CredentialSource` and `HostPolicy` that follows the project's manifest and store.
 
     Rules count if the project is allowed as it is now.  Until its user allows a change, the earlier state decides:
     which requests may carry a value, and which entry has it.

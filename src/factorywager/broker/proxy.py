@@ -1,7 +1,7 @@
-"""`Broker`: the proxy through which a program reaches servers, and which puts values into its requests.
+"""The proxy server that inserts values into a program's requests.
 
-A host that no rule names is reached through a tunnel, in which nothing is read.  For one that a rule names, the broker
-answers with a certificate of the session's `Authority`.
+Connections to hosts without a rule are tunneled unread. For a host with a rule, the broker terminates TLS with a
+certificate from the session's `CertificateAuthority`.
 """
 
 from __future__ import annotations
@@ -65,7 +65,7 @@ class _Tunnel(NamedTuple):
 
 
 class Broker:
-    """See the module.  Subclasses extend `prepare_values`, `serve_client` and `answer_connect`.
+    """The proxy server. Subclasses extend `create_injector`, `serve_client` and `answer_connect`.
 
     Args:
         password, authority: made before; ``None``: new ones.

@@ -1,4 +1,4 @@
-"""`RedisSessions`: leads clients of Redis to their servers, with passwords that they do not have.
+"""Proxies Redis connections for clients that have only a placeholder for the password.
 
 A client sends its placeholder with AUTH or HELLO, before anything else.
 """
@@ -24,7 +24,7 @@ _MOST: Final = 32  # words
 
 
 class RedisSessions:
-    """See the module.
+    """Authenticates and relays the Redis connections of one broker.
 
     Args:
         tls: returns the context for a client that starts with TLS.

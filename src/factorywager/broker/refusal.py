@@ -1,4 +1,4 @@
-"""`Refusal`: a request that the broker does not pass on, and the words for it.
+"""The error for a request that the broker does not forward, and its messages.
 
 Each client shows another part of an answer: requests, httpx, aiohttp and urllib the status line's reason; gh and many
 SDKs ``message`` of a JSON document; curl, Node and git a plain text.  So each part has the whole sentence.
@@ -22,7 +22,7 @@ _SPECIAL_ON_WINDOWS: Final = re.compile(r'["$`]|%[^0-9%].*%|\\$|[^ -~]')
 
 
 class Refusal(Exception):  # noqa: N818 - no fault of this program
-    """See the module.
+    """Raised to answer a request with an error response instead of forwarding it.
 
     Args:
         status: of the answer.

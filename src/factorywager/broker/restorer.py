@@ -1,4 +1,4 @@
-"""`Restorer`: puts the placeholder in the place of a value that a server repeats, however its answer is cut."""
+"""Replaces values that a server repeats in a response with their placeholders, even across chunks."""
 
 from __future__ import annotations
 
@@ -51,16 +51,16 @@ def _in_json(text: bytes) -> bytes:
 
 
 class Restorer:
-    """See the module.
+    """Replaces secret values with placeholders in a streamed response.
 
-    An end that may still become a value waits for the bytes that follow it, but for those that its placeholder has as
-    well: a placeholder often begins with the issuer's mark, as its value does.
+    Trailing bytes that could be the start of a value are held until more data arrives, except for a prefix that the
+    value shares with its placeholder, such as the issuer's.
 
     Args:
-        sent: each text to replace, with the text in its place.
+        sent: maps each text to its replacement.
 
     Attributes:
-        keeps_length: whether an answer is as long as before.
+        keeps_length: whether the response keeps its length.
     """
 
     def __init__(self, sent: Mapping[bytes, bytes]) -> None:

@@ -1,4 +1,4 @@
-"""`Routes`: connections to servers, through the proxy that the caller has."""
+"""Opens connections to servers, through the user's own proxy if there is one."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _NEXT_ADDRESS: Final = 0.25  # seconds until the next address is tried as well (
 
 
 class Routes:
-    """See the module.
+    """Connects to upstream servers, applying the proxy settings, trusted CAs and host policy.
 
     Args:
         places: the port on this machine for each host and port; others cannot be reached.  ``None``: all can be, where

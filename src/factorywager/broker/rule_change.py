@@ -1,4 +1,4 @@
-"""`RuleChange`: one rule more in a project's file.  The project stays allowed, since a person has read that rule."""
+"""Adds a rule to the manifest. An allowed project stays allowed, because the user has reviewed the rule."""
 
 from __future__ import annotations
 

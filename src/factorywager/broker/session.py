@@ -28,10 +28,10 @@ def _server(name: str) -> tuple[str, int]:
 
 
 class BrokerSession:
-    """
+    """Runs the proxy for one `fw run`, with the credentials that it receives.
+
     Args:
-        places: the port on this machine for each server's name (``HOST`` or ``HOST:PORT``), in tests; another name is
-            an error then.
+        places: for tests: the local port for each server (``HOST`` or ``HOST:PORT``). Any other server is an error.
     """
 
     def __init__(self, opening: Opening, places: Mapping[str, int] | None = None) -> None:

@@ -24,7 +24,8 @@ if TYPE_CHECKING:
 
 
 class ReportingBroker(Broker):
-    """
+    """A `Broker` that also answers status requests.
+
     Attributes:
         handed: the document from `fw run`.
     """

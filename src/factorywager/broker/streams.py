@@ -22,7 +22,7 @@ _AFTER_FAILURE: Final = 0.01  # seconds, so that a lasting failure to accept doe
 
 
 class Stream(asyncio.Protocol):
-    """See the module.  One task reads, and one writes.
+    """A TCP connection that can be upgraded to TLS at any point. One task reads, and one writes.
 
     Args:
         accepted: is called with a connection that a client has made.

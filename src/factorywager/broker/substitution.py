@@ -14,10 +14,11 @@ _SHORTEST: Final = 16  # characters; a shorter part, such as the id in a Telegra
 
 
 class Substitution(NamedTuple):
-    """
+    """A whole placeholder or one of its parts, as the broker looks for it in requests.
+
     Attributes:
         text: as a client sends it, without URL escapes.
-        place: see `parts.Part`; empty for the whole placeholder.
+        place: see `parts.SecretSpan`; empty for the whole placeholder.
         server: the host and port, if the placeholder is a URL.
         prefix: that URL's path, up to this part if it is in the path.
     """

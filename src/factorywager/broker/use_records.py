@@ -1,4 +1,4 @@
-"""`UseRecords`: record in the audit log which value went to which server, and how often.
+"""Records in the audit log which secret was sent to which server, and how often.
 
 There is one record a minute for each entry and server.  A broker that is killed loses at most that minute's counts.
 """
@@ -19,7 +19,8 @@ if TYPE_CHECKING:
 
 
 class UseRecords:
-    """
+    """Counts the uses of each secret and server, and writes them to the audit log.
+
     Args:
         store: the name of the store that has the entries.
         purpose: the program that sends the requests.

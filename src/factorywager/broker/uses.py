@@ -1,7 +1,7 @@
-"""`Uses`: how often the requests of a project's programs carried a value, and how often one was refused.
+"""Counts how often a project's requests carried a secret, and how often one was rejected.
 
-A file in the directory for state has a line for each time; when it grows long, the same ones share a line.  None has a
-value.  Nothing depends on the file: what cannot be written is lost, since a program waits for its answer.
+A file in the state directory gets one line per event; when it grows long, equal events are merged. It contains no
+values. Nothing depends on it, so a record that cannot be written is dropped: a program is waiting for its response.
 """
 
 from __future__ import annotations
@@ -34,11 +34,12 @@ _PAUSE: Final = 0.001
 
 
 class Use(NamedTuple):
-    """
+    """A count of equal requests or blocked connections.
+
     Attributes:
         name: the variable.
-        request: a rule that was used, or the description of a request that none allowed, or a blocked host.
-        last: seconds since 1970.
+        request: a rule that was used, a description of a request that no rule allowed, or a blocked host.
+        last: seconds since the epoch.
     """
 
     name: str
@@ -49,10 +50,11 @@ class Use(NamedTuple):
 
 
 class Uses:
-    """
+    """The log of one project's used rules, rejected requests and blocked hosts.
+
     Args:
         root: the project's directory.
-        environment: has ``XDG_STATE_HOME``.
+        environment: provides ``XDG_STATE_HOME``.
     """
 
     def __init__(self, root: str, environment: Mapping[str, str] = os.environ) -> None:

@@ -1,4 +1,4 @@
-"""`Values`: a session's credentials on the event loop: when they are read again, and which may stand in an answer."""
+"""Gives the broker's event loop its credentials, reloads them when needed, and records their use."""
 
 from __future__ import annotations
 
@@ -23,10 +23,10 @@ _PAUSE: Final = 10  # seconds from one 401 after which they are read again to th
 
 
 class Values:
-    """See the module.
+    """Inserts a session's credentials into requests, and tracks the values that responses may repeat.
 
     Attributes:
-        logins: of tools, which have no rule.
+        logins: the credentials from helpers, which need no rule.
     """
 
     def __init__(self, credentials: Credentials) -> None:

@@ -1,7 +1,8 @@
-"""`ChainedOperations`: every operation on a store, as a flow; both facades use it.
+"""`BaseOperations`: every store operation as a flow, shared by the blocking and the asyncio API.
 
-Every verb is one line here: it makes an `Operation` and takes it through the chain (``links.py``) to the store.
-``verbs/`` contains the action of each verb, also for stores that lack the ability.  ``operations/`` composes the links.
+Each method builds an `Operation` and passes it through the middleware (``stack.py``) to the store. ``verbs/``
+implements the verbs, with fallbacks for stores that lack a capability. ``operations/`` assembles the standard
+middleware stack.
 """
 
 from __future__ import annotations
@@ -39,7 +40,7 @@ _CREATING: Final = frozenset((Verb.SET, Verb.SET_MANY, Verb.CREATE_MANY, Verb.GE
 
 
 class ChainedOperations:
-    """The operations on one store, under one set of conditions.
+    """The operations on one store, with a middleware stack, a timeout and prompt settings.
 
     Args:
         store: the store, or the choice of one.
@@ -81,7 +82,7 @@ class ChainedOperations:
         self._is_first_use = True
 
     def __setattr__(self, name: str, value: object) -> None:
-        self.__dict__.pop("texts", None)  # it has the former conditions
+        self.__dict__.pop("texts", None)  # the cached copy has the old settings
         super().__setattr__(name, value)
 
     @property
@@ -96,11 +97,11 @@ class ChainedOperations:
         return self._links.every_read
 
     def internally(self, reason: str) -> Self:
-        """The same, for this program's own bookkeeping: it may write in reserved services (`ref.is_reserved`)."""
+        """Return a copy for internal bookkeeping, which may write to reserved services (`ref.is_reserved`)."""
         return self._but(caller=self.caller._replace(reason=reason, internal=True))
 
     def declared(self) -> Self:
-        """The same, for entries whose names and types a project's file declares: there is no advice against them.
+        """Return a copy for secrets that a manifest declares, which skips best-practice warnings.
 
         .. versionadded:: 1.4
         """
@@ -108,26 +109,26 @@ class ChainedOperations:
 
     @cached_property
     def texts(self) -> Self:
-        """The same, for a caller who gets values as text: observers are told of a value that is not text."""
+        """A copy for callers that read values as text, so that observers see an error for a binary value."""
         return self._but(_for_text=True)
 
     def until(self, deadline: Deadline) -> Self:
-        """The same, for operations that must end by then.
+        """Return a copy whose timeout is the time left until this deadline.
 
         .. versionadded:: 1.4
         """
         return self._but(timeout=deadline.to_timeout())
 
     def terms(self) -> Terms:
-        """The conditions of an operation that begins now."""
+        """Return the deadline and prompt permission for an operation that starts now."""
         return Terms(Deadline(self.timeout), self.interactive)
 
     def serving(self, terms: Terms) -> Flow[Store]:
-        """The store itself, for asking what it can do; the first operation chooses it."""
+        """Return the underlying store, to inspect its capabilities. It is selected on first use."""
         return self.store.choose(terms)
 
     def error(self, kind: type[E], message: str, where: Ref | str | None = None, *, hint: str | None = None) -> E:
-        """An error of this store, about an entry, or a service, or neither."""
+        """Create an error that names this store and, optionally, a secret or a service."""
         service, name = (where, None) if where is None or isinstance(where, str) else where
         return kind(message, hint=hint, store=self.name, service=service, name=name)
 
@@ -147,7 +148,7 @@ class ChainedOperations:
         return _wiping([value], flow)
 
     def delete(self, ref: Ref, *, for_good: bool = False) -> Flow[bool]:
-        """``for_good``: with what the store itself keeps of a deleted entry."""
+        """Delete a secret. ``for_good`` also purges what the store keeps of deleted secrets."""
         act = verbs.entries.purge if for_good else verbs.entries.delete
         return self._do(Verb.DELETE, ref.service, (ref.name,), act, ref)
 
@@ -212,7 +213,7 @@ class ChainedOperations:
         return found
 
     def get_readable(self, service: str, names: Sequence[str] | None = None) -> Flow[Several[Secret]]:
-        """The values of `get_many`; an entry that cannot be read costs only itself, see `Several`.
+        """Like `get_many`, but an unreadable secret does not fail the others. See `PartialValues`.
 
         .. versionadded:: 1.4
         """
@@ -350,7 +351,7 @@ class ChainedOperations:
         return other
 
     def kept(self, verb: Verb, service: str, names: tuple[str, ...], value: T) -> Flow[T]:
-        """A read that the cache has answered: it passes every link, and the store is not asked."""
+        """Pass a cache hit through the middleware without calling the store."""
         return self._do(verb, service, names, _given, value)
 
     def _do(
@@ -361,9 +362,9 @@ class ChainedOperations:
         act: Callable[[Store, Terms, *Ts], Flow[T]],
         *args: *Ts,
     ) -> Flow[T]:
-        """Take an operation through the chain, to ``act(store, terms, *args)``; every verb's only way to the store.
+        """Run an operation through the middleware and then ``act(store, terms, *args)``.
 
-        An error that comes back names its store and entry.
+        Every verb reaches the store this way. Errors are annotated with the store and the secret.
         """
         if verb in _CREATING and service is not None and max(map(len, (service, *names))) > LONGEST_NAME:
             yield from self.reject_new_long_names(service, names)

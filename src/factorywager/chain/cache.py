@@ -1,13 +1,13 @@
-"""`Cache`: values kept at hand, in secret memory, for as long as the store has not changed.
+"""An in-process cache of values, kept in protected memory until the store changes.
 
-It is coherent, not merely timed: a store that takes part is `Coherent` and stamps its state, and a value is returned
-only while the stamp is the one under which it was read.  Any change empties the whole cache, because "was it this
-entry?" cannot always be answered, and a credential store changes seldom.
+The cache is coherent, not just timed. A `Coherent` store publishes a stamp of its state, and a value is returned only
+while the stamp equals the one under which it was read. Any change clears the whole cache, because stores cannot always
+tell which secret changed, and they rarely change.
 
-What is promised: a change by another process is seen within the delay of the store's signal (Secret Service) or at
-once (vault, memory), and in any case after ``seconds``.  GNOME Keyring does not signal two changes, so that they are
-seen only after ``seconds``: a value set through an item itself (``SetSecret``: Seahorse does, Bun and secret-tool do
-not), and another default collection, if both hold the entry.
+A change by another process is seen after the store's signal arrives (Secret Service) or immediately (vault, memory),
+and at the latest after ``seconds``. GNOME Keyring does not signal two changes, which are therefore only seen after
+``seconds``: a value set on the item itself (``SetSecret``, which Seahorse uses, but Bun and secret-tool do not), and a
+new default collection, if both collections hold the secret.
 """
 
 from __future__ import annotations
@@ -63,7 +63,7 @@ class _Tally:
 
 
 class _Entry:
-    """The place of a value, the time until which it counts, and whether the place has been, or will soon be, wiped."""
+    """A cached value's location in the arena, its expiry time, and whether it is being wiped."""
 
     __slots__ = ("count", "gone", "place", "text", "until")
 
@@ -76,7 +76,7 @@ class _Entry:
 
 
 class Cache:
-    """Values by entry.
+    """Cached values by service and name.
 
     Args:
         seconds: how long a value is kept at most.
@@ -103,7 +103,7 @@ class Cache:
         self._starting = Lock("the cache's change watcher")
 
     def look(self, key: Any) -> str | None:
-        """The value of ``(service, name)``, if it is here and still counts; never waits, and never asks the store."""
+        """Return the cached value of ``(service, name)`` if it is still valid. Never blocks or calls the store."""
         if getpid() != self._process:
             forks.notice()
         entry, stamps = self._entries.get(key), self._stamps
@@ -213,11 +213,11 @@ class Cache:
             alarm.cancel()  # else its thread would wait for as long as values are kept
 
     def keep(self, ref: Ref, secret: Secret, moment: Moment) -> None:
-        """Keep a value that was read since ``moment``, if nothing has changed meanwhile.
+        """Cache a value that was read after ``snapshot``, unless something has changed since.
 
-        A reader never goes back to an older value.  The store's signal may still be on its way when the first reads
-        see a change, and which of several reads at the same time saw the newer state cannot be known.  So where one
-        cannot be kept, or disagrees with what is kept, only reads count from then on that began after it.
+        A reader must never see an older value after a newer one. The store's signal may still be in transit when the
+        first reads see a change, and there is no telling which of several concurrent reads saw the newer state. So if a
+        value cannot be cached, or differs from the cached one, only reads that start later may fill the cache.
         """
         seconds = self._seconds if secret.expires is None else min(self._seconds, _left(secret.expires))
         with self._lock, secret.bytes as view:
@@ -246,7 +246,7 @@ class Cache:
             self._set_alarm()
 
     def _follow(self, stamp: Stamp | None) -> Stamp | None:
-        """Wipe what was read under a different stamp; an absent one is not a reason to."""
+        """Clear the cache if the stamp has changed. A missing stamp does not count as a change."""
         with self._lock:
             if stamp is not None and stamp != self._stamp:
                 self._empty()

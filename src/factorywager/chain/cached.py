@@ -1,8 +1,8 @@
-"""`Cached`: the link that fills and empties the cache, and the short cut by which a facade reads from it.
+"""The middleware that fills and clears the cache, and the fast path by which a facade reads from it.
 
-The short cut stands before the chain: a value at hand costs 0.4 µs, which is less than making one flow.  It is exact
-all the same.  If a link or an observer needs every read, a value at hand passes the chain too, as an operation that
-does not ask the store; otherwise `Cache.take_counts` reports what was read, by entry.
+The fast path runs before the middleware, because a cache hit takes 0.4 µs, less than creating one flow. No read goes
+unreported: if a middleware or an observer needs every read, a hit also passes through the stack without calling the
+store. Otherwise `Cache.take_counts` reports the hits for each secret.
 """
 
 from __future__ import annotations
@@ -68,7 +68,7 @@ Give: TypeAlias = Callable[[str, tuple[str, ...], Any], Any]
 def shortcut(
     slow: Callable[..., Any], cache: Cache, bound: str | None, missing: object, give: Give | None
 ) -> Callable[..., Any]:
-    """``get`` with a look into the cache first.
+    """Wrap ``get`` with a cache lookup.
 
     Args:
         slow: the verb itself.
@@ -102,7 +102,7 @@ def shortcut(
 
 
 def shortcut_many(slow: Callable[..., Any], cache: Cache, bound: str | None, give: Give | None) -> Callable[..., Any]:
-    """``get_many`` of names with a look into the cache first: all of them, or none.  See `shortcut`."""
+    """Wrap ``get_many`` with a cache lookup that must find all names. See `make_cached_get`."""
     look_all = cache.look_all
 
     @wraps(slow)

@@ -1,20 +1,20 @@
-"""`Links`: the chain that every operation passes on its way to a store and back.
+"""The middleware stack that every operation passes through on its way to a store and back.
 
-A link is a flow round the next one.  Before it calls ``onward`` it can refuse, by raising, and the store is not asked;
-it can yield requests, for example to write down what is about to happen; and afterwards it has the result or the
-error.  ``operations/`` puts the links in this order::
+A middleware is a flow that wraps the next one. Before it calls ``call_next`` it can reject the operation by raising, or
+yield requests, for example to log what is about to happen. Afterwards it sees the result or the error. ``operations/``
+builds the stack in this order::
 
-    observed    chain/observers.py         reports what the caller gets; changes nothing
-    audited     audit/                     records the operation, if there is an audit log
-    the links of `Operations(links=…)`     may refuse it, or take note of it; guarded
-    reserved    here                       refuses writes in this program's own services
-    protected   here, and protection/      decrypts protected values, or raises `LockedError`
-    cached      chain/cached.py            keeps what is read
-    offline     offline/                   keeps copies of servers' values, for when a server cannot be reached
-    history     history/                   gives a store that has none versions and expiry dates
+    ObserverMiddleware          reports what the caller gets; changes nothing
+    AuditMiddleware             records the operation, if there is an audit log
+    Operations(links=…)         custom middleware, each wrapped in GuardedMiddleware
+    ReservedServiceMiddleware   rejects writes to FactoryWager's own services
+    ProtectionMiddleware        decrypts protected values, or raises LockedError
+    CacheMiddleware             caches what is read
+    OfflineMiddleware           saves values of remote stores for when they are unreachable
+    HistoryMiddleware           adds versions and expiry dates to stores that have none
     the store
 
-An operation passes only the links that hear its verb, so a link costs nothing where it has nothing to do.
+An operation skips the middleware that does not handle its verb, so unused middleware costs nothing.
 """
 
 from __future__ import annotations
@@ -75,7 +75,7 @@ class Unlocker:
 
 
 class Context:
-    """The data that the links of one operation share.
+    """The state that all middleware shares during one operation.
 
     Attributes:
         choice: of the store that serves.
@@ -119,14 +119,14 @@ def _itself(store: Store) -> Store:
 
 
 class Link(Protocol):
-    """One link of the chain: called with an operation, returns a flow round ``onward()``.
+    """A middleware: called with an operation, it returns a flow that wraps ``call_next()``.
 
-    It gets what the store returned, values included, and must not keep or change them.
+    It sees what the store returned, including values, and must not keep or change them.
 
     Attributes:
-        verbs: the verbs it hears; ``None`` for all of them.
-        every_read: whether a read that the cache answers must pass this link.  That makes such a read some
-            microseconds slower; a link that can do without uses `Cache.take_counts`.
+        verbs: the verbs that it handles; ``None`` for all.
+        every_read: whether cache hits must pass through it too. That slows them by a few microseconds, so prefer
+            `Cache.take_counts`.
     """
 
     @property
@@ -139,7 +139,7 @@ class Link(Protocol):
 
 
 class Links:
-    """The links of one chain, the outermost first."""
+    """An ordered list of middleware, outermost first."""
 
     def __init__(self, links: Sequence[Link]) -> None:
         self._links = links
@@ -147,17 +147,17 @@ class Links:
         self.every_read = any(link.every_read for link in links)
 
     def replacing(self, old: Link, new: Link) -> Links:
-        """The same links, but for one."""
+        """Return a copy with one middleware replaced."""
         return Links([new if link is old else link for link in self._links])
 
     def close(self) -> None:
-        """Close what the links have opened; the next operation opens it again."""
+        """Close what the middleware has opened. The next operation opens it again."""
         for link in self._links:
             if hasattr(link, "close"):
                 link.close()
 
     def flow(self, operation: Operation, context: Context, act: Act[T], args: tuple[Any, ...]) -> Flow[T]:
-        """The flow of ``operation`` through every link that hears its verb, and to the store."""
+        """Return the flow that takes ``operation`` through the middleware for its verb, and to the store."""
         links = self._inwards.get(operation.verb)
         if links is None:
             links = self._hearing(operation.verb)
@@ -169,14 +169,14 @@ class Links:
         return onward()
 
     def _hearing(self, verb: Verb) -> tuple[Link, ...]:
-        """The links that hear ``verb``, the innermost first."""
+        """Select and cache the middleware that handles ``verb``, innermost first."""
         links = tuple(link for link in reversed(self._links) if link.verbs is None or verb in link.verbs)
         self._inwards[verb] = links
         return links
 
 
 def _ask(context: Context, act: Act[T], args: tuple[Any, ...]) -> Flow[T]:
-    """The end of the chain: the store."""
+    """Call the store, at the end of the stack."""
     store = context.choice.chosen
     return _choose_and_ask(context, act, args) if store is None else act(context.view(store), context.terms, *args)
 
@@ -187,7 +187,7 @@ def _choose_and_ask(context: Context, act: Act[T], args: tuple[Any, ...]) -> Flo
 
 
 class Reserved:
-    """Refuses to write in a reserved service, and leaves these out of a list of all services.
+    """Rejects writes to reserved services, and hides them when all services are listed.
 
     A caller that is ``internal`` writes and sees them.  Reading one does not happen by accident, and is allowed.
     """
@@ -282,11 +282,11 @@ class NewProjects:
 
 
 class Guarded:
-    """A link whose failure afterwards is reported as a warning, so that the caller gets the store's own outcome.
+    """Wraps custom middleware, so that it cannot change the outcome once the store has responded.
 
-    What the link raises before it calls ``onward`` refuses the operation.  Once the store has answered, whatever the
-    link raises or returns changes nothing; only a cancellation or Ctrl-C does, for it comes from the caller.  A link
-    that ends without calling ``onward`` and without raising is a mistake in the link, and is not taken for a success.
+    An exception before ``call_next`` rejects the operation. After that, an exception becomes a warning and the return
+    value is ignored; only cancellation and Ctrl-C propagate, because they come from the caller. Returning without
+    calling ``call_next`` is a bug in the middleware, and raises `RuntimeError`.
     """
 
     def __init__(self, link: Link) -> None:
@@ -323,7 +323,7 @@ def _raise(error: BaseException) -> Any:
 
 
 def _is(error: BaseException, outcome: Callable[[], Any]) -> bool:
-    """Whether ``error`` is the store's own, which a link has let through."""
+    """Whether ``error`` is the store's own error, which the middleware let through."""
     return isinstance(outcome, partial) and outcome.args[0] is error
 
 

@@ -1,4 +1,4 @@
-"""`Event` and `Observed`: report every operation, for metrics.  A value never passes here."""
+"""Report every operation to observers, for metrics. Observers never see a value."""
 
 from __future__ import annotations
 
@@ -102,7 +102,7 @@ Observer: TypeAlias = Callable[[Event], object]
 
 
 class Observed:
-    """The outermost link: reports to the observers what the caller gets, errors and refusals included."""
+    """The outermost middleware: reports to observers what the caller gets, including errors and rejections."""
 
     verbs: frozenset[Verb] | None = None
     every_read = True

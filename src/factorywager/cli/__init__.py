@@ -1,1 +1,1 @@
-"""The command line: the parts that all commands share, and the commands about the program itself."""
+"""The command line: options, output, `Session`, the daemon, and the core commands."""

@@ -1,6 +1,6 @@
-"""Completion at TAB: commands with their summaries, options, and values: entries, services, stores, spans.
+"""Tab completion for commands, options and their values: secret names, services, stores and durations.
 
-It never prompts, and gives up after two seconds, because a person is waiting.
+It never prompts, and gives up after two seconds because the user is waiting.
 """
 
 from __future__ import annotations

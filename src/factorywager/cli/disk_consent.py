@@ -1,4 +1,4 @@
-"""`confirm_disk`: the user's consent to a value in a temporary file, where the system has no folder in memory."""
+"""`confirm_disk`: ask for permission to write a secret to a temporary file if there is no in-memory directory."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The text of ``--help``, and the answer to a line without a command.  No command is imported for a list of them."""
+"""Help output, and the handling of command lines without a command. Listing the commands imports none of them."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ details on a command. To enter a secret, pipe it in or type it at the prompt.
 
 
 def answer(line: CommandLine) -> int:
-    """Serve ``--help``, ``--version`` and ``help``; any other line without a command is an error."""
+    """Handle ``--help``, ``--version`` and ``help``. Any other line without a command is an error."""
     if {"-h", "--help"} & set(line.arguments) and (not line.command or line.command in FAMILIES):
         return _help([line.command] if line.command else [], line.arguments)
     if line.arguments[:1] in (["--version"], ["-V"]) and not line.command:
@@ -78,7 +78,7 @@ def _help(words: Sequence[str], options: Sequence[str]) -> int:
 
 
 def screen() -> str:
-    """The first screen, for newcomers; it fits a terminal of 80 columns and 24 lines."""
+    """Return the short help for newcomers, which fits a terminal of 80 columns and 24 lines."""
     from ..project.location import here, may_have_project
 
     title, first = "Get started, in a project with a .env file", _FIRST["a .env file"]

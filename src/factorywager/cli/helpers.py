@@ -1,4 +1,4 @@
-"""The programs that other tools start by a fixed name: each is ``factorywager helper TOOL``."""
+"""Entry points that other tools run under a fixed name. Each is ``factorywager helper TOOL``."""
 
 from __future__ import annotations
 

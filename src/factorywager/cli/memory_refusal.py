@@ -1,4 +1,4 @@
-"""`MemoryRefusal`: a link that refuses to write to the memory store of a process that ends with the command."""
+"""`MemoryWriteGuard`: middleware that rejects writes to the memory store if the process exits with the command."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 class MemoryRefusal:
-    """Hears every verb that stores something."""
+    """Rejects every operation that stores something."""
 
     every_read = False
     verbs = frozenset(verb for verb in Verb.ALL if verb.writes and verb is not Verb.DELETE)

@@ -165,7 +165,7 @@ def repeated(flag: str, metavar: str, help: str, *, read: Any = None) -> Any:  #
     kw_only_default=True, field_specifiers=(argument, optional, remaining, command, flag, option, repeated)
 )
 class Declared:
-    """Collects the fields of a class and of those it inherits from, in their order."""
+    """The base class of option classes. Collects the fields of a class and its bases, in declaration order."""
 
     FIELDS: ClassVar[tuple[Field, ...]] = ()
     EXCLUSIVE: ClassVar[tuple[tuple[str, ...], ...]] = ()  # names of fields of which at most one may be given
@@ -213,7 +213,7 @@ class Declared:
                 raise ArgumentValueError(f"{label} cannot be used with {other}")
 
     def spelled(self, names: Sequence[str]) -> list[str]:
-        """Those of these options that were chosen, for a command line that runs later.
+        """Return the named options, except those at their defaults, as arguments for a command that runs later.
 
         .. versionadded:: 1.4
         """
@@ -343,17 +343,17 @@ class CopyingOptions(CommonOptions):
 
 
 class RehearsedOptions(CommonOptions):
-    """The options of commands that change something: the session gives them a `Rehearsal` for a dry run."""
+    """The options of commands that change something: adds ``--dry-run``."""
 
     dry_run: bool = flag("--dry-run", help="show what would happen without changing anything")
 
     def done(self, past: str, present: str) -> str:
-        """The past, or in a dry run the conditional: ``stored``, ``would store``."""
+        """Return the verb for a result message: ``stored``, or ``would store`` in a dry run."""
         return f"would {present}" if self.dry_run else past
 
 
 class ConfirmedOptions(RehearsedOptions):
-    """The options of commands that ask before they delete or replace a value, if a person is there to be asked."""
+    """The options of commands that ask, at a terminal, before they delete or replace a value."""
 
     yes: bool = flag("--yes", "-y", help="do not ask before deleting or replacing a value")
 

@@ -1,4 +1,4 @@
-"""`Output`: data to stdout, everything for people to stderr, in the command line's own words."""
+"""`Output`: writes data to stdout, and notes, warnings and errors to stderr."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ BOLD, RED, GREEN, YELLOW, CYAN, _RESET = "\x1b[1m", "\x1b[1;31m", "\x1b[32m", "\
 
 
 class _Colours:
-    """Of the process's one command line; `use_colours` sets them."""
+    """The process-wide value of ``--color``, set by `set_color_mode`."""
 
     when = "auto"
 
@@ -110,7 +110,7 @@ def make_write_error(error: OSError) -> StoreError:
 
 
 def shown(text: str) -> str:
-    """``text`` for a terminal: characters that could move the cursor or reverse the text are escaped."""
+    """Escape the characters that could move a terminal's cursor or reverse its text."""
     if text.isprintable():
         return text
     return "".join(c if c.isprintable() else c.encode("unicode_escape", "surrogatepass").decode() for c in text)
@@ -300,7 +300,7 @@ def _is_legacy_console(descriptor: int) -> bool:
 
 
 def painted(text: str, colour: str, descriptor: int = STDOUT) -> str:
-    """``text`` in a colour, if its reader wants one: `use_colours`."""
+    """Return ``text`` in a color, if color is enabled for the descriptor; see `set_color_mode`."""
     return f"{colour}{text}{_RESET}" if _coloured(descriptor) and not _is_legacy_console(descriptor) else text
 
 

@@ -1,4 +1,4 @@
-"""`parser`: an `argparse` parser made from a command's declarations, for its help and for completion only."""
+"""Build an `argparse` parser from a command's options. It is used only for help and completion."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Read an argument list: the command of the registry, and its typed options.
+"""Parse an argument list into a command name and its typed options.
 
 Options may stand before, between and after arguments; where these are another program's command line, before them only.
 An error repeats nothing that was typed and could be a secret: a mistyped line often has one in it.  `argparse` makes

@@ -1,4 +1,4 @@
-"""`Result`: the outcome of a command, and the one place that writes it: as JSON, a table, text, or a value's bytes."""
+"""`Result`: the outcome of a command, and the code that prints it as JSON, a table, text or raw bytes."""
 
 from __future__ import annotations
 
@@ -15,10 +15,11 @@ D = TypeVar("D")
 
 
 class Table(NamedTuple):
-    """Columns under their heads; cells are escaped when they are shown.
+    """A table to print. Cells are escaped on output.
 
     Attributes:
-        spare: heads of columns that a narrow terminal does not show, the least needed one first.
+        heads: the column headers.
+        spare: the headers of the columns to drop on a narrow terminal, the least important first.
     """
 
     heads: Sequence[str]

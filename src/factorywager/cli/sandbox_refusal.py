@@ -1,4 +1,4 @@
-"""`SandboxRefusal`: a link that rejects store operations in the sandbox.
+"""`SandboxGuard`: middleware that rejects store operations in the sandbox.
 
 Without it, commands would use an empty vault in the sandbox's home directory, and report that secrets are missing or
 were stored.

@@ -45,7 +45,7 @@ T = TypeVar("T")
 # commands that only show their user what they read, or pass it to the user's programs
 _READ_OFFLINE: Final = ("get", "get-db", "get-token", "run", "mcp", "export", "env-file", "inject", "check", "explain")
 
-_KEYS: Final = {VAULT: "an encrypted vault", PROTECTION: "your protected secrets"}  # what the keys in a service open
+_KEYS: Final = {VAULT: "an encrypted vault", PROTECTION: "your protected secrets"}  # what each service's keys unlock
 
 
 class Session:
@@ -85,7 +85,7 @@ class Session:
 
     @property
     def own(self) -> Sequence[str]:
-        """The service that the user has named; else those of this directory's project, the strongest first."""
+        """The service that the user specified, or else the current project's services in order of precedence."""
         return self._project_services or (checked_name(self.settings.service),)
 
     @property
@@ -202,15 +202,15 @@ class Session:
 
     @cached_property
     def operations(self) -> Operations:
-        """The store that was chosen, under this run's deadline and leave to prompt."""
+        """The selected store, with this command's timeout and prompt settings."""
         return self.operations_on(self.providers.choice(self.settings))
 
     def another(self, name: str) -> Operations:
-        """The store of that name over a connection of its own, which the caller closes."""
+        """Open the named store on a separate connection. The caller must close it."""
         return self.operations_on(self.providers.choice(self.settings.under(store=name)), name)
 
     def switch_store(self, name: str, operations: Operations) -> Session:
-        """A view of this session that works on the operations of `another`. It needs no closing."""
+        """Return a view of this session that uses the result of `open_store`. The view needs no closing."""
         from copy import copy
 
         other = copy(self)
@@ -219,7 +219,9 @@ class Session:
         return other
 
     def operations_on(self, store: Store | Choice, name: str | None = None) -> Operations:
-        """Operations on a store, under the same terms; the caller closes them.  ``name``: of a different store."""
+        """Wrap a store with this command's settings; the caller closes it. Pass ``name`` if it is not the selected
+        store.
+        """
         from ..chain.links import NewProjects
         from ..model.operation import Caller
         from ..model.settings import is_sandboxed
@@ -299,7 +301,7 @@ class Session:
 
     @property
     def at_terminal(self) -> bool:
-        """Whether a person is there to be asked: prompts are allowed, and what is shown is seen."""
+        """Whether the user can be prompted: prompts are allowed, and stdin and stderr are terminals."""
         return self.interactive and os.isatty(0) and os.isatty(2)
 
     def stop_asking(self) -> None:
@@ -385,12 +387,12 @@ class Session:
 
     @property
     def store(self) -> str:
-        """The serving store's name."""
+        """The name of the store in use."""
         return self.operations.name
 
     @property
     def other_store(self) -> str | None:
-        """The value of ``--store``, if a different store would serve without it."""
+        """The value of ``--store``, if it selects a different store than the one that would otherwise be used."""
         if self.options.store in (None, Settings.current().store):
             return None
         return self.settings.named_store or self.store
@@ -431,7 +433,7 @@ class Session:
 
     @property
     def parent(self) -> int:
-        """The number of the process that has started this command."""
+        """The PID of the process that started this command."""
         return os.getppid()
 
     def start_deadline(self) -> Deadline:
@@ -439,7 +441,7 @@ class Session:
         return Deadline(self.options.timeout)
 
     def become(self, program: Program, *, inherits_files: bool = False) -> NoReturn:
-        """End this run as the program that it was for; raises what `launch.replace` does.
+        """Replace this process with ``program``. Raises what `launch.replace` raises.
 
         Args:
             inherits_files: whether the program needs files that this process has open.
@@ -449,7 +451,10 @@ class Session:
         replace(program)
 
     def once(self, make: Callable[[Session], T]) -> T:
-        """An object that a capability makes once for this run, such as its project; it is closed with the run."""
+        """Return ``make(self)``, created once per command.
+
+        If it has a ``close`` method, it is closed with the session.
+        """
         if make not in self._made:
             self._made[make] = make(self)
         return cast("T", self._made[make])
@@ -457,7 +462,7 @@ class Session:
     run = staticmethod(blocking.run)
 
     def close(self) -> None:
-        """Name the copies that this run's changes have missed, and close everything that was opened."""
+        """Report other copies of the secrets that this command changed, and close everything that was opened."""
         try:
             if "changes" in self.__dict__ and self.changes.entries:
                 self._follow_changes()

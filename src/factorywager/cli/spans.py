@@ -1,4 +1,4 @@
-"""Spans (``90d``) and moments (``2027-01-31``), as the command line reads and prints them."""
+"""Parse and format the command line's durations (``90d``) and times (``2027-01-31``)."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 def span(text: str) -> int:
-    """A span such as ``90s``, ``15m``, ``8h``, ``2d`` or ``6w``, in seconds.
+    """Parse a duration such as ``90s``, ``15m``, ``8h``, ``2d`` or ``6w`` into seconds.
 
     Raises:
         ArgumentValueError: the text is not a span.
@@ -25,12 +25,12 @@ def span(text: str) -> int:
 
 
 def after_now(text: str) -> datetime:
-    """The end of a span that begins now, or a date, or a date and time; aware, in UTC.
+    """Parse a duration from now, a date, or a date and time, and return it in UTC.
 
-    A moment without a time zone is in this computer's own.
+    A time without a time zone is local time.
 
     Raises:
-        ArgumentValueError: the text is neither, or the moment has passed.
+        ArgumentValueError: the text is invalid, or the time has passed.
     """
     from datetime import UTC, datetime
 
@@ -41,10 +41,10 @@ def after_now(text: str) -> datetime:
 
 
 def before_now(text: str) -> float:
-    """The beginning of a span that ends now, or a date, or a date and time; in seconds since 1970.
+    """Parse a duration before now, a date, or a date and time, and return it as a Unix timestamp.
 
     Raises:
-        ArgumentValueError: the text is neither, or the moment is still to come.
+        ArgumentValueError: the text is invalid, or the time is in the future.
     """
     from datetime import UTC, datetime
 

@@ -1,1 +1,1 @@
-"""A tour on a made-up project: `demo` runs the commands that a newcomer types."""
+"""`fw demo`: a tour that runs a newcomer's first commands on an example project."""

@@ -1,4 +1,4 @@
-"""Detect secrets that are not known beforehand: by their names, their issuers' marks, their positions and their look.
+"""Detect unknown secrets by their names, issuer prefixes, positions and appearance.
 
-The modules judge a text by itself and by the few bytes around it.  There is no I/O.
+Each module looks only at a piece of text and the few bytes around it. There is no I/O.
 """

@@ -1,7 +1,8 @@
-"""Find the secret that belongs to a telling name, in programs, settings, documents and command lines.
+"""Find values assigned to secret-like names in source code, settings, documents and command lines.
 
-`assignment` reads the usual notations, with one expression over bytes.  All its repetitions are bounded, so that it
-takes linear time.  `behind` reads defaults, descriptions and setters, and any other notation if the value looks random.
+`parse_assignment` handles the usual notations with one regular expression over bytes. All its repetitions are bounded,
+so it takes linear time. `find_secret_after` handles defaults, descriptions and setters, and any other notation if the
+value looks random.
 
 .. versionadded:: 1.4
 """
@@ -249,7 +250,7 @@ def may_be_behind(data: bytes, end: int) -> bool:
 
 
 def behind(name: str, data: bytes, end: int) -> tuple[int, int] | None:
-    """The span of the secret that belongs to a telling name; ``None`` if there is none.
+    """Return the span of the secret that follows a secret-like name, or ``None``.
 
     Args:
         end: the end of the name in the data.

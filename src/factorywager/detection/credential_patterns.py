@@ -1,4 +1,4 @@
-"""The patterns of further credentials, one row each: the issuer, the kind, its marks, and the expression.
+"""A table of additional credential formats: issuer, kind, literal markers and regular expression.
 
 A row has the issuer's mark, alphabet and length as the issuer documents them, announces them for secret scanning or
 makes them in public source code; a few are as independent scanners have them.  Names end with some marks, such as
@@ -17,7 +17,7 @@ from ..model.named_tuple import NamedTuple
 
 
 class Pattern(NamedTuple):
-    """One row.
+    """One credential format: a row of the table.
 
     Attributes:
         issuer: its name, as it writes it.

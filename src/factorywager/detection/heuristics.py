@@ -1,4 +1,4 @@
-"""The look of a text: drawn by a generator, a password, a word, or none of them.
+"""Classify a value by its appearance: randomly generated, a password, a word, or none of these.
 
 .. versionadded:: 1.4
 """
@@ -19,7 +19,7 @@ from .spelling import is_spelled, is_word
 
 
 class Look(IntEnum):
-    """The look of a text, the least secret first."""
+    """How much a value looks like a secret, in ascending order. ``DRAWN`` is short but randomly generated."""
 
     NOTHING = 0  # words, code, a template, an example
     WORD = 1  # a word with digits after it, as in weak passwords
@@ -67,7 +67,7 @@ def entropy(text: str) -> float:
 
 
 def is_specimen(text: str) -> bool:
-    """Whether a text of a known shape only shows the shape: ``ghp_xxxxxxxx``, ``AKIAIOSFODNN7EXAMPLE``."""
+    """Whether a token is only a sample of its format: ``ghp_xxxxxxxx``, ``AKIAIOSFODNN7EXAMPLE``."""
     if (azure := _AZURE_KEY.match(text)) is not None:
         text = azure[1]
     if lookalikes.is_specimen(text) or "AAAAAAAA" in text:  # zeros in base64
@@ -77,7 +77,7 @@ def is_specimen(text: str) -> bool:
 
 
 def look(text: str) -> Look:
-    """The look of a value beside a telling name."""
+    """Classify a value that was found next to a secret-like name."""
     if _PERCENT.search(text):
         from urllib.parse import unquote
 

@@ -1,4 +1,4 @@
-"""Texts in the place of a secret: references of other programs, ciphertext, commands, variables.
+"""Recognize values that stand in for a secret: other tools' references, ciphertext, commands, variables.
 
 The program that reads the file replaces such a text by the secret, so the text must stay where it is.
 
@@ -180,7 +180,7 @@ def without_substitutions(text: str) -> str:
 
 
 def instruction(text: str) -> str | None:
-    """The kind of a text that is no secret itself, in a few words without any part of it; ``None`` if it may be one.
+    """Describe a value that stands in for a secret, without quoting it. Return ``None`` if it may be a secret.
 
     Args:
         text: the value, without white space around it.

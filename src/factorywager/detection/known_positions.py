@@ -1,4 +1,4 @@
-"""Positions that hold a credential, whatever its look: options of commands, arguments of calls, parts of documents.
+"""Positions that always hold a credential: command options, call arguments and parts of documents.
 
 Each position without a telling name is one row of a table, as `position.Position` explains.  `assignments` finds those
 with one, such as ``--password``.

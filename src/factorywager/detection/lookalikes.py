@@ -1,4 +1,4 @@
-"""Texts that look like secrets and are none: templates, code, identifiers, public keys, examples and alphabets.
+"""Recognize false positives: templates, code, identifiers, public keys, examples and alphabets.
 
 Among the examples are keys that issuers and standards print, and that many programs copy.
 

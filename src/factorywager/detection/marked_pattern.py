@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator
 
 
 class MarkedPattern:
-    """See the module.  The methods are those of `re.Pattern`.
+    """A lazy `re.Pattern` that is compiled only once a text contains its literal markers.
 
     Args:
         expression: over text.

@@ -1,4 +1,4 @@
-"""`Position`: a place where programs, commands or documents have a credential, and the least secret look of its value.
+"""`CredentialPosition`: a place in code, a command or a document where a credential is expected.
 
 `SECRETS` are the values of a Kubernetes Secret, which are secret by definition, whatever their names are.
 

@@ -1,4 +1,4 @@
-"""Distinguish words from random letters, by the groups of three letters that are usual in words.
+"""Distinguish words from random letters, by the trigrams that are common in words.
 
 .. versionadded:: 1.4
 """
@@ -61,7 +61,7 @@ def is_spelled(text: str) -> bool | None:
 
 
 def is_word(letters: str) -> bool:
-    """Whether most threes of a few letters are usual, as in a single word."""
+    """Whether most trigrams of a few letters are common, as in a single word."""
     usual, lower = _usual(), letters.lower()
     threes = [lower[at : at + 3] for at in range(len(lower) - 2)]
     return 4 * sum(three in usual for three in threes) >= 3 * len(threes) > 0

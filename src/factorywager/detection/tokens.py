@@ -1,4 +1,4 @@
-"""The shapes of credentials that their issuers marked, with the name of each kind and the way to revoke it.
+"""Recognize credentials by their issuer's format, and tell how to revoke each kind.
 
 The shapes are those that issuers document for secret scanning.  Each is a regular expression over ASCII, valid for
 text and for bytes, without a repetition inside a repetition, so that matching takes linear time on any input.
@@ -294,7 +294,7 @@ _MARKS: Final = tuple((mark, number) for number, token in enumerate(TOKENS) for 
 
 
 def marked(text: str) -> list[Token]:
-    """The kinds with a mark in the text: few of hundreds, and none for most texts."""
+    """Return the kinds whose literal marker occurs in the text: a cheap filter before the regular expressions."""
     return [TOKENS[number] for number in dict.fromkeys([number for mark, number in _MARKS if mark in text])]
 
 
@@ -314,7 +314,7 @@ def find_all(text: str) -> list[tuple[Token, str]]:
 
 
 def known_in(value: memoryview) -> Token | None:
-    """The same for a value in locked memory, without copying it; kinds with weak marks are left out.
+    """Like `identify_token`, for a value in locked memory, without copying it. Kinds with weak markers are skipped.
 
     .. versionadded:: 1.4
     """

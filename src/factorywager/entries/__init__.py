@@ -1,1 +1,1 @@
-"""The commands about single entries: set, get, list, delete, and the shortcuts with fixed names."""
+"""The commands for individual secrets, such as set, get, list and delete, and the shortcuts with fixed names."""

@@ -1,7 +1,7 @@
-"""`Original` and `bring`: an entry under another name, with its history and dates where the stores keep them.
+"""Copy or move a secret to another name or store, with its history and dates if the stores keep them.
 
-The value is written, read back and compared before anything else happens, so that it is never lost.  Whatever was done
-already is left as it is, so a call that was interrupted can be repeated.
+The value is written, read back and compared before anything else happens, so it is never lost. Completed steps are
+skipped, so an interrupted call can be repeated.
 """
 
 from __future__ import annotations
@@ -39,13 +39,13 @@ class EntryLocation(NamedTuple):
 
 
 class Original(NamedTuple):
-    """An entry with all that is kept of it.
+    """A secret with its previous versions and dates, as read from the source.
 
     Attributes:
-        former: its former values, the oldest first.
-        since: when the value was written; ``None`` if the store does not keep that.
-        is_protected: whether the entry is; the values are decrypted then. Otherwise, a former value may be a stored
-            form.
+        former: its previous versions, oldest first.
+        since: when the value was written; ``None`` if the store does not record that.
+        is_protected: whether the secret is protected. If so, all values here are decrypted. Otherwise a previous
+            version may still be in its encrypted form.
     """
 
     value: Secret
@@ -101,7 +101,7 @@ def history(place: EntryLocation) -> Flow[list[Former]]:
 
 
 def fitted(there: Original, operations: Operations) -> Flow[tuple[Original, list[str]]]:
-    """The part of an entry that a store can keep, and the rest in words."""
+    """Return the part of a secret that a store can keep, and descriptions of what would be lost."""
     store, lost = (yield from operations.serving(operations.terms())), []
     readable = [each for each in there.former if not is_protected(each.value)]
     kept = readable[1 - VERSIONS_KEPT :] if _takes_history(store) else []
@@ -115,7 +115,7 @@ def fitted(there: Original, operations: Operations) -> Flow[tuple[Original, list
 
 
 def bring(there: Original, place: EntryLocation) -> Flow[None]:
-    """Make an entry what another one is, as far as the store can keep that (`fitted`).
+    """Write a `SourceEntry` to a location, as far as its store supports that (see `fit_to_store`).
 
     Raises:
         PlatformError: the store does not return what was written.

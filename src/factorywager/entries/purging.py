@@ -1,4 +1,4 @@
-"""`purge`: remove an entry with its versions, and with the copies that runs have kept for undoing."""
+"""`purge`: remove a secret, its versions, and the copies in the undo data of imports, rotations and other runs."""
 
 from __future__ import annotations
 
@@ -40,11 +40,11 @@ UNREACHED: Final = (
 
 
 class Purged(NamedTuple):
-    """The removed parts of an entry.
+    """What a purge removed.
 
     Attributes:
-        versions: how many values it had.
-        runs: how many migrations, rotations, … kept one of them, by room; they cannot be undone now.
+        versions: how many versions the secret had.
+        runs: by journal kind, how many migrations, rotations, … held one of them. These can no longer be undone.
     """
 
     versions: int
@@ -52,11 +52,11 @@ class Purged(NamedTuple):
 
 
 class _Kept:
-    """The copies of an entry in the records of one kind of run.
+    """The journals of one kind that hold a copy of a secret.
 
     Attributes:
-        ledger: its records, held; ``None`` as long as there is nothing to change.
-        journals: the runs that are about the entry, or have kept one of its values.
+        writer: holds the journals' lock; ``None`` while there is nothing to change.
+        journals: the runs that involve the secret or contain one of its values.
     """
 
     def __init__(self, operations: Operations, room: Room[Any]) -> None:

@@ -1,4 +1,4 @@
-"""Hints for an entry that a command did not find: it may be in another service, or have a similar name."""
+"""Hints for a secret that a command did not find: it may be in another service, or have a similar name."""
 
 from __future__ import annotations
 

@@ -1,8 +1,8 @@
-"""One body for two worlds: an operation is a generator that yields requests, and two drivers run it.
+"""Sans-I/O building blocks, so that one implementation serves the blocking and the asyncio API.
 
-``blocking.run`` performs each request on the calling thread and never imports asyncio;
-``asynchronous.run`` awaits each on the running loop and never blocks it.
-A store's code is written once, as ``result = yield from some_flow()`` and ``reply = yield Work(...)``.
+An operation is a *flow*: a generator that yields requests. ``blocking.run`` performs each request on the calling thread
+and never imports asyncio. ``asynchronous.run`` awaits each on the running loop and never blocks it. A store's code is
+written once, as ``result = yield from some_flow()`` and ``reply = yield Work(...)``.
 """
 
 from .lock import Inside, Lock, OneAtATime

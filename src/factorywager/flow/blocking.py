@@ -1,6 +1,6 @@
-"""The blocking driver; and `forget`, which takes the values out of an error that leaves this library.
+"""The blocking driver for flows, and `scrub_error`, which removes secrets from outgoing errors.
 
-Never imports asyncio, now or later: that takes longer than reading a secret.
+This module never imports asyncio, because that import takes longer than reading a secret.
 """
 
 from __future__ import annotations
@@ -44,24 +44,24 @@ def run(flow: Flow[T]) -> T:
 
 
 def forget(error: BaseException) -> None:
-    """Clear the local variables of the frames that have ended with an error, and drop the error that it replaces.
+    """Clear the local variables in an error's traceback, and drop the error that it replaces.
 
-    An error keeps the frames that it passed, and some reporters show their local variables (`traceback` with
-    ``capture_locals``, pytest ``-l``, Sentry): a value that was passed as `str`, a token, or a server's answer.  It
-    also keeps the error that it replaces, and a `UnicodeDecodeError` has the whole text.
+    Some reporters show the local variables of a traceback (`traceback` with ``capture_locals``, pytest ``-l``, Sentry).
+    These may hold a value that was passed as `str`, a token, or a server's response. An error also keeps the error that
+    it replaces, and a `UnicodeDecodeError` contains the whole text.
 
-    The error's lines stay, and so do errors that a program was handling.  Frames of this library and of Python itself
-    are cleared; a program's functions, which may have been called in between, are its own.
+    Line numbers are kept, and so are errors that the application was handling. Only frames of this library and of the
+    standard library are cleared, never the application's.
     """
     known = set()
     reason: BaseException | None = error
-    while reason is not None and id(reason) not in known:  # a program can make a ring of them
+    while reason is not None and id(reason) not in known:  # an application can create a cycle
         known.add(id(reason))
         place = reason.__traceback__
         while place is not None:
             file = place.tb_frame.f_code.co_filename
             if file.startswith(_PACKAGE) or (file.startswith(_PYTHON) and not file.startswith(_INSTALLED)):
-                with contextlib.suppress(RuntimeError):  # it is one that still runs
+                with contextlib.suppress(RuntimeError):  # the frame is still executing
                     place.tb_frame.clear()
             place = place.tb_next
         if reason.__suppress_context__ or (isinstance(reason, FactoryWagerError) and _was_ours(reason.__context__)):

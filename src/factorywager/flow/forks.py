@@ -1,7 +1,7 @@
-"""Calls at a fork: this module alone uses ``os.register_at_fork``.
+"""Fork hooks. This is the only module that uses ``os.register_at_fork``.
 
-A child has the parent's memory and none of its threads.  A connection, a lock or a value that belongs to the parent
-must not be used there.  `undivided` keeps forks out of code that they must not cut in two.
+A child has the parent's memory but none of its threads, so it must not use the parent's connections, locks or secrets.
+`fork_guard` delays a fork during code that must not be interrupted by one.
 """
 
 from __future__ import annotations
@@ -36,13 +36,13 @@ def call_in_child(function: Callable[[], None]) -> None:
 
 
 def call_in_parent(function: Callable[[], None]) -> None:
-    """Have a function called in the parent before every fork: a child had better import nothing."""
+    """Call a function in the parent before every fork, so that the child need not import anything."""
     if hasattr(os, "register_at_fork"):
         os.register_at_fork(before=function)
 
 
 def around(before: Callable[[], None], in_parent: Callable[[], None], in_child: Callable[[], None]) -> None:
-    """Have functions called in the parent before every fork and after it, and in the child before everything else.
+    """Register hooks that run in the parent before and after every fork, and first of all in the child.
 
     ``in_parent`` is called twice: Python drops such a call if a signal handler raises (Ctrl-C) as it begins.
     """
@@ -52,14 +52,14 @@ def around(before: Callable[[], None], in_parent: Callable[[], None], in_child: 
         _functions.insert(0, in_child)
 
 
-_process = os.getpid()  # for which everything is reset
+_process = os.getpid()  # the process in which the hooks last ran
 _resetting: Final[dict[int, int]] = {}  # by process, the thread that does it
 
 
 def notice() -> None:
-    """Make up for a fork of which Python was not told: uWSGI forks in C, and calls no hooks.
+    """Run the child's hooks if the process has forked without telling Python, as uWSGI does in C.
 
-    A child would otherwise use its parent's keys, in whose place it has zeros.
+    The child would otherwise use its parent's keys, which the fork has zeroed.
     """
     process = os.getpid()
     if process == _process:

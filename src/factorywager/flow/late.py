@@ -1,7 +1,7 @@
-"""`once_ended`: run clean-up after abandoned calls have ended.
+"""Defer clean-up until abandoned worker-thread calls have finished.
 
-In asyncio a blocking call runs on a thread, which cannot be stopped: a task that is canceled, or whose deadline passes,
-leaves it behind.  A lock that was held for such a call must be held until it has ended.
+In asyncio a blocking call runs on a thread, which cannot be stopped, so a task that is canceled or times out abandons
+it. A lock that was held for such a call must stay held until the call has finished.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from typing import Final
 
 
 class LateCall:
-    """A call on another thread."""
+    """A call on a worker thread, which may outlive the task that started it."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
@@ -45,7 +45,7 @@ _left: Final[ContextVar[list[LateCall] | None]] = ContextVar("factorywager-calls
 
 
 def share() -> list[LateCall]:
-    """The calls that the running task has left behind; from here on, it shares them with the tasks that it begins."""
+    """Return the current task's abandoned calls. Tasks that it starts from now on share the list."""
     calls = _left.get()
     if calls is None:
         calls = []
@@ -54,7 +54,7 @@ def share() -> list[LateCall]:
 
 
 def once_ended(function: Callable[[], None]) -> None:
-    """Call a function once all calls that the running task has left behind have ended: now, if there are none.
+    """Call a function when all of the current task's abandoned calls have finished, or now if there are none.
 
     .. versionadded:: 1.4
     """

@@ -1,10 +1,10 @@
-"""Locks that a thread or a task waits for, and never for itself.
+"""Locks for threads and tasks that raise an error on re-entry instead of deadlocking.
 
-A signal handler runs on the main thread, in the middle of whatever that thread does.  If it uses a store that the
-thread is using already, no wait can end, so it is refused at once.
+A signal handler runs on the main thread, in the middle of whatever that thread is doing. If it uses a store that the
+thread is already using, waiting would never end, so the call is rejected immediately.
 
-Ctrl-C comes between any two steps of Python code, so the first step of a Python ``__exit__`` may be the last one.  What
-is left at the end of a ``with`` is therefore always the interpreter's own re-entrant lock, which ends in one step.
+Ctrl-C can arrive between any two bytecodes, so an ``__exit__`` written in Python may never finish. A ``with`` block
+therefore always exits through the interpreter's own re-entrant lock, which is released in one step.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ else:
 
 
 class Inside:
-    """The threads that are in a stretch of code.  A second entry of the same thread is a `ConflictError`.
+    """A re-entry guard. Many threads may enter, but entering twice on one thread raises `ConflictError`.
 
     Use::
 
@@ -56,7 +56,7 @@ class Inside:
         forks.reset_in_child(self)
 
     def after_fork(self) -> None:
-        """Begin anew: a new thread of a forked child may have the number of one of the parent's."""
+        """Reset the state: a new thread in a forked child may reuse the ID of one of the parent's."""
         self._entered: dict[int, RLock] = {}  # each thread's own, which it holds while it is inside
 
     def once(self) -> RLock:
@@ -74,7 +74,7 @@ class Inside:
         return entered
 
     def leave(self) -> None:
-        """End the calling thread's stay inside, where ``with`` cannot be used."""
+        """Leave the guarded section, for callers that cannot use ``with``."""
         if self.here:
             self._entered[threading.get_ident()].release()
 
@@ -86,7 +86,7 @@ class Inside:
 
 
 class OneAtATime(RLock):
-    """A lock for short stretches of code; a second entry of the same thread is a `ConflictError`.
+    """A mutex for short critical sections. Entering twice on one thread raises `ConflictError`.
 
     Args:
         what: what is used by one thread at a time, as part of a sentence.

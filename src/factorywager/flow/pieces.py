@@ -1,4 +1,4 @@
-"""`in_pieces`: a long computation in short pieces, so that it can be watched and canceled."""
+"""Run a long computation in short time slices, so that it can report progress and be canceled."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from .request import Deadline, Flow, Work
 
 T = TypeVar("T")
 
-# A computation that yields after every step that takes a while (a file, a filling of a buffer), and returns a T.
+# A computation that yields after each slow step (reading a file, filling a buffer) and returns a T.
 Steps: TypeAlias = Generator[None, None, T]
 
 # Seconds: long compared to the 0.1 ms that a change of thread takes, short for a person who watches.

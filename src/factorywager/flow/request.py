@@ -1,4 +1,4 @@
-"""Requests: what a flow yields to its driver, each under a `Deadline`; and those that need no transport."""
+"""The basic requests that a flow yields to its driver, and the `Deadline` that limits them."""
 
 from __future__ import annotations
 
@@ -106,7 +106,7 @@ class Deadline:
         return self._at is not None and (self._now() if _pauses else time.monotonic()) >= self._at
 
     def error(self, what: str, *, hint: str | None = None, unsent: bool = False) -> DeadlineError:
-        """The error to raise because ``what`` within this deadline: ``"the store did not answer"``.
+        """Create the timeout error. ``what`` starts its message: ``"the store did not answer"``.
 
         Args:
             unsent: see `DeadlineError`.
@@ -125,7 +125,7 @@ T_co = TypeVar("T_co", covariant=True)
 
 
 class Request(Generic[T_co]):
-    """One thing to wait for.  It knows how to be performed in each world; the drivers know nothing else."""
+    """Something that a flow waits for. Each subclass has a blocking and an asyncio implementation."""
 
     __slots__ = ()
 
@@ -169,7 +169,7 @@ class Work(Request[T]):
 
 
 class Abandonable(Work[T]):
-    """A call that nothing bounds (an OS function that may wait for a person).
+    """A blocking call with no timeout of its own, such as an OS function that may wait for the user.
 
     The blocking driver runs it on a thread too, and both drivers abandon that thread at the deadline: the call's
     result, or its error, is dropped.
@@ -200,7 +200,7 @@ class Abandonable(Work[T]):
 
 
 class Pause(Request[None]):
-    """Lets some seconds pass before the next try; never a way to hope that something is ready by then."""
+    """Sleep between retries. Do not use it in place of waiting for an event."""
 
     __slots__ = ("_seconds",)
 

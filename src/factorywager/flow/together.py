@@ -1,4 +1,4 @@
-"""`Together`: several flows at once, until one deadline; each has a thread of its own, or a task."""
+"""Run several flows concurrently under one deadline, each in its own thread or task."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ T = TypeVar("T")
 
 
 class Ended(NamedTuple, Generic[T]):
-    """The end of one of several flows.
+    """The result or error of one of the flows in a `Gather`.
 
     Attributes:
         result: what it returned; ``None`` if it failed.
@@ -25,7 +25,7 @@ class Ended(NamedTuple, Generic[T]):
 
 
 class Together(Request["list[Ended[T]]"]):
-    """The request for several flows that wait for different things.
+    """A request that runs several flows concurrently and returns a `FlowResult` for each.
 
     One that has not ended at the deadline has failed with a `DeadlineError`.  In asyncio it is canceled.  A thread
     cannot be stopped, so it ends later, and what it returns is dropped.  A single flow runs on the calling thread.

@@ -1,11 +1,11 @@
-"""`undivided`: a stretch of code during which this process does not fork.
+"""`fork_guard` marks critical sections during which this process must not fork.
 
-SQLite has state that belongs to the whole process: locks, and a table of the files that it has locked.  A child that is
-forked while another thread is in such a stretch inherits that state half-made, and nothing in the child can mend it: it
-would read without a lock, or wait for a lock that no thread holds.  So a fork waits here until every such stretch has
-ended (https://sqlite.org/howtocorrupt.html §2.6), and for imports under way, which a child could never finish.
+SQLite has process-wide state: locks, and a table of the files that it has locked. A child that is forked while another
+thread is in such a section inherits that state half-updated and cannot repair it: it would read without a lock, or wait
+for a lock that no thread holds. So a fork waits until all sections have ended (https://sqlite.org/howtocorrupt.html
+§2.6). It also waits for imports in progress, which a child could never finish.
 
-Both sides look again and again, and hold no lock: a lock could be kept for ever by a thread that a signal interrupted.
+Both sides poll instead of holding a lock, because a thread that a signal interrupts could keep a lock forever.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from .request import Deadline
 _PATIENCE: Final = 30.0
 _PATIENCE_WITH_IMPORTS: Final = 3.0
 
-_PAUSE: Final = 0.0005  # seconds between two looks
+_PAUSE: Final = 0.0005  # seconds
 _AT_ONCE: Final = Deadline(0)
 
 # What threads import on this library's behalf.  A module of the program may be imported for as long as that runs, and
@@ -31,29 +31,29 @@ _IMPORTED: Final = (sys.stdlib_module_names | {"factorywager", "apsw", "cryptogr
 
 
 class Undivided:
-    """Stretches of any number of threads at once, which may nest; a fork is between them.
+    """Delays forks until no thread is in a critical section. Sections may overlap and nest.
 
     Use::
 
-        with undivided:
+        with fork_guard:
             ...
 
     Attributes:
-        broken: whether this process was forked in the middle of a stretch all the same: by the very thread that was in
-            it (a signal handler), or because it did not end in time.
+        broken: whether this process was forked inside a section anyway, either by the thread that was in it (a signal
+            handler) or because the section did not end in time.
     """
 
     __slots__ = ("_forkers", "_inside", "broken")
 
     def __init__(self) -> None:
         self.broken = False
-        self._inside: dict[int, int] = {}  # by thread, how many stretches it is in
-        self._forkers: dict[int, bool] = {}  # by thread that is about to fork, whether all stretches have ended
+        self._inside: dict[int, int] = {}  # nesting depth by thread
+        self._forkers: dict[int, bool] = {}  # by thread that is about to fork: whether all sections have ended
 
-    # --- the stretches ------------------------------------------------------------------------
+    # --- critical sections --------------------------------------------------------------------
 
     def enter(self, deadline: Deadline | None = None) -> bool:
-        """Begin a stretch.
+        """Enter a critical section.
 
         Args:
             deadline: until when to wait for a fork under way; ``None`` for as long as it takes.
@@ -65,7 +65,7 @@ class Undivided:
         if me in inside:
             inside[me] += 1
             return True
-        # Announced before looking: a thread that forks looks the other way round, so one of the two sees the other.
+        # Register first, then check. A forking thread does the same, so one of the two sees the other.
         inside[me] = 1
         if not self._forkers or me in self._forkers:
             return True
@@ -73,7 +73,7 @@ class Undivided:
         return self._enter_later(me, deadline)
 
     def try_enter(self) -> bool:
-        """Begin a stretch unless a fork is under way.  Waits for nothing."""
+        """Enter a critical section without waiting, unless a fork is in progress."""
         return self.enter(_AT_ONCE)
 
     def _enter_later(self, me: int, deadline: Deadline | None) -> bool:
@@ -91,7 +91,7 @@ class Undivided:
             self._inside.pop(me, None)
 
     def leave(self) -> None:
-        """End a stretch."""
+        """Leave a critical section."""
         me, inside = get_ident(), self._inside
         if inside[me] == 1:
             del inside[me]
@@ -100,7 +100,7 @@ class Undivided:
 
     @property
     def outermost(self) -> bool:
-        """Whether this thread is in exactly one stretch."""
+        """Whether this thread is in a section that is not nested in another."""
         return self._inside.get(get_ident()) == 1
 
     def __enter__(self) -> None:
@@ -112,7 +112,7 @@ class Undivided:
     # --- the fork -----------------------------------------------------------------------------
 
     def before_fork(self) -> None:
-        """Wait until no thread is in a stretch, and let none begin one."""
+        """Wait until no thread is in a critical section, and block new ones."""
         me = get_ident()
         began = time.monotonic()
         while True:
@@ -133,10 +133,10 @@ class Undivided:
         self._forkers.pop(get_ident(), None)
 
     def after_fork(self) -> None:
-        """Forget the parent's other threads, which are in no stretch here."""
+        """Forget the sections of the parent's other threads, which do not exist in the child."""
         me = get_ident()
         depth = self._inside.get(me, 0)
-        # A thread may have announced a stretch and not have begun it, so what the wait saw is what counts.
+        # A thread may have registered a section without entering it, so trust what `before_fork` saw.
         self.broken = self.broken or bool(self._inside and not self._forkers.get(me))
         self._inside.clear()
         if depth:

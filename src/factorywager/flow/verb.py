@@ -1,4 +1,4 @@
-"""`verb`: a method that is declared once; it returns a value in one facade and an awaitable in the other."""
+"""The `verb` decorator: define a method once, for both the blocking and the asyncio facade."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ F = TypeVar("F", bound=Callable[..., Any])
 
 
 class Blocking:
-    """Mix-in: this facade's verbs block and give their values."""
+    """Mix-in for a facade whose verbs block and return their result."""
 
     _drive = staticmethod(blocking.run)
 
@@ -29,7 +29,7 @@ class Blocking:
 
 
 class Asynchronous:
-    """Mix-in: this facade's verbs are plain functions that give awaitables."""
+    """Mix-in for a facade whose verbs are plain functions that return awaitables."""
 
     @staticmethod
     def _drive(flow: Flow[T]) -> Coroutine[Any, Any, T]:
@@ -78,7 +78,7 @@ def _declaration(owner: type, name: str) -> object:
 
 
 def _own(method: Callable[..., Any], facade: type[Blocking] | type[Asynchronous], name: str) -> Callable[..., Any]:
-    """The method as one of the facade's own: so errors of a call, ``help()`` and signatures show what a user calls."""
+    """Copy a method for the facade, so that errors, ``help()`` and signatures show the public name."""
     own: Any = FunctionType(method.__code__, method.__globals__, name, method.__defaults__, method.__closure__)
     functools.update_wrapper(own, method)
     del own.__wrapped__
@@ -116,9 +116,9 @@ def _awaited(method: Callable[..., Flow[T]], drive: Callable[[Flow[T]], Any]) ->
 
 
 def _marked(function: F) -> F:
-    """Have a function that returns coroutines count as a coroutine function.
+    """Mark a function that returns coroutines as a coroutine function.
 
-    Frameworks run every other one on a thread, and drop what it returns; `unittest.mock` replaces it by one whose
+    Otherwise frameworks run it on a thread and drop its result, and `unittest.mock` replaces it with a mock whose
     results cannot be awaited.
     """
     if sys.version_info >= (3, 12):

@@ -1,4 +1,6 @@
-"""Read the files in which developers keep credentials: a module for each format turns bytes into `Found` values.
+"""Parsers for the files in which developers keep credentials.
 
-`classification` proposes which of these values are secrets.  There is no I/O.
+Each format has a module that turns bytes into `FoundValue` tuples.
+
+`classification` proposes which of these values are secrets. There is no I/O.
 """

@@ -193,7 +193,7 @@ class Suspicion(NamedTuple):
 
 
 class Judgement(NamedTuple):
-    """The result of judging a value.
+    """Whether a value is probably a secret, and why or why not.
 
     Attributes:
         suspicion: why it is probably a secret; ``None`` if it is not.

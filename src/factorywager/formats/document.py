@@ -1,7 +1,7 @@
-"""`Document`: a file's text, with the byte offset and the line of each character; and the checks of every format.
+"""`Document`: a file's text with byte offsets and line numbers, and the helpers that all formats share.
 
-Few parsers report where a value is.  A format then finds the place itself and has it proved: `verified` writes a
-marker in each place and reads the file again, and a value whose marker does not come back exactly has no place.
+Few parsers report where a value is, so a format finds the position itself. `verify_places` then writes a marker at each
+position and parses the file again. A value whose marker does not come back exactly cannot be rewritten.
 """
 
 from __future__ import annotations
@@ -165,7 +165,7 @@ class Document:
             self.refuse(0, "unsupported line endings (carriage return only)", _WITH_NEWLINES)
 
     def misread(self, line: int, what: str, hint: str | None = None) -> NoReturn:
-        """Refuse a line that is not of the format, or the one above it if that has marks that belong into no format.
+        """Raise a syntax error for a line, with a better hint if it or the line above has copy-and-paste artifacts.
 
         Raises:
             CorruptError: always.
@@ -283,7 +283,7 @@ def quoted(text: str) -> str:
 
 
 def verified(raw: bytes, founds: list[Found], reread: Callable[[bytes], Mapping[str, str]]) -> list[Found]:
-    """The same values, with only those places where writing changes that value and nothing else.
+    """Return the values, keeping only the places where a write changes that value and nothing else.
 
     Args:
         reread: reads a file as its tool does, by key; it may raise `CorruptError`.

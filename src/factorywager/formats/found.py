@@ -1,4 +1,4 @@
-"""`Found`: one value of a file and its places, so that the file can be rewritten without it."""
+"""`FoundValue`: a value in a file and its positions, so that the file can be rewritten without it."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ class Owner(NamedTuple):
 
 
 class Found(NamedTuple):
-    """One value.
+    """A value that was read from a file.
 
     Attributes:
         key: its name, unique within the file: ``API_TOKEN``, ``default.aws_secret_access_key``.

@@ -1,4 +1,4 @@
-"""`parsed`: reads JSON as people write it, with comments and last commas, and explains the mistake in any other text.
+"""Parse JSON with comments and trailing commas, and explain syntax errors in plain words.
 
 .NET's ``appsettings.json``, TypeScript's and VS Code's files have both.
 

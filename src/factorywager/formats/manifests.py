@@ -1,4 +1,4 @@
-"""Kubernetes' manifests in YAML and JSON, and what clouds' commands print: distinguish members in base64.
+"""Decode the base64 members of Kubernetes manifests and of cloud CLI output.
 
 The ``data`` of a ``kind: Secret`` is base64, and kubectl refuses the whole file for anything else there
 (kubernetes.io/docs/concepts/configuration/secret).  So its values are read as a program in the cluster gets them, and

@@ -1,4 +1,4 @@
-"""Names that may be shown: a file's text becomes part of a key only where it does not look like a secret.
+"""Redact the parts of a file's keys that look like secrets, so that the keys are safe to show.
 
 A key is printed, listed, stored as an entry's name and written into references.  The formats take names only from
 where they define them, but people put tokens there too: as a login, as a member's name, as a title.

@@ -80,7 +80,7 @@ class ToolFile:
 
 
 class Discreet:
-    """A format whose keys can be shown; see `names`."""
+    """Wraps a format to redact secret-looking parts of its keys (`names`), and to pin the values of sops files."""
 
     def __init__(self, form: Format) -> None:
         self._form = form

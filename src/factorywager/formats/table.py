@@ -1,4 +1,4 @@
-"""`Layout`: a table's separator, its spaces and its quotes; and its rows, each field with its place.
+"""Detect a CSV file's delimiter, padding and quoting, and read its cells with their positions.
 
 The rows are those of `csv`, which reports no places; `Layout.rows` finds them.
 

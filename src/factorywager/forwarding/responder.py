@@ -21,7 +21,8 @@ _MAX_REFUSED: Final = 20  # names in one audit record; the other side chooses th
 
 
 class Responder:
-    """
+    """Answers the other side's requests, and records them in the audit log.
+
     Args:
         operations: the store that the values came from. Only its audit log is used.
     """

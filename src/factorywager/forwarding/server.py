@@ -22,7 +22,8 @@ class _Client:
 
 
 class Server:
-    """
+    """A single-threaded server that answers one request per connection.
+
     Args:
         answer: returns the response to a request.
     """

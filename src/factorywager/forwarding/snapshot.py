@@ -1,4 +1,4 @@
-"""`Snapshot`: everything that the other side may learn."""
+"""The secrets and names that the other side of a forwarded connection may read."""
 
 from __future__ import annotations
 

@@ -35,7 +35,8 @@ _WRAPPER: Final = (
 
 
 class SshLine(NamedTuple):
-    """
+    """The arguments of `fw ssh`, split into fw's options, ssh's options, the host and the command.
+
     Attributes:
         own: the long options, which are fw's, since ssh has none.
         options: ssh's options, with their values.

@@ -1,4 +1,4 @@
-"""`attention`: entries that need attention: due, leaked, not the team's, refused, unused, or without a policy."""
+"""Finds entries that need attention: due, leaked, out of sync with the team, blocked, unused, or without a policy."""
 
 from __future__ import annotations
 

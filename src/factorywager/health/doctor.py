@@ -1,4 +1,4 @@
-"""The examination behind `factorywager doctor`: the system, each store, the default store, a real round trip."""
+"""The checks of `fw doctor`: the system, each store, the default store, and a read/write test."""
 
 from __future__ import annotations
 

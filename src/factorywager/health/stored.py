@@ -1,4 +1,4 @@
-"""Checks of stored files besides vaults: the audit log, a project's files here, the user's, and records of projects."""
+"""Checks stored files other than vaults: the audit log, team file, manifest, stores.toml and project records."""
 
 from __future__ import annotations
 

@@ -1,10 +1,8 @@
-"""Versions and expiry dates of entries in stores that keep neither.
+"""Previous versions and expiry dates for stores that support neither.
 
-`archived.Archived` is such a store with both abilities; `archive.Archive` is where they come from, a vault of records
-beside the main vault (docs/adr/0022-history.md).
-
-`History` is the link that gives an operating system's store the two.  Nothing else is imported, and no file is opened,
-unless the history has something to do.
+`HistoryMiddleware` wraps a keyring in a `store.HistoryStore`, which adds both. They are kept in an
+`archive.HistoryArchive`, a record vault next to the main vault (docs/adr/0022-history.md). Nothing else is imported,
+and no file is opened, unless an operation needs the history.
 """
 
 from __future__ import annotations
@@ -35,9 +33,10 @@ _READING: Final = frozenset({Verb.GET, Verb.GET_MANY})
 
 
 class History:
-    """
+    """The middleware that adds previous versions and expiry dates to a keyring.
+
     Args:
-        keeping: whether values that are replaced are kept.
+        keeping: whether to save values that are replaced.
     """
 
     verbs = _ALWAYS | _READING | {Verb.LIST}

@@ -1,4 +1,4 @@
-"""`Archive`: former values of one store's entries, and their expiry dates, in a vault that is sealed in that store."""
+"""Previous versions and expiry dates of one store's secrets, in a vault whose key is in that store."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ class Past(NamedTuple):
 
 
 class Date(NamedTuple):
-    """An expiry date, and the time when it was set: it belongs to the value that the entry had then."""
+    """An expiry date and when it was set. It applies only to the value that the secret had at that time."""
 
     expires: datetime
     since: datetime

@@ -1,4 +1,4 @@
-"""`Archived`: a store that keeps neither versions nor expiry dates, combined with an archive that keeps both."""
+"""`HistoryStore`: adds previous versions and expiry dates to a store that supports neither."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ _UNREADABLE: Final = (AccessDeniedError, AmbiguousError, CorruptError)
 
 
 class Archived:
-    """The store for verbs that change an entry, or read its history.
+    """Wraps a keyring with a `HistoryArchive`, for verbs that change a secret or read its history.
 
     Writing and deleting succeed even if the archive fails: then there is a `HistoryWarning`, or an error if an expiry
     date was given and is lost.

@@ -1,13 +1,13 @@
-"""Short-lived credentials: obtained for one run of a program, renewed while it lives, revoked at its end.
+"""Leases: short-lived credentials that are obtained for one run, renewed while it lasts, and revoked at its end.
 
-No lease is lost, whatever is killed: the key that revokes a lease is written down before anything is obtained.
+No lease is lost if a process is killed: the key that revokes it is recorded before anything is obtained.
 
-===============  ====================================================================================================
-`lease`          the record of a lease, and the interface of its lender
-`openbao`        a lender: an OpenBao server, with its database engine or its token roles
-`aws` …          a lender for each issuer that `lease.ISSUERS` names
-`command`        a lender: a program that the user names
-`register`       the sealed ledger of the leases that are open, of all runs
-`leases.Leases`  the leases of one run
-===============  ====================================================================================================
+=====================  ==========================================================================
+`lease`                the record of a lease, and the `LeaseIssuer` protocol
+`openbao`              an issuer: an OpenBao server, with its database engine or its token roles
+`aws` …                an issuer for each entry of `lease.ISSUERS`
+`command`              an issuer: a program that the user specifies
+`lease_ledger`         the encrypted ledger of the open leases of all runs
+`leases.LeaseManager`  the leases of one run
+=====================  ==========================================================================
 """

@@ -134,10 +134,10 @@ _REFUSALS: Final[tuple[tuple[str, type[FactoryWagerError], str, str], ...]] = (
 
 
 class AwsLender(TimedLender):
-    """See the module, and `Lender`.
+    """A `LeaseIssuer` for AWS STS sessions.
 
     Args:
-        means: the source's table ``aws``.
+        means: the source's ``aws`` table.
     """
 
     def __init__(self, means: Mapping[str, Any], environment: Mapping[str, str], auth: Auth | None) -> None:

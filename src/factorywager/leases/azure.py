@@ -27,7 +27,7 @@ _OUTDATED: Final = "AADSTS7000222"
 
 
 class AzureLender(TimedLender):
-    """See the module, and `Lender`."""
+    """A `LeaseIssuer` for Azure access tokens."""
 
     def __init__(self, means: Mapping[str, Any], environment: Mapping[str, str]) -> None:
         super().__init__("Azure", _LONGEST)

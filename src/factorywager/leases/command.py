@@ -37,7 +37,7 @@ _PAGE: Final = "see the protocol in docs/guides/leases.md"
 
 
 class CommandLender:
-    """See the module, and `Lender`."""
+    """A `LeaseIssuer` that runs the user's program to obtain, renew and revoke credentials."""
 
     def __init__(self, known: Mapping[str, Any], environment: Mapping[str, str]) -> None:
         self._argv: list[str] = list(known["argv"])

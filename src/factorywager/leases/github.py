@@ -84,7 +84,10 @@ class GitHubAnswer(NamedTuple):
 
 
 class GitHubLender(TimedLender):
-    """See the module, and `Lender`.  The key has the token; before there is one, it is the end that it would have."""
+    """A `LeaseIssuer` for the installation tokens of a GitHub App.
+
+    The lease's key holds the token. Until there is one, it holds the time at which the token would expire.
+    """
 
     def __init__(self, known: Mapping[str, Any], environment: Mapping[str, str], auth: Auth | None) -> None:
         super().__init__("GitHub", _LASTS)

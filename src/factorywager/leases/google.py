@@ -53,7 +53,7 @@ class _Identity:
 
 
 class GoogleLender(TimedLender):
-    """See the module, and `Lender`."""
+    """A `LeaseIssuer` for the access tokens of a Google Cloud service account."""
 
     def __init__(self, means: Mapping[str, Any], environment: Mapping[str, str]) -> None:
         self._account = str(means["account"])

@@ -36,7 +36,10 @@ _LEAST: Final = 600  # seconds (`MinTokenAgeSec` in pkg/apis/authentication/vali
 
 
 class KubernetesLender(TimedLender):
-    """See the module, and `Lender`.  The key names the Secret object, or is the end of a token without one."""
+    """A `LeaseIssuer` for Kubernetes service account tokens.
+
+    The lease's key names the Secret object, or holds the expiry time of a token that has none.
+    """
 
     def __init__(self, known: Mapping[str, Any], environment: Mapping[str, str]) -> None:
         self._known = known

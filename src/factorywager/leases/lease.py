@@ -1,4 +1,4 @@
-"""`Lease`: the record of a short-lived credential; `Lender`: the interface of its issuer."""
+"""The record of a lease, the protocol for its issuer, and the base class for issuers that cannot revoke."""
 
 from __future__ import annotations
 
@@ -25,13 +25,13 @@ ISSUERS: Final = {
 
 
 class Lease(NamedTuple):
-    """The data that finds a lease again.  It holds no value.
+    """Everything needed to find a lease again. It holds no value.
 
     Attributes:
-        source: the name of its source in the project's file.
+        source: the name of its source in the manifest.
         project: the project's name.
-        kind: the lender's: ``openbao``, ``command``, or one of `ISSUERS`.
-        means: everything that this lender needs besides the key.
+        kind: the kind of issuer: ``openbao``, ``command``, or one of `ISSUERS`.
+        means: the issuer's configuration: everything it needs besides the key.
         holder: the name of the file that the run with this lease locks.
     """
 
@@ -59,12 +59,12 @@ Auth: TypeAlias = Callable[[str, Deadline], Flow[Secret | None]]
 
 
 class Granted(NamedTuple):
-    """The credentials that a lender issues.
+    """The credentials of a lease.
 
     Attributes:
-        values: by their names at the lender.
+        values: by the issuer's names for them.
         key: revokes them from now on.
-        seconds: how long they last, unless they are renewed; ``None`` for no end.
+        seconds: how long they last unless they are renewed; ``None`` if they do not expire.
     """
 
     values: Mapping[str, Secret]
@@ -73,7 +73,7 @@ class Granted(NamedTuple):
 
 
 class Lender(Protocol):
-    """The lender of one lease.  Each verb but `obtain` may be repeated."""
+    """Obtains, renews and revokes one lease. Every method except `obtain` may be repeated."""
 
     def begin(self, terms: Terms) -> Flow[Secret]:
         """The key that revokes everything obtained with it; nothing is obtained yet."""
@@ -129,7 +129,7 @@ def lease_of(
 
 
 class TimedLender:
-    """The common part of lenders whose issuer revokes nothing: what they issue ends by itself.
+    """Base class for issuers that cannot revoke credentials, which expire instead.
 
     The key of such a lease is the time of its end.
 

@@ -1,4 +1,4 @@
-"""`Leases`: the leases of one run, each obtained once, renewed while it is needed, and revoked at the end."""
+"""Manages the leases of one run: obtains each once, renews it while needed, and revokes it at the end."""
 
 from __future__ import annotations
 
@@ -45,11 +45,11 @@ class _Held:
 
 
 class Leases:
-    """See the module.
+    """The leases of one run.
 
     Args:
-        operations: the store, beside whose entries open leases are written down.
-        environment: contains logins at servers; programs are started with it.
+        operations: the store, beside which open leases are recorded.
+        environment: has the credentials for servers; programs are started with it.
 
     Attributes:
         report: shows a line to the user.

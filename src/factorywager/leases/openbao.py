@@ -57,7 +57,7 @@ def means(path: str, environment: Mapping[str, str], request: Mapping[str, Any] 
 
 
 class OpenBao:
-    """See the module, and `Lender`."""
+    """A `LeaseIssuer` for credentials from an OpenBao server."""
 
     def __init__(self, known: Mapping[str, Any], environment: Mapping[str, str]) -> None:
         path = str(known["path"])

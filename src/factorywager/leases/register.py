@@ -1,7 +1,7 @@
-"""`Register`: the sealed ledger of the open leases of every run on one store.
+"""The encrypted ledger of the open leases of all runs on one store.
 
-A run locks a file for as long as it has leases, and the system releases that lock however the run ends.  So a lease
-whose file is not locked is left over.
+A run locks a file for as long as it has leases, and the system releases that lock however the run ends. So a lease
+whose file is not locked is orphaned.
 """
 
 from __future__ import annotations
@@ -30,11 +30,11 @@ _KEY = "key"  # what revokes it
 
 
 class Register:
-    """See the module.
+    """Records open leases, and revokes those whose run has ended.
 
     Args:
-        operations: the store, which keeps the key of the ledger.
-        environment: for lenders; see `lender_of`.
+        operations: the store, which keeps the ledger's key.
+        environment: for issuers; see `create_lease_issuer`.
     """
 
     def __init__(self, operations: Operations, environment: Mapping[str, str]) -> None:

@@ -1,76 +1,71 @@
-"""Journals for changes of several steps, so that a crash at any instruction loses nothing.
+"""Journals that make multi-step changes crash-safe.
 
-A capability that makes such changes (migration, rotation, sync, leases, integrations) defines a `Room` with its items,
-and acts in this order: hold the lock, write down the intent, act, write down the outcome.  A run that was killed is
-found in the journals, and resumed or undone.  A rotation of one login, complete::
+A feature that makes such changes (migration, rotation, sync, leases, integrations) defines a `JournalKind` for its
+items, and works in this order: take the lock, record the intent, act, record the outcome. A run that was killed is
+found in the journals, and is resumed or undone. This is a complete rotation of one login::
 
     from typing import NamedTuple
 
-    from factorywager.ledger.journal import Codec, Stage
-    from factorywager.ledger.records import Room
     from factorywager.model.stored_format import StoredFormat
     from factorywager.operations import checked
+    from factorywager.records.journal import Codec, Stage
+    from factorywager.records.reader import JournalKind
 
-
-    class Login(NamedTuple):  # the item: one login, and how far its rotation is
+    class Login(NamedTuple):  # the item: one login and the progress of its rotation
         name: str
         state: str  # minted, installing, installed
 
     FORMAT = StoredFormat("the record of a rotation", 1)
-    ROOM = Room("rotations", "rotation", Codec(FORMAT, Login._asdict, lambda document: Login(**document)))
-
+    ROOM = JournalKind("rotations", "rotation", Codec(FORMAT, Login._asdict, lambda document: Login(**document)))
 
     def rotate(records, operations, target, ref, now):
-        ledger = yield from records.hold()  # one process at a time, until it is closed
+        writer = yield from records.open_writer()  # one process at a time, until it is closed
         try:
-            kept = {"new": target.mint(), "old": (yield from operations.require(ref))}
-            journal = yield from ledger.begin([Login(ref.name, "minted")], kept, now)  # durable before any act
-            yield from forwards(ledger, journal, operations, target, ref)
+            saved = {"new": target.mint(), "old": (yield from operations.require(ref))}
+            journal = yield from writer.begin([Login(ref.name, "minted")], saved, now)  # durable before any step
+            yield from forwards(writer, journal, operations, target, ref)
         finally:
-            ledger.close()
+            writer.close()
 
-
-    def forwards(ledger, journal, operations, target, ref):
-        # from wherever the rotation is to its end; every act can be repeated
+    def forwards(writer, journal, operations, target, ref):
+        # finish the rotation from any point; every step is idempotent
         (login,) = journal.items
-        new = yield from ledger.kept(journal, "new")
+        new = yield from writer.read_saved(journal, "new")
         if login.state != "installed":
-            journal = yield from ledger.advance(journal, 0, login._replace(state="installing"))
+            journal = yield from writer.update_item(journal, 0, login._replace(state="installing"))
             target.install(new)
-            journal = yield from ledger.advance(journal, 0, login._replace(state="installed"))
+            journal = yield from writer.update_item(journal, 0, login._replace(state="installed"))
         yield from checked.overwrite(operations, ref, new)
-        yield from ledger.reach(journal, Stage.DONE)
+        yield from writer.set_stage(journal, Stage.DONE)
 
-
-    def backwards(ledger, journal, operations, target, ref):
-        # from wherever the rotation is to where it began
-        journal = yield from ledger.reach(journal, Stage.UNDOING)
-        old = yield from ledger.kept(journal, "old")
+    def backwards(writer, journal, operations, target, ref):
+        # undo the rotation from any point
+        journal = yield from writer.set_stage(journal, Stage.UNDOING)
+        old = yield from writer.read_saved(journal, "old")
         target.install(old)
         yield from checked.overwrite(operations, ref, old)
-        yield from ledger.drop(journal)
-
+        yield from writer.drop(journal)
 
     def repair(records, operations, target, ref, now, undo):
-        # resume or undo what was interrupted; undoing that was interrupted is always resumed
-        ledger = yield from records.hold()
+        # resume or undo interrupted runs; an interrupted undo is always resumed
+        writer = yield from records.open_writer()
         try:
-            for journal in (yield from ledger.sweep(now)):
+            for journal in (yield from writer.drop_expired(now)):
                 if journal.unfinished:
                     back = undo or journal.stage is Stage.UNDOING
-                    yield from (backwards if back else forwards)(ledger, journal, operations, target, ref)
+                    yield from (backwards if back else forwards)(writer, journal, operations, target, ref)
         finally:
-            ledger.close()
+            writer.close()
 
 (tests/ledger/test_rotation.py runs this text, and kills it at every line.)
 
-=====================  ==============================================================================================
-`records.Records`      looks: journals, without the lock and without writing; `hold` takes the lock
-`ledger.Ledger`        writes, under the lock: begin, advance an item, reach a stage, drop, sweep, forget
-`journal.Journal`      one run: its stage and its items, each as it last advanced
-`fingerprints`         show whether two values are the same, without the values
-`keys`, `signing`      the store's keys for fingerprints, seals and signatures
-`leaks`                records of leaked and revoked values
-`sealed`               the vaults of all these records
-=====================  ==============================================================================================
+======================  ==============================================================================
+`reader.JournalReader`  reads journals without the lock; `open_writer` takes the lock
+`writer.JournalWriter`  begins, updates and drops runs while holding the lock
+`journal.Journal`       one run: its stage and the latest state of its items
+`fingerprints`          compare two values without keeping them
+`keys`, `signing`       the store's keys for fingerprints, seals and signatures
+`leaks`                 records of leaked and revoked values
+`vaults`                the encrypted vaults that hold all these records
+======================  ==============================================================================
 """

@@ -1,7 +1,7 @@
-"""`Journal`: the plan of a run, written down before the run begins, and its progress.
+"""`Journal`: the plan of a multi-step run, recorded before the run begins, and its progress.
 
-It holds no value: a value or a file appears in it as a fingerprint.  `Moving` finds its files after the home directory
-has got a different path.
+A journal never contains a secret: values and files appear as fingerprints. `HomeRelocation` finds a journal's files
+after the home directory has moved.
 """
 
 from __future__ import annotations
@@ -52,7 +52,7 @@ class Journal(NamedTuple, Generic[Item]):
 
 
 class Codec(NamedTuple, Generic[Item]):
-    """The JSON form of one ledger's items.
+    """Converts the items of one `JournalKind` to and from JSON.
 
     Attributes:
         form: the items' format; its number rises whenever an earlier version could not read them any more.
@@ -81,7 +81,7 @@ class Codec(NamedTuple, Generic[Item]):
 
 
 def opened(items: Sequence[Item], begun: int, seconds: int) -> Journal[Item]:
-    """The journal of a run that begins now.
+    """Create the journal of a new run.
 
     Args:
         begun: seconds since 1970.
@@ -120,7 +120,7 @@ def decoded(raw: bytes, codec: Codec[Item]) -> Journal[Item]:
 
 
 def encoded_item(item: Item, codec: Codec[Item]) -> bytes:
-    """An item that has advanced, as bytes.  It has its own number, because its journal may be of an earlier form."""
+    """Encode an updated item with its own format version, because its journal may use an older one."""
     from json import dumps
 
     document, number = codec.encode(item), codec.form.number
@@ -143,22 +143,23 @@ HOME_NAME: Final = "home"
 
 
 class Moving(NamedTuple):
-    """Finds a user's files again after the home directory has got a different path: on a new machine, under a new name.
+    """Maps a journal's paths to the current home directory, for example on a new machine.
 
-    Journals have absolute paths, which earlier versions read too.  Beside each journal lies the home's path then.
+    Journals hold absolute paths, because older releases read them too, so the home directory is saved with each
+    journal.
 
     Attributes:
-        before, now: the home directory when a path was written down, and the present one.
+        before, now: the home directory when the path was recorded, and the current one.
     """
 
     before: str
     now: str
 
     def __call__(self, path: str) -> str:
-        """The path of the same file today.
+        """Return the current path of a recorded file.
 
-        The old home may still exist, as another user's.  But ``HOME`` may also have a different value for the moment:
-        so a file that exists only in the old home is meant.
+        The old home may still exist and belong to another user, so the new path is preferred. But ``HOME`` may also be
+        changed only temporarily, so a file that exists only in the old home is used there.
         """
         own = f"{self.before}{os.sep}"
         if self.before == self.now or not path.startswith(own):

@@ -1,10 +1,10 @@
-"""Records of values that others may have seen, and of revoked values, by their fingerprints.
+"""Records of leaked and revoked values, identified by their fingerprints.
 
-A leak is about one value of an entry.  It is *open* while the entry has that value; a rotation or a person closes it by
-replacing the value.  From then on the old value is searched for until it is *revoked*: the program has done it, or a
-person has reported it.  The records lie in a vault that is sealed in the store, and hold no value.
+A leak concerns one value of a secret. It is *open* while the secret still has that value, and is closed by replacing
+the value. Scans then search for the old value until it is *revoked*, either by FactoryWager or as reported by the user.
+The records are kept in an encrypted vault whose key is in the store, and contain no values.
 
-A record of a protected value also has the fingerprint of its stored form, so that it can be compared without a prompt.
+The record of a protected value also has the fingerprint of its stored form, so it can be compared without a prompt.
 """
 
 from __future__ import annotations
@@ -68,7 +68,7 @@ class Leak(NamedTuple):
 
 
 class KnownValues(NamedTuple):
-    """The records about the values of a store.
+    """A store's records of leaked and revoked values.
 
     Attributes:
         leaks: by entry, the latest of each first.
@@ -129,7 +129,7 @@ def note(operations: ChainedOperations, found: Mapping[Ref, str], now: int) -> F
 
 
 def known(operations: ChainedOperations) -> Flow[list[Leak]]:
-    """The leaks, by entry, the latest of each first: all but those that were over when the next one came.
+    """List the leaks by secret, newest first, except those that were already revoked when a later one was recorded.
 
     The entries' values are read, to see whether they are new; nothing is written.
 
@@ -139,7 +139,7 @@ def known(operations: ChainedOperations) -> Flow[list[Leak]]:
 
 
 def recorded(operations: ChainedOperations, infos: Iterable[Info]) -> Flow[list[Leak]]:
-    """The same leaks, without reading an entry's value: one that was set again counts as replaced.
+    """Like `list_leaks`, but without reading values: a secret that was written again counts as replaced.
 
     Args:
         infos: the entries that there are.
@@ -169,7 +169,7 @@ def recorded(operations: ChainedOperations, infos: Iterable[Info]) -> Flow[list[
 
 
 def look(operations: ChainedOperations) -> Flow[KnownValues]:
-    """All records; see `known`.
+    """Read all leak and revocation records. See `list_leaks`.
 
     .. versionadded:: 1.4
     """

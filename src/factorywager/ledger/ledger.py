@@ -1,4 +1,4 @@
-"""`Ledger`: write records while holding their lock."""
+"""`JournalWriter`: write journals while holding their lock."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _IDLE: Final = 86_400  # seconds without a run, after which it is not certain th
 
 
 class Ledger(Generic[Item]):
-    """The records, held; made by `Records.hold`.
+    """Exclusive write access to the journals of one kind. `JournalReader.open_writer` creates it.
 
     Every method that writes is one change of the records' vault: a crash leaves all of it or nothing.
 
@@ -81,7 +81,7 @@ class Ledger(Generic[Item]):
             self._has_key = True
 
     def advance(self, journal: Journal[Item], number: int, item: Item) -> Flow[Journal[Item]]:
-        """Write down the progress of one item: before an act its intent, after the act its outcome.
+        """Record an item's progress: the intent before a step, and the outcome after it.
 
         Args:
             number: the item's index in `Journal.items`.
@@ -142,8 +142,10 @@ class Ledger(Generic[Item]):
         return [journal for journal in journals if journal not in over]
 
     def forget(self, journals: Sequence[Journal[Item]]) -> Flow[None]:
-        """Drop these runs, and seal what is left under a new key: a copy of a dropped record elsewhere opens only with
-        the key of the store, as its entries do."""
+        """Drop these runs and rekey the vault.
+
+        An old copy of a dropped record can then only be opened with the store's own key, like the store's secrets.
+        """
         yield from self.drop(*journals)
         if (yield from self._admin.status(self.records.terms())).exists:
             yield from self._admin.rekey(None, self.records.terms())

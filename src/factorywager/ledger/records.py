@@ -1,12 +1,12 @@
-"""`Records`: the sealed vault with all that is needed to resume and undo runs of several steps.
+"""`JournalReader`: read the encrypted vault that holds the data for resuming and undoing runs.
 
-Each `Room` has one per store, in ``ROOM/STORE`` below the main vault's directory.  Its key is sealed in that store, so
-that only users who can read the entries can resume and undo.  It holds the journals, what is kept with them (files as
-they were, former values), and the key of their fingerprints, so that none of these can be lost without the others.
-Nothing of it is among the user's entries.
+Each `JournalKind` has one vault per store, in ``KIND/STORE`` below the main vault's directory. Its key is kept in that
+store, so only users who can read the secrets can resume and undo. The vault holds the journals, the values saved with
+them (original files, previous versions), and the key of their fingerprints, so that none of these can be lost without
+the others. None of it appears among the user's secrets.
 
-The names in the vault are a stored format too.  The record ``format`` has its number; there is none as long as it is 1.
-It keeps its name and service in every later form, so that this version never overlooks such records.
+The names inside the vault are a stored format too. The record ``format`` holds its version, and is absent for version
+1. Every later format keeps that record's name and service, so that this release always notices a newer one.
 """
 
 from __future__ import annotations
@@ -52,7 +52,7 @@ _HOME: Final = f"/kept/{HOME_NAME}"
 
 
 class EarlierRecords(Protocol):
-    """A records' vault with runs from before this module, read as if they had its form."""
+    """Presents journals in a legacy layout as if they had the current one."""
 
     def list(self, service: str, terms: Terms) -> Flow[list[Info]]: ...
 
@@ -66,10 +66,10 @@ class EarlierRecords(Protocol):
 
 
 class EarlierRoom(NamedTuple):
-    """A room that is older than this module.
+    """The legacy layout of a `JournalKind` that predates this module.
 
     Attributes:
-        service: of everything in its records' vault then.
+        service: the service under which the legacy records are stored.
         open: imports and returns the reader.
     """
 
@@ -78,14 +78,14 @@ class EarlierRoom(NamedTuple):
 
 
 class Room(NamedTuple, Generic[Item]):
-    """A kind of runs that has records of its own, such as migrations.
+    """A kind of run that has its own journals, such as migrations.
 
     Attributes:
         name: a plural noun, for the directory and for messages: ``migrations``.
         one: its singular, for messages: ``migration``.
-        codec: how its items are written.
-        earlier: ``None`` for a room that has always had a ledger.
-        moved: an item with its paths as they are today, for items that have some.
+        codec: how its items are serialized.
+        earlier: its legacy layout, or ``None`` if it never had one.
+        moved: updates an item's paths after the home directory has moved; ``None`` if items have no paths.
     """
 
     name: str
@@ -96,7 +96,7 @@ class Room(NamedTuple, Generic[Item]):
 
 
 class Records(Generic[Item]):
-    """The records of one room's runs on one store.  This class only reads; `Ledger` writes, under the lock.
+    """Reads the journals of one kind for one store. `JournalWriter` writes them, under the lock.
 
     Args:
         store: the store that the runs work on; it keeps the key that opens the records.
@@ -124,7 +124,7 @@ class Records(Generic[Item]):
         return cls(KeyStore(operations), room, operations.terms, operations)
 
     def find(self) -> Flow[None]:
-        """Find the records of this store's place; the methods that are called first do so themselves."""
+        """Find the directory of this store's journals. The methods that are used first call this themselves."""
         if not self._is_found:
             with self._explained():
                 directory = yield from directory_of(self.room.name, self._store, self.terms())
@@ -239,7 +239,7 @@ class Records(Generic[Item]):
         return None if key is None else Fingerprints(key, *(held[name] for name in earlier if name in held))
 
     def rehearse(self) -> Flow[None]:
-        """Refuse what `hold` would refuse, as far as that can be known; nothing is made.
+        """For a dry run: raise the errors that `open_writer` would, where possible, without creating anything.
 
         Raises:
             AccessDeniedError, PlatformError: the records cannot be written.
@@ -248,7 +248,7 @@ class Records(Generic[Item]):
         yield Work(lambda: rehearse(self.directory), self.terms().deadline)
 
     def hold(self) -> Flow[Ledger[Item]]:
-        """Become the one process that may write, until the ledger is closed.
+        """Take the lock and return the writer, which holds it until it is closed.
 
         Raises:
             DeadlineError: another process holds the lock and did not end.
@@ -308,7 +308,7 @@ class Records(Generic[Item]):
 
 
 def lasting_records(operations: ChainedOperations, room: Room[Item]) -> Flow[Records[Item]]:
-    """The records of a room's runs on a store, where later processes must find them again.
+    """Return the journal reader for a store, which must be persistent so that later processes find the journals.
 
     Raises:
         ArgumentValueError: the store's entries end with this process.

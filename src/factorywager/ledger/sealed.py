@@ -1,6 +1,6 @@
-"""Vaults of records, sealed in the store whose entries they are about; one for each room and store.
+"""Encrypted vaults for internal records, one for each kind of record and store.
 
-Only users who can read the entries can open the records.
+A vault's key is kept in the store that the records describe, so only users who can read its secrets can open them.
 """
 
 from __future__ import annotations
@@ -34,12 +34,12 @@ T = TypeVar("T")
 
 
 def vault_of(directory: str, store: Store) -> VaultStore:
-    """The vault of records, sealed in ``store``.  The user's settings for the main vault do not apply to it."""
+    """Open a record vault whose key is in ``store``. The user's settings for the main vault do not apply."""
     return VaultStore(directory, os_store=store, settings=Settings({}))
 
 
 def directories() -> list[str]:
-    """The directories with such a vault: a server's lie beside those of this machine's stores."""
+    """List the directories of all record vaults, for local and remote stores."""
     home = default_home()
     rooms = [f"{home}{os.sep}{room}" for room in sorted(os.listdir(home))] if os.path.isdir(home) else []
     found = [f"{room}{os.sep}{name}" for room in rooms if os.path.isdir(room) for name in sorted(os.listdir(room))]
@@ -53,10 +53,9 @@ def has_vault(directory: str) -> bool:
 
 
 def directory_of(room: str, store: Store, terms: Terms) -> Flow[str]:
-    """The directory of a room's records about the entries of a store.
+    """Find the directory that holds one kind of records for a store.
 
-    Stores of one name can be in several places: two servers, the files of two teams.  A directory is about the place
-    that has the key which opens it.
+    Several stores can share a name: two servers, or two team files. A directory belongs to the store that has its key.
     """
     found = first = records_home(room, store.name)
     number = 1
@@ -87,19 +86,19 @@ def prepare(directory: str) -> None:
 
 
 def rehearse(directory: str) -> None:
-    """Refuse what `prepare` would refuse, and a directory that cannot be written; nothing is made."""
+    """For a dry run: check that the directory could be created and written, without creating anything."""
     for path in _parts(directory):
         rehearse_directory(path, FAILURES)
 
 
 def _parts(directory: str) -> tuple[str, str, str]:
-    """One after the other: each must be private, also if it is there."""
+    """Return the three directory levels, outermost first. Each must be private, even if it already exists."""
     room = os.path.dirname(directory)
     return os.path.dirname(room), room, directory
 
 
 class SealedVault:
-    """Such a vault as its owner uses it: the first write makes it.
+    """An encrypted vault for internal records, created on the first write.
 
     Args:
         store: see `vault_of`.
@@ -142,7 +141,7 @@ class SealedVault:
 
 @contextmanager
 def explained(what: str, directory: str, loss: str) -> Iterator[None]:
-    """Explain such a vault in its errors, because the user did not make it.
+    """Add context to a record vault's errors, because the user did not create that vault and will not know it.
 
     Args:
         what: what is in it, a plural: ``the records of earlier migrations``.
@@ -159,7 +158,7 @@ def explained(what: str, directory: str, loss: str) -> Iterator[None]:
 
 
 def reseal(store: Store, terms: Terms) -> Flow[None]:
-    """Rekey the records of every room that are sealed in ``store``, a vault that was rekeyed.
+    """Rekey all record vaults whose keys are in ``store``, a vault that has just been rekeyed.
 
     The old key of that vault and a copy of it open its entries, and so the keys of the records: without new ones, also
     what is written down after the rekey.
@@ -186,7 +185,7 @@ def reseal(store: Store, terms: Terms) -> Flow[None]:
 
 
 class KeyStore:
-    """The store behind `ChainedOperations`, as one in which sealed vaults keep their keys.
+    """Adapts `BaseOperations` to the `Store` interface, so that record vaults can keep their keys there.
 
     Reads and writes pass the chain, as this program's own operations, under the deadline of ``operations`` instead of
     the terms they are given.

@@ -1,4 +1,4 @@
-"""Find a known value in every form: the secrets within it, the ways in which other programs write it, the mask over it.
+"""Find a known secret in any encoding, find the secrets inside a value, and mask them in output.
 
-`scan`, `prove`, `run --mask`, the filter for logs and `rotate` use this package.  There is no I/O.
+`scan`, `prove`, `run --mask`, the logging filter and `rotate` use this package. There is no I/O.
 """

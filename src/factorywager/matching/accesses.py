@@ -1,4 +1,4 @@
-"""`FoundLogin`: a login in a text, the server that it is for, and the same text with a different login.
+"""Find the logins in a value, with their servers, and replace them.
 
 The text may be a URL, a connection string, a document such as AWS's for databases, or lines like ``DB_PASSWORD=…``.
 """
@@ -96,7 +96,7 @@ def holds(text: str, secrets: Collection[Login]) -> bool:
 
 
 def following(text: str, old: str, new: str) -> str | None:
-    """A text that holds a part of the value ``old``, with the corresponding part of ``new`` instead.
+    """Update a text that contains part of the value ``old`` with the corresponding part of ``new``.
 
     Returns:
         ``None`` if it holds no part of it.

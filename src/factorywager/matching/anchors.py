@@ -31,7 +31,7 @@ _NEW_LINE: Final = (
 
 
 class Piece(NamedTuple):
-    """A literal or an expression for the engine.
+    """A literal or a regular expression for the search engine.
 
     Attributes:
         text: a literal that every match holds.
@@ -49,7 +49,7 @@ class Piece(NamedTuple):
 
 
 class Anchor(NamedTuple):
-    """A piece, and its end in its form.
+    """A search pattern, and where it ends within its form.
 
     Attributes:
         until: the number of bytes of the form up to the end of the piece.

@@ -1,4 +1,4 @@
-"""List the texts that a mask hides: values, the secrets within them and their lines, in all forms of other programs."""
+"""List what a mask must hide: values, the secrets inside them and their lines, in every encoding."""
 
 from __future__ import annotations
 

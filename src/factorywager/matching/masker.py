@@ -1,4 +1,4 @@
-"""`Masker`: puts a mask in the place of every value in a stream of bytes, however the stream is cut.
+"""`Masker`: replace secrets in a byte stream with a mask, regardless of how the stream is split into chunks.
 
 The result depends on the bytes only, never on how they are cut or on time:
 
@@ -185,7 +185,7 @@ def _begins_word(data: bytes, before: bytes, begin: int) -> bool:
 
 
 class Masker:
-    """One stream.
+    """Masks the secrets in one stream.
 
     Args:
         forms: the forms to hide.

@@ -1,4 +1,4 @@
-"""`Members`: the values that a text is made of, secret or not, each with its place.
+"""Split a structured value into its members, secret or not, each with its position.
 
 Documents are read as `formats` reads files: that proves each place.  `connections` reads texts of one line.
 """

@@ -157,7 +157,7 @@ def _remove(operations: Operations, adoption: Adoption) -> Flow[bool]:
 
 
 def _check_text(entry: Foreign, value: Secret) -> None:
-    """Refuse a value that our entries cannot hold.
+    """Reject a value that our entries cannot hold.
 
     Raises:
         CorruptError: it is not UTF-8 text, or has NUL bytes.

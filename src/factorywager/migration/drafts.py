@@ -1,4 +1,4 @@
-"""The drafts of a migration's files: their paths, and the hints for their failures."""
+"""The temporary files ("drafts") through which a migration rewrites files, and hints for their errors."""
 
 from __future__ import annotations
 

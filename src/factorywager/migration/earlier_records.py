@@ -1,7 +1,8 @@
-"""`MigrationRecords`: the records of migrations of version 1.3.8, read as if `ledger` had written them.
+"""Read the migration records of version 1.3.8 in the current format.
 
 They are in the same vault, under other names and without items.  A command that only reads converts them in memory; the
-first one that holds the ledger converts them for good, in one transaction, so that each run is in one of the two forms.
+first one that takes the lock converts them permanently, in one transaction, so that each run is in one of the two
+forms.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ _STAGES: Final = {"writing": Stage.ACTING, "done": Stage.DONE, "undoing": Stage.
 
 
 class MigrationRecords:
-    """The records' vault, as it is once it is converted.
+    """A view of the records' vault in which legacy records appear converted.
 
     Each record is looked for under its earlier name first: another process may convert it at this moment.
     """

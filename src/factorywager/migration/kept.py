@@ -1,4 +1,7 @@
-"""What a migration keeps sealed beside its journal, whose own format stays readable for earlier versions."""
+"""The data that a migration stores, encrypted, beside its journal.
+
+Keeping it out of the journal leaves the journal's format readable for earlier versions.
+"""
 
 from __future__ import annotations
 
@@ -77,7 +80,7 @@ def _complete_journal(records: Records[FileNote], journal: Journal[FileNote]) ->
 
 
 def apply_move(journal: Journal[FileNote], move: Mapping[str, str]) -> Journal[FileNote]:
-    """The journal with its files at their new paths; `keep_move` writes that down."""
+    """Return the journal with its files at their new paths; `save_move` records that."""
     if not move:
         return journal
     first = journal.items[0]

@@ -1,4 +1,4 @@
-"""The drafts that a killed migration may have left beside its files, with their values in the clear."""
+"""Temporary files that a killed migration may have left beside its files, with values in plaintext."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`MarkValues`: the values that the comments and references in a project's files stand for, found as `run` does."""
+"""Read the values that the comments and references in a project's files stand for, as `run` would."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 class MarkValues:
-    """Reads the values of marks.  The caller wipes them.
+    """Reads the values of `StandIn` lines.  The caller wipes them.
 
     Args:
         open_store: opens a store that a reference names.

@@ -1,4 +1,4 @@
-"""`merged`: a file that was changed after a migration, with the lines of the migration as they were before it."""
+"""Undo a migration's changes to a file that was edited afterwards, keeping those edits."""
 
 from __future__ import annotations
 

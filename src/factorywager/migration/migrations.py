@@ -1,4 +1,4 @@
-"""`Migrations`: plan, carry out, resume, undo and forget the migrations into one store, one process at a time."""
+"""Plan, run, resume, undo and forget the migrations into one store, one process at a time."""
 
 from __future__ import annotations
 
@@ -61,7 +61,7 @@ class Job(NamedTuple):
 
 
 class Migrations:
-    """The migrations into the store that serves.
+    """Runs migrations into the selected store.
 
     The first verb that changes anything takes the lock, and `close` releases it: until then no other process migrates.
 
@@ -85,7 +85,7 @@ class Migrations:
         self._journals: dict[str, Journal[FileNote]] | None = None  # by identity
         self._prints: Fingerprints | None = None
 
-    # --- looking: nothing is written ------------------------------------------------------------
+    # --- read-only ------------------------------------------------------------------------------
 
     def plan(self, job: Job) -> Flow[MigrationPlan]:
         """The plan that `migrate` would carry out.  See `plan.make` for its errors."""
@@ -134,7 +134,7 @@ class Migrations:
         """The result that `undo` would have; raises the errors that it would raise.
 
         Args:
-            prospect: the effects of the rehearsals before this one; it gets those of this one.
+            prospect: the effects of earlier dry runs; those of this one are added.
         """
         prospect = prospect or Prospect()
         journals = which.locate([one for one in (yield from self.journals()) if one.identity not in prospect.undone])
@@ -162,7 +162,7 @@ class Migrations:
         """Plan the job and carry it out.
 
         Args:
-            tally: filled meanwhile, so that a caller knows the state after a failure.
+            job_progress: filled meanwhile, so that a caller knows the state after a failure.
             planned: called with the plan, before anything is written; an exception from it ends the migration.
 
         Raises:
@@ -199,8 +199,7 @@ class Migrations:
     def resume(
         self, which: Which = ANY, *, progress: OnProgress = ignore
     ) -> Flow[tuple[Journal[FileNote], list[UndoneItem]]]:
-        """Continue the latest of these migrations, or the undoing of one, that was interrupted; returns its journal and
-        the items that were taken back.
+        """Continue the latest interrupted migration or undo; returns its journal and the undone items.
 
         Raises:
             NotFoundError: none was interrupted.
@@ -216,7 +215,7 @@ class Migrations:
     def undo(
         self, which: Which = ANY, *, force: bool = False, spare_shared: bool = True, progress: OnProgress = ignore
     ) -> Flow[tuple[Journal[FileNote], list[UndoneItem]]]:
-        """Take back the latest of these migrations; returns its journal and the outcome for each file and entry.
+        """Undo the latest of these migrations; returns its journal and the outcome for each file and entry.
 
         Raises:
             NotFoundError: there is none.
@@ -231,7 +230,7 @@ class Migrations:
         )
 
     def forget(self, which: Which = ANY, *, force: bool = False) -> Flow[list[Journal[FileNote]]]:
-        """Drop the records of these migrations, and the key that all were sealed under; returns their journals.
+        """Delete the records of these migrations and the key that encrypted them; returns their journals.
 
         Drafts that an interrupted one left beside its files are tidied up.
 
@@ -272,10 +271,10 @@ class Migrations:
             self._ledger.close()
         self._ledger = self._journals = self._prints = None
 
-    # --- within ---------------------------------------------------------------------------------
+    # --- internals ------------------------------------------------------------------------------
 
     def _look(self) -> Flow[Records[FileNote] | None]:
-        """The records of the store that serves; ``None`` if none are kept."""
+        """Open the records of the selected store; ``None`` if none are kept."""
         if self._fresh is None:
             store = yield from self._operations.serving(self._operations.terms())
             if self._recorded and isinstance(store, Lasting) and store.lasting:
@@ -363,7 +362,7 @@ class Migrations:
 def _taking_over(
     plan: MigrationPlan, taken: Sequence[Journal[FileNote]], ledger: Ledger[FileNote]
 ) -> Flow[MigrationPlan]:
-    """The plan with the entries and files of these migrations as its own, so that undoing it takes them back, too."""
+    """Return the plan with the entries and files of these migrations, so that undoing it undoes them too."""
     made = {each.name for one in taken for file in one.items for each in file.entries if each.state == "new"}
     steps = [
         step._replace(state="new") if step.state == "unchanged" and step.name in made else step for step in plan.steps
@@ -378,7 +377,7 @@ def _taking_over(
 
 
 def refuse_interrupted(journal: Journal[FileNote]) -> None:
-    """Refuse to migrate files that an interrupted migration has begun to change.
+    """Reject files that an interrupted migration has begun to change.
 
     Raises:
         ConflictError: it has.

@@ -1,4 +1,4 @@
-"""`FileNote`: the record of one file and the values that leave it, in a migration's journal.  It holds no value."""
+"""The items of a migration's journal: one record for each file and its values' fingerprints."""
 
 from __future__ import annotations
 

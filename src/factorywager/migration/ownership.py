@@ -1,4 +1,4 @@
-"""`find_foreign`: which entries of the shared service a folder's migration must not overwrite."""
+"""Find the entries of the shared service that a folder's migration must not overwrite."""
 
 from __future__ import annotations
 

@@ -31,7 +31,7 @@ _LINE_END: Final = re.compile(rb"\r\n?|\n")
 
 
 class Treatment(StrEnum):
-    """The treatment of the values in the files."""
+    """What happens to the migrated values in their files."""
 
     KEEP = "keep"
     BLANK = "blank"

@@ -1,4 +1,4 @@
-"""The service of a folder's values, so that two projects do not share entries by accident.
+"""Choose the service for a folder's values, so that two projects do not share entries by accident.
 
 It is the one that the folder has already, else one that is made of the project's name in git's remote, or in the file
 of its packages.
@@ -130,7 +130,10 @@ def _place(folder: str) -> tuple[str, str]:
 
 
 def _part(name: str) -> str:
-    """A part of a service.  A name whose letters have no like in ASCII gets a number, so that no two names are one."""
+    """Turn a name into a part of a service.
+
+    A name with letters that have no ASCII equivalent gets a checksum, to keep different names apart.
+    """
     from unicodedata import normalize
 
     part = _ODD.sub("-", name.lower()).strip("-_")

@@ -1,4 +1,4 @@
-"""`Which`: selects earlier migrations: by default those of this folder's files, never another project's."""
+"""Select earlier migrations: by default those of this folder's files, never another project's."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`Selection`: choose the values that go, and their entries.
+"""Choose which values to migrate, and their entries.
 
 Some files belong to tools that have services, too: their values go to the service in which the tool looks for them.
 """
@@ -33,7 +33,7 @@ STRAY: Final = "contains a secret in a comment, command, name or part of a value
 
 
 class Selection(NamedTuple):
-    """The user's choice.
+    """Which variables the user wants to migrate.
 
     Attributes:
         every: all of them.
@@ -74,7 +74,7 @@ class Proposal(NamedTuple):
 
 
 class ChosenValue(NamedTuple):
-    """One value that goes, and the entry it goes to."""
+    """One value to migrate, and the entry that it goes to."""
 
     source: ValueFile
     found: Found
@@ -90,7 +90,7 @@ def sources_of(chosen: Sequence[ChosenValue]) -> list[ValueFile]:
 
 
 def select(sources: Sequence[ValueFile], selection: Selection, service: str) -> list[ChosenValue]:
-    """The values that go, with their entries in a service.
+    """Return the values to migrate, with their entries in a service.
 
     Raises:
         NotFoundError: a variable that was named is not there.
@@ -137,7 +137,7 @@ def settled(
 
 
 def propose(sources: Sequence[ValueFile], chosen: Sequence[ChosenValue]) -> list[Proposal]:
-    """The values that stay, and the reasons why some look like secrets, so that the user can decide."""
+    """Return the values that are not migrated, and why some look like secrets, so that the user can decide."""
     taken = {(id(one.source), one.found.key) for one in chosen}
     made: list[Proposal] = []
     distinct = _distinct(chosen)
@@ -183,7 +183,7 @@ def _proposal(source: ValueFile, found: Found, distinct: Sequence[str]) -> Propo
 
 
 def _check_names(sources: Sequence[ValueFile], selection: Selection) -> None:
-    """Refuse names of variables that are to be taken and are not there; warn of those that were to stay."""
+    """Reject selected variables that are not in the files, and warn of excluded ones that are not."""
     there = {found.key for source in sources for found in source.found}
     only = selection.only or ()
     for variable in dict.fromkeys(selection.without):
@@ -223,7 +223,7 @@ def _going(source: ValueFile, selection: Selection, service: str) -> Iterator[tu
 
 
 def _distinct(chosen: Sequence[ChosenValue]) -> list[str]:
-    """The texts of these values, without those that may be in another value by chance."""
+    """Return the texts of these values, except those that may occur in another value by chance."""
     texts = {one.found.value for one in chosen} if len(chosen) <= _MOST else ()
     return [text for text in texts if len(text) >= _SHORTEST and not (is_reference(text) or is_ordinary(text, ()))]
 
@@ -236,7 +236,7 @@ def _is_around(found: Found, distinct: Sequence[str]) -> bool:
 def _around(
     sources: Sequence[ValueFile], selection: Selection, service: str, chosen: Sequence[ChosenValue]
 ) -> list[ChosenValue]:
-    """The values in which a chosen one is, such as a command with the password: else it would stay in the file."""
+    """Select the values that contain a chosen one, which would otherwise stay in the file."""
     distinct = _distinct(chosen)
     taken = {(id(one.source), one.found.key) for one in chosen}
     made = []
@@ -277,7 +277,7 @@ def _clash(clashes: Sequence[tuple[ChosenValue, ChosenValue]], *, declared: bool
     """The error for values that would go to one entry: except for equal values of one variable, one would be lost.
 
     Args:
-        declared: whether a project's file is written, by which the values of ``.env.production`` are apart already.
+        declared: whether a manifest is written, by which the values of ``.env.production`` are apart already.
     """
     said: list[str] = []
     for first, second in clashes:

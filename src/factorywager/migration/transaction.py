@@ -3,7 +3,7 @@
 ::
 
     journal and copies written        from here on `resume` and `undo` know of the migration
-    drafts of the changed files       whatever a file system can refuse, it refuses before the store is touched
+    drafts of the changed files       whatever a file system can reject, it rejects before the store is touched
     entries written, in parts
     all of them read back over a connection of its own, and compared
     files changed, one by one         each in one step that is written down before (`FileNote.begun`), and only if it is
@@ -102,7 +102,7 @@ class MigrationContext(NamedTuple):
 def check(
     plan: MigrationPlan, store: str, *, force: bool, proposed: str | None = None, advice: str | None = None
 ) -> None:
-    """Refuse a plan that would overwrite an entry, unless the user agreed to that.
+    """Reject a plan that would overwrite an entry, unless the user has agreed.
 
     Args:
         proposed: a service that is this project's own, for the hint.

@@ -1,12 +1,12 @@
-"""Take a migration back: first the files, byte for byte, then the entries it made; so every value is always in one.
+"""Undo a migration: first the files, byte for byte, then its entries, so no value is ever lost.
 
 ::
 
-    settle       tidy up the drafts of a killed process
-    examine      find the files to put back; errors come before any change
+    clean up     remove the drafts of a killed process
+    examine      find the files to restore; errors come before any change
     journal: undoing
-    files put back, one by one
-    entries taken back, as far as they still hold the migration's values
+    files restored, one by one
+    entries undone, as far as they still hold the migration's values
     records dropped
 
 A file that the migration never came to change is left as it is, whatever it holds now.
@@ -39,7 +39,7 @@ from .undo_manifests import take_back_manifests
 
 
 class _Return(NamedTuple):
-    """A file that has to be put back.
+    """A file that has to be restored.
 
     Attributes:
         now: its present bytes; ``None`` if it is gone.
@@ -56,7 +56,7 @@ class _Return(NamedTuple):
 
 
 class _Look(NamedTuple):
-    """The files to put back, and the entries whose values have left a file that stays as it is."""
+    """The files to restore, and the entries that hold the only copy of a value from a file that stays as it is."""
 
     returns: list[_Return]
     only_copies: set[str]
@@ -80,11 +80,11 @@ def undo(
     force: bool,
     spare_shared: bool = True,
 ) -> Flow[list[UndoneItem]]:
-    """Put the files back, and take back the entries that the migration made if they still hold its values.
+    """Restore the files, and undo the entries that the migration wrote if they still hold its values.
 
     Args:
         journals: all there are.
-        force: put files back over changes that were made after the migration changed them.
+        force: restore files over changes that were made after the migration changed them.
         spare_shared: keep the entries that another worktree may use; none can use those of an import that has failed.
 
     Raises:
@@ -155,7 +155,7 @@ def _examine(
     *,
     force: bool,
 ) -> Flow[_Look]:
-    """The files that are to be put back, once it is certain that all of them may be; the prospect gets them too."""
+    """Return the files to restore once all are known to be restorable, and add them to the dry run state."""
     look = _Look([], set())
     for number, file in enumerate(journal.items):
         if file.path is None:
@@ -190,13 +190,13 @@ def _to_return(
     *,
     force: bool,
 ) -> _Return | None:
-    """A file that has to be put back; ``None`` if it stays.
+    """Return the plan for restoring one file; ``None`` if it stays as it is.
 
     Args:
         only_copies: gets the entries whose values have left a file that stays as it is.
 
     Raises:
-        ConflictError: it may not be put back.
+        ConflictError: it may not be restored.
     """
     file = journal.items[number]
     assert file.path is not None  # `_examine` has looked
@@ -321,7 +321,7 @@ def _is(prints: Fingerprints, text: str, fingerprint: str) -> bool:
 
 
 def _permitted(journal: Journal[FileNote], one: _Return, raw: bytes) -> None:
-    """Refuse a file that cannot be put back.
+    """Check that a file can be restored.
 
     Raises:
         ConflictError, NotFoundError, AccessDeniedError, StorageFullError: see `drafts.rehearse`.

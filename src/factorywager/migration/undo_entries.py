@@ -1,4 +1,4 @@
-"""Take back the entries of a migration: judge which are removed and which get their former value, then do it."""
+"""Undo a migration's entries: decide which to remove and which to restore, then do it."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class UndoneItem(NamedTuple):
     """The outcome for one file or entry.
 
     Attributes:
-        outcome: ``restored``; ``removed``; ``kept``; ``untouched`` (there was nothing to take back).
+        outcome: ``restored``; ``removed``; ``kept``; ``untouched`` (there was nothing to undo).
         reason: why it stays: it was ``changed`` since, or it is ``needed`` by other files.
         needed_by: such a file, or its checkout, if that is known.
     """
@@ -43,7 +43,7 @@ class UndoneItem(NamedTuple):
 
 
 class Prospect:
-    """The state that rehearsed undoings would leave, so that the next rehearsal starts from there.
+    """The state that simulated undos would leave, so that the next dry run starts from there.
 
     Attributes:
         undone: the identities of their migrations.
@@ -176,7 +176,7 @@ def _is_same(prints: Fingerprints, one: EntryNote, other: EntryNote, now: Secret
 def take_back(
     context: MigrationContext, ledger: Ledger[FileNote], journal: Journal[FileNote], verdicts: Sequence[EntryVerdict]
 ) -> Flow[None]:
-    """Carry these verdicts out."""
+    """Remove or restore the entries as these verdicts say."""
     service, entries = journal.items[0].service, entries_of(journal)
     formers = yield from _formers(ledger.records, journal, entries)
     inherited: dict[tuple[str, int], tuple[_Claim, dict[str, EntryNote]]] = {}  # by the heir's file

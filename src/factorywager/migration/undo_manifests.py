@@ -37,7 +37,7 @@ def take_back_manifests(
     The record of the folder's service stays for as long as another migration has values there.
 
     Args:
-        target: a `Prospect` to rehearse.
+        target: a `DryRunState` for a dry run.
     """
     services = {one.items[0].service for one in journals if one.identity != journal.identity}
     made: dict[str, UndoneItem] = {}

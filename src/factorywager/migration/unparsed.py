@@ -1,4 +1,4 @@
-"""`unparsed_secrets`: secrets that are no value of a file by themselves.
+"""Find secrets in a file that are not a variable's whole value.
 
 They are in comments, commands and names, and beside a variable: ``${DB_PASSWORD:-secret}``.
 """

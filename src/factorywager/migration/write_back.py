@@ -60,7 +60,7 @@ class Mark(NamedTuple):
 
 
 class DotenvFile(NamedTuple):
-    """A dotenv file of a project.
+    """A dotenv or configuration file, with its lines that stand for stored values (``marks``).
 
     Attributes:
         loaders: their names, as the manifest has them; ``None`` if it does not list the file.

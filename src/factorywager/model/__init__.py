@@ -1,4 +1,4 @@
-"""The nouns everything else speaks in: `Ref`, `Secret`, `Info`, `Foreign`, `Version`, `Change`."""
+"""The core data types: `Ref`, `Secret`, `Info`, `Foreign`, `Version` and `Change`."""
 
 from __future__ import annotations
 

@@ -28,7 +28,7 @@ _CLOEXEC: Final = 0o2000000
 
 
 class Arena:
-    """``size`` bytes, filled from the start and emptied as a whole."""
+    """A bump allocator over ``size`` bytes of protected memory. Space is only reclaimed all at once."""
 
     def __init__(self, size: int) -> None:
         self._size = size
@@ -129,7 +129,7 @@ def _secret_mapping(size: int) -> mmap.mmap | None:
 
 
 def _is_given(pages: memoryview) -> bool:
-    """Have the kernel write zeros to new pages: where this process would get a signal, that call fails with EFAULT."""
+    """Fault in new pages by reading /dev/zero into them, so that a denial is EFAULT instead of SIGBUS."""
     try:
         with open("/dev/zero", "rb", buffering=0) as zeros:
             return zeros.readinto(pages) == len(pages)

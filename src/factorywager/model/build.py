@@ -20,7 +20,7 @@ RunGit = Callable[[list[str], dict[str, str]], bytes]
 
 
 class Build(NamedTuple):
-    """``commit`` and ``modified`` are ``None`` if they are unknown.
+    """An installation's commit and build options. ``commit`` and ``modified`` are ``None`` if unknown.
 
     .. versionadded:: 1.4
     """

@@ -1,7 +1,7 @@
-"""Variables that a stranger must not set for any program.
+"""Environment variables that untrusted input must not set for any program.
 
-``LD_PRELOAD``, ``PYTHONPATH`` and ``KUBECONFIG`` decide which code runs.  ``VAULT_ADDR`` sends the user's token to a
-server of the stranger's choice, and ``SSL_CERT_FILE`` lets the stranger read what the program sends.
+``LD_PRELOAD``, ``PYTHONPATH`` and ``KUBECONFIG`` decide which code runs. ``VAULT_ADDR`` sends the user's token to a
+server of the attacker's choice, and ``SSL_CERT_FILE`` lets the attacker read the program's traffic.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""`field_of`: a part of a value that is a JSON or INI document."""
+"""Extract a field from a value that is a JSON or INI document."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ class InvalidError(ValueError):
 
 
 def field_of(stored: bytes, pointer: str) -> bytes:
-    """The part of a JSON document that a pointer (RFC 6901) names: a text as it is, anything else as JSON.
+    """Return the field that a JSON pointer (RFC 6901) selects: a string as it is, anything else as JSON.
 
-    An INI document is one of sections, and a section one of texts.
+    An INI document is treated as an object of sections, each of which is an object of strings.
 
     Raises:
-        InvalidError: it is neither, or has no such part.
+        InvalidValueError: the value is neither JSON nor INI, or has no such field.
     """
     import json
 

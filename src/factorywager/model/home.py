@@ -1,6 +1,6 @@
-"""The directories of this program: the vault's, and the platform's places for state, caches and settings.
+"""Locate the vault's directory and the platform's directories for state, caches and configuration.
 
-On Linux and its kin the XDG Base Directory Specification, which ignores a relative path.
+Linux and other Unix systems follow the XDG Base Directory Specification, which ignores relative paths.
 """
 
 from __future__ import annotations
@@ -69,10 +69,10 @@ def plain_home() -> str:
 
 
 def records_home(room: str, store: str) -> str:
-    """The directory of records about the entries of a store.
+    """Return the directory that holds one kind of records about a store's secrets.
 
     Args:
-        room: the kind of records: ``migrations``, ``history``.
+        kind: the kind of records, such as ``migrations`` or ``history``.
 
     Raises:
         UnavailableError: the user has no home directory.

@@ -1,11 +1,11 @@
-"""`with_extra`, `replacing`, `for_every_program`: hints that install something here.
+"""Build the install commands that error hints suggest, to match how this package was installed.
 
-No public index has this package, so its name alone would bring a stranger's.  An installed package contains its origin
-(``direct_url.json``, PEP 610).  An environment of pipx or ``uv tool`` contains a file of theirs; they would forget the
-packages that other programs install there.
+The package is on no public index, so installing it by name would fetch somebody else's. An installed package records
+its origin in ``direct_url.json`` (PEP 610). Environments of pipx and ``uv tool`` are recognized by their metadata
+files, because those tools would lose packages that another installer adds.
 """
 
-# Only errors need this, so nothing here is loaded before.
+# Only errors need these hints, so imports are deferred.
 from __future__ import annotations
 
 import os
@@ -129,7 +129,7 @@ def _source(installed: Distribution, extras: Iterable[str]) -> list[str]:
 
 
 def _is_the_systems() -> bool:
-    """Whether the system's own packages fill this Python, so that pip refuses to (PEP 668)."""
+    """Whether the system's package manager owns this Python, so that pip rejects installs (PEP 668)."""
     from sysconfig import get_path
 
     return sys.prefix == sys.base_prefix and os.path.exists(os.path.join(get_path("stdlib"), "EXTERNALLY-MANAGED"))

@@ -1,16 +1,16 @@
 """`LockedBuffer`: memory that is not swapped, dumped or inherited by a fork, and is zeroed after use.
 
-mmap(2) ``MAP_LOCKED`` or mlock(2), and madvise(2) ``MADV_DONTDUMP`` and ``MADV_WIPEONFORK``, on private anonymous
-mappings.  If the kernel refuses to lock (``RLIMIT_MEMLOCK``), the buffer works and ``locked`` is false: a page that may
-be swapped does less harm than a program that cannot read its credential (SECURITY.md).
+It uses mmap(2) ``MAP_LOCKED`` or mlock(2), and madvise(2) ``MADV_DONTDUMP`` and ``MADV_WIPEONFORK``, on private
+anonymous mappings. If the kernel denies the lock (``RLIMIT_MEMLOCK``), the buffer still works and ``locked`` is false:
+a page that may be swapped does less harm than a program that cannot read its credential (SECURITY.md).
 
-Many buffers share one mapping, a `Slab`: one for each value would end at 65,530 of them (vm.max_map_count: Linux,
-admin-guide/sysctl/vm.rst).  Its slots come in sizes of powers of two; a larger value has a mapping of its own.
+Many buffers share one mapping, a `Slab`, because a process is limited to 65,530 mappings (vm.max_map_count: Linux,
+admin-guide/sysctl/vm.rst). Slot sizes are powers of two, and a larger value gets its own mapping.
 
-Slabs have no lock: a finalizer or a signal handler may give and take slots in the middle of another `take` or `give` of
-the same thread, and would wait for itself.  Instead, who holds a slot's offset owns the slot, and offsets change hands
-in single steps of a `list`, which are atomic in CPython.  An interrupt between two steps (Ctrl-C) can lose a slot,
-never give it out twice.
+Slabs have no lock: a finalizer or signal handler may allocate or free a slot in the middle of `allocate_slot` or
+`free_slot` on the same thread, and would deadlock. Instead, whoever holds a slot's offset owns the slot, and offsets
+move through single `list` operations, which are atomic in CPython. An interrupt between two of them (Ctrl-C) can leak a
+slot, but never allocates it twice.
 """
 
 from __future__ import annotations
@@ -100,10 +100,10 @@ def _lock(mapping: mmap.mmap) -> bool:
 
 
 class _Size:
-    """The slabs whose slots have one size.
+    """The slabs whose slots have the same size.
 
     Attributes:
-        offered: slabs that may have free slots; those that are not locked come first, as the last is asked first.
+        available: slabs that may have free slots. The last is tried first, so unlocked slabs go to the front.
     """
 
     __slots__ = ("least", "length", "offered", "slot")
@@ -144,7 +144,7 @@ class _Size:
             self.offered.insert(0, slab)
 
     def _grow(self) -> Slab:
-        """A new slab, unless views of wiped slots have gone and left some; two threads may add one each."""
+        """Return a slab with free slots, creating one if sweeping frees none. Two threads may each add one."""
         _sweep()
         with contextlib.suppress(IndexError):
             return self.offered[-1]
@@ -181,10 +181,10 @@ _kept: Final[deque[tuple[memoryview, Slab, int]]] = deque()
 
 
 def take(size: int) -> tuple[Slab, int]:
-    """A slot for ``size`` bytes, all zero: its slab, and where it begins there.
+    """Allocate a zeroed slot for ``size`` bytes, and return its slab and offset.
 
     Raises:
-        MemoryError: there is none.
+        MemoryError: no memory is available.
     """
     if size > 1 << _LARGEST:
         return Slab(size, size), 0
@@ -207,7 +207,7 @@ def give(slab: Slab, offset: int, view: memoryview, lent: int) -> None:
 
 
 def _sweep() -> None:
-    """Give back kept slots whose views have gone."""
+    """Free the quarantined slots that no view refers to any more."""
     for _ in range(len(_kept)):
         try:
             view, slab, offset = _kept.popleft()

@@ -40,7 +40,7 @@ else:
         return [*values, *rest]
 
     class _Fields(tuple):
-        """The base class of all of them."""
+        """The base class that provides the methods of every named tuple."""
 
         __slots__ = ()
         __signature__ = _Signature()
@@ -79,7 +79,7 @@ else:
             return tuple(self)
 
     class _Declared(type):
-        """Puts such a class in the place of one that is declared with `NamedTuple` as its base."""
+        """The metaclass that turns a `NamedTuple` subclass into a subclass of `_TupleBase`."""
 
         def __new__(cls, name, bases, namespace):
             fields = tuple(namespace.get("__annotations__", {}))

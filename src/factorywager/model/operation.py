@@ -146,7 +146,7 @@ class Operation(NamedTuple):
         return self.names[0] if len(self.names) == 1 else None
 
     def explain(self, error: StoreError, store: str) -> None:
-        """Add the store and the entry to an error, and that a write without an answer may have been done."""
+        """Add the store and the secret to an error, and warn that a write that timed out may have succeeded."""
         error.store = error.store or store
         if error.service is not None:
             return

@@ -105,7 +105,7 @@ class Ref(NamedTuple):
 
 
 def checked_name(text: str) -> str:
-    """A service or a name on its own.
+    """Validate a single service or name, and return it as a plain `str`.
 
     Raises:
         ArgumentTypeError, ArgumentValueError: as `Ref.of`.
@@ -116,7 +116,7 @@ def checked_name(text: str) -> str:
 
 
 def plain(text: str) -> str:
-    """The characters of a text of any class: a member of a `str` and `Enum` class is formatted as ``Class.member``.
+    """Convert a `str` subclass to `str`. A `str` enum member would otherwise format as ``Class.member``.
 
     .. versionadded:: 1.4
     """
@@ -133,7 +133,7 @@ def encodable(text: str) -> bool:
 
 
 def typed(ref: Ref) -> str:
-    """An entry as arguments of a command, for a hint: quoted for a shell, and behind ``--`` if it begins with ``-``."""
+    """Format a secret as shell-quoted arguments for a hint, with ``--`` before a name that starts with ``-``."""
     from .shell import quote_argument
 
     return (
@@ -162,10 +162,10 @@ def is_variable(name: str) -> bool:
 
 
 def entry_name(variable: str) -> str:
-    """The entry's name for an environment variable: lower case, with dashes for underscores.
+    """Convert an environment variable to a secret's name: lower case, with dashes for underscores.
 
-    Those at the beginning stay, because a name that begins with a dash is an option to a command line.  The quotes in a
-    key such as ``auths."https://example.com".auth`` go, because a shell would take them.
+    Leading underscores stay, because a name that starts with a dash would be parsed as an option. Quotes in a key such
+    as ``auths."https://example.com".auth`` are removed, because a shell would strip them.
     """
     name = variable.lower().replace('"', "") or variable
     rest = name.lstrip("_")

@@ -1,4 +1,4 @@
-"""`Reference`: a text that stands where a secret stood, and names the entry that holds it now.
+"""Parse and format ``fw://`` references, which stand in for a stored secret.
 
 ::
 
@@ -52,7 +52,7 @@ class Reference(NamedTuple):
 
 
 def written(ref: Ref, provider: str | None = None, field: str | None = None, version: int | None = None) -> str:
-    """The reference to an entry, of the store in use if no provider is named."""
+    """Format a reference. Without a provider, it refers to the store in use."""
     from urllib.parse import quote
 
     text = f"{SCHEME}{provider}@" if provider else SCHEME

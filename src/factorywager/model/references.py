@@ -1,9 +1,8 @@
-"""References in a text: ``postgresql://app:fw://shop/db-password|percent@db/shop``.
+"""Find and replace references inside a string: ``postgresql://app:fw://shop/db-password|percent@db/shop``.
 
-A text that is one reference, from its beginning to its end, is read as `model.reference.parse` reads it.  Within a text
-a reference holds unreserved characters and ``%XX`` only (RFC 3986, 2.3), so that its end is known, and filters may
-follow: ``|percent``, which a URL needs, and those of composed values.  References are replaced once: those in the value
-that takes the place of another are text.
+A string that is exactly one reference is parsed by `model.reference.parse`. An embedded reference may contain only
+unreserved characters and ``%XX`` (RFC 3986, 2.3), so that its end is unambiguous. Filters may follow it: ``|percent``,
+which a URL needs, and the others in `model.filters`. Replacement is not recursive.
 """
 
 from __future__ import annotations
@@ -31,7 +30,7 @@ class Mention(NamedTuple):
 
 
 def mentioned(text: str) -> Sequence[str | Mention]:
-    """The parts of a text, in order.
+    """Split a string into literal text and references, in order.
 
     Raises:
         CorruptError: something begins like a reference and is none, or its end is not known.  The text is not repeated.

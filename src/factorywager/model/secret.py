@@ -154,7 +154,7 @@ class Secret:
 
     @property
     def __dict__(self) -> Any:  # type: ignore[override]
-        """Stars, for what writes the `vars` of an object that it does not know: FastAPI does."""
+        """The mask, for serializers that call `vars` on unknown objects, as FastAPI does."""
         return REDACTED
 
     def __copy__(self) -> Secret:

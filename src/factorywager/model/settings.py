@@ -93,7 +93,7 @@ READY: Final = Setting(  # `ready/client.c` reads it
 )
 DEBUG: Final = Setting("debug", "`1`: show a traceback for unexpected errors", "0")
 
-# The memory of the shell's hook, which sets it; it is not a setting.
+# State that the shell hook keeps for itself. It is not a setting.
 HOOK_STATE: Final = "FACTORYWAGER_HOOK"
 DELIVERED: Final = "FACTORYWAGER_DELIVERED"  # the variables that were set from a project; see `project.record`
 WATCHED: Final = "FACTORYWAGER_WATCHED"  # marks the processes of a command under `run --watch`, on macOS
@@ -139,11 +139,11 @@ class Settings:
 
     @classmethod
     def current(cls, **flags: str | None) -> Settings:
-        """The settings of this process, below what its caller passed; ``None`` is a flag that was not given."""
+        """Return this process's settings, overridden by flags. ``None`` means that a flag was not given."""
         return cls({"flag": flags, "environment": os.environ})
 
     def under(self, **flags: str | None) -> Settings:
-        """The same settings, below further flags."""
+        """Return a copy in which these flags override the existing settings."""
         return Settings({**self._layers, "flag": {**self._layers.get("flag", {}), **flags}})
 
     def find(self, setting: Setting) -> tuple[str | None, Origin]:
@@ -162,13 +162,13 @@ class Settings:
         return setting.default, "default"
 
     def given(self) -> dict[str, str]:
-        """The environment's settings, by variable, for a command that starts later, without them and without a user."""
+        """Return the environment's settings by variable, to pass to a command that runs later, unattended."""
         environment = self._layers.get("environment", {})
         kept = [each.variable for each in SETTINGS if each not in (INTERACTIVE, SOCKET)]
         return {variable: text for variable in kept if (text := environment.get(variable))}
 
     def unknown(self) -> list[str]:
-        """Variables that begin as ours do and are not settings; probably misspelt."""
+        """Return the ``FACTORYWAGER_*`` variables that are not settings, and so are probably misspelled."""
         known = {
             HOOK_STATE,
             DELIVERED,

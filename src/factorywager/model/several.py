@@ -1,4 +1,4 @@
-"""`Several`: the values of several entries, by name, and the errors of those that cannot be read."""
+"""`PartialValues`: the result of reading several secrets, some of which may be unreadable."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ V = TypeVar("V")
 
 
 class Several(dict[str, V]):
-    """Values by name, as far as they can be read.
+    """A dict of the readable values by name, with the errors of the unreadable ones.
 
     One entry that cannot be read (its value is not text, or is damaged, or several items claim to be it) costs only
     itself: the others are here.  It is not taken for absent either: ``in`` finds it, and ``[name]``, ``get``, ``pop``

@@ -1,4 +1,4 @@
-"""`seconds_of`: spans of time as people write them: ``90s``, ``15m``, ``8h``, ``2d``, ``6w``."""
+"""Parse durations such as ``90s``, ``15m``, ``8h``, ``2d`` and ``6w``."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ _MOST_DIGITS: Final = 6
 
 
 def seconds_of(text: str) -> int:
-    """The seconds of a span; zero if the text is not one.
+    """Return a duration in seconds, or zero if the text is not a valid duration.
 
     .. versionadded:: 1.4
     """

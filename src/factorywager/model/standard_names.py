@@ -1,4 +1,4 @@
-"""The command line's own entries: one service, seven names, and the environment variables that they replace."""
+"""The seven standard secret names of the default service, and their environment variables."""
 
 from __future__ import annotations
 
@@ -33,15 +33,17 @@ _VARIABLE_OF_NAME = {name: variable for variable, name in NAME_OF_VARIABLE.items
 
 
 def name_of(service: str, variable: str) -> str:
-    """The entry's name for an environment variable: in the default service one of the seven, else that of
-    `entry_name`.  `variable_of` leads back from it, for a variable of capitals, digits and single underscores."""
+    """Return the secret's name for an environment variable.
+
+    The default service uses the standard names; everything else follows `entry_name`. `variable_for_name` is the
+    inverse for variables made of capitals, digits and single underscores.
+    """
     known = NAME_OF_VARIABLE.get(variable) if service == SERVICE else None
     return known or entry_name(variable)
 
 
 def variable_of(service: str, name: str) -> str:
-    """The environment variable for an entry: in the default service one of the seven, else the name in upper case
-    with underscores."""
+    """Return a secret's variable: the standard one in the default service, else upper case with underscores."""
     known = _VARIABLE_OF_NAME.get(name) if service == SERVICE else None
     return known or name.upper().replace("-", "_").replace(".", "_")
 

@@ -1,6 +1,6 @@
-"""`StoredFormat`: the number of a form in which this program stores something.
+"""`StoredFormat`: version numbers of the formats in which data is stored.
 
-A reader converts every earlier number, and refuses only a later one.  ``docs/reference/compatibility.md`` has them all.
+Readers convert every older version and reject only newer ones. ``docs/reference/compatibility.md`` lists them all.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 class StoredFormat(NamedTuple):
-    """One form of stored data.
+    """A storage format and its current version.
 
     Attributes:
         what: what is stored, for messages: ``the audit log's state``.
@@ -28,7 +28,7 @@ class StoredFormat(NamedTuple):
     number: int
 
     def checked(self, found: Any, store: str | None = None) -> int:
-        """The number that stored data names, if this version can read it.
+        """Return the format version found in stored data, or raise if this release cannot read it.
 
         Args:
             found: the number, or its digits; ``None`` where the data names none: it was written before this form had
@@ -55,5 +55,5 @@ class StoredFormat(NamedTuple):
         return found
 
     def checked_record(self, record: Secret | None) -> int:
-        """Check a number that is a record of its own beside the data; ``None`` if there is none."""
+        """Check a format version that is stored as a separate record, which is ``None`` if it is missing."""
         return self.checked(None if record is None else record.reveal())

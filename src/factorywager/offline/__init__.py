@@ -1,8 +1,8 @@
-"""`Offline`: the link that keeps copies of servers' values, and serves them while a server cannot be reached.
+"""Cache the values of remote stores, and serve them while the server is unreachable.
 
-A copy only replaces a missing answer.  If the server's answer takes a value back (the entry is gone, or the user may no
-longer read it, or log in), it is removed from the copy.  Commands that write get no copies, so that nothing that they
-write is made of one.
+The cache is only used when the server does not respond. If the server reports that a secret is gone, or that the user
+may no longer read it or log in, the cached value is removed. Commands that write never get cached values, so nothing
+that they write is derived from one.
 """
 
 from __future__ import annotations
@@ -35,10 +35,11 @@ _READING: Final = frozenset({Verb.GET, Verb.GET_MANY})
 
 
 class Offline:
-    """
+    """The middleware that fills the offline cache and falls back to it.
+
     Args:
-        seconds: for how long a value serves after it was read from the server.
-        serves: whether copies serve; else entries that are written are removed from the copy, and nothing more.
+        seconds: how long a value may be used after it was read from the server.
+        serves: whether to fill and use the cache. If false, secrets that are written are only removed from it.
 
     .. versionadded:: 1.4
     """

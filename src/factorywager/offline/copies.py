@@ -1,4 +1,4 @@
-"""`ServerCopy`: a server's entries, sealed on this machine for the time when the server cannot be reached."""
+"""`OfflineCache`: an encrypted local copy of a remote store's values."""
 
 from __future__ import annotations
 
@@ -38,10 +38,11 @@ class ServerValues(NamedTuple):
 
 
 class ServerCopy:
-    """
+    """The cached values of one server, in a record vault.
+
     Args:
-        store: its name.
-        where: see `abilities.Remote`.
+        store: the store's name.
+        where: the server's address, from the store's ``where()``.
 
     .. versionadded:: 1.4
     """

@@ -1,4 +1,4 @@
-"""`Operations` with the standard chain: the one place that knows every link, and their order."""
+"""`Operations`: assembles the standard middleware stack, and is the only place that defines its order."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def _ask_for_key(record: KeyRecord, refs: Sequence[Ref]) -> PrivateKey:
 
 
 class Operations(ChainedOperations):
-    """The operations on one store, under one set of conditions.
+    """The operations on one store, with the standard middleware, a timeout and prompt settings.
 
     Args:
         store: the store, or the choice of one.
@@ -104,7 +104,7 @@ class Operations(ChainedOperations):
         self._given: dict[str, Any] = {"observers": observers, "links": links, "audit": audit, "history": history}
 
     def on(self, store: Store | Choice) -> Self:
-        """The same conditions, links and observers round another store; without the cache."""
+        """Return operations on another store with the same settings, middleware and observers, but no cache."""
         return type(self)(
             store,
             timeout=self.timeout,
@@ -117,7 +117,7 @@ class Operations(ChainedOperations):
         )
 
     def online(self) -> Self:
-        """The same, without copies of servers' values.
+        """Return a copy that does not read from the offline cache.
 
         .. versionadded:: 1.4
         """

@@ -1,8 +1,8 @@
-"""Earlier values that may still be valid: all that entries had, except those that are known to be revoked.
+"""Find previous versions that may still be valid: all that are not known to be revoked.
 
-Replacing a value with `set`, `restore` or by hand changes only the store, and revokes nothing.  A store that has the
-earlier values at hand is asked for all of them.  A server would have to be asked for each, so it is asked for those
-that have leaked, unless the user wants all.
+Replacing a value with `set`, `restore` or by hand only changes the store, and revokes nothing. A store that can return
+all previous versions at once is asked for all of them. A server needs one request for each, so by default it is only
+asked about secrets that have leaked.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ class EarlierValue(NamedTuple):
 
 
 class KeptValues(NamedTuple):
-    """The earlier values in a store.
+    """The previous versions that were found in a store.
 
     Attributes:
         values: by entry, the oldest first.

@@ -1,4 +1,4 @@
-"""`Rehearsal`: the operations of a dry run, which refuse what the real ones refuse, and change nothing."""
+"""`DryRunOperations`: operations that fail as the real ones would, but change nothing."""
 
 from __future__ import annotations
 
@@ -22,9 +22,9 @@ _REHEARSED = frozenset({*(verb for verb in Verb.ALL if verb.writes), Verb.UNLOCK
 
 
 class Rehearsal(Operations):
-    """Operations whose writing verbs get an `Unwritten` in place of the store.
+    """Operations whose writes go to a wrapper that checks them without changing the store.
 
-    Every link of the chain hears the operation, its caller marked as `Caller.rehearsing`, and may refuse it.
+    All middleware still sees each operation, with `Caller.rehearsing` set, and may reject it.
 
     .. versionadded:: 1.4
     """

@@ -1,1 +1,1 @@
-"""What is known about all entries, without a value: `fw status`, `fw ui` and the page for others show it."""
+"""Metadata about all entries, without values, for `fw status`, its HTML report and `fw ui`."""

@@ -1,4 +1,4 @@
-"""The overview that a command gives: of this directory's project, or of every service."""
+"""Sets up the overview for a command: of this directory's project, or of every service."""
 
 from __future__ import annotations
 

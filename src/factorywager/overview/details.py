@@ -1,4 +1,4 @@
-"""`Details`: what is known about one entry besides what an `Overview` has; no value is kept."""
+"""Reads the extra metadata of one entry that an `Overview` does not have. No value is kept."""
 
 from __future__ import annotations
 
@@ -17,12 +17,13 @@ if TYPE_CHECKING:
 
 
 class Details(NamedTuple):
-    """
+    """An entry's versions, sources, uses and rotation settings.
+
     Attributes:
         versions: the latest first; empty if the store keeps none.
         sources: where the project looks for the value, in this order.
         places: where it is declared, and the files that refer to it.
-        rotation: what a rotation touches, a line for each thing; empty if the project's file does not say.
+        rotation: what a rotation changes, one line each; empty if the manifest does not say.
         is_protected: whether reading its value needs a passphrase or key.
     """
 

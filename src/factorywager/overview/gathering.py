@@ -1,4 +1,4 @@
-"""`Gathering`: makes an `Overview`, the cheap parts first.  It reads values only to find and compare copies."""
+"""Builds an `Overview` step by step, cheapest first. Values are read only to find and compare copies."""
 
 from __future__ import annotations
 
@@ -60,12 +60,13 @@ class Subject(NamedTuple):
 
 
 class Gathering:
-    """
+    """Collects the parts of an `Overview`.
+
     Args:
-        now: aware.
+        now: timezone-aware.
 
     Attributes:
-        overview: the parts that were gathered so far.
+        overview: the parts collected so far.
     """
 
     def __init__(self, subject: Subject, now: datetime) -> None:

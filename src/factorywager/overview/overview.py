@@ -1,4 +1,4 @@
-"""`Overview`: what is known about the entries of a store, as data that holds no value."""
+"""`Overview`: the metadata and problems of a store's entries. It holds no values."""
 
 from __future__ import annotations
 
@@ -102,7 +102,7 @@ class OverviewParts(NamedTuple):
 
 
 class Overview(OverviewParts):
-    """The same, and what follows from them."""
+    """The metadata of a store's entries, and the problems derived from it."""
 
     @cached_property
     def found(self) -> Sequence[Needy]:

@@ -1,4 +1,4 @@
-"""An `Overview` as one HTML page for others: it loads nothing, and suits the light, the dark and paper."""
+"""Renders an `Overview` as a self-contained HTML page, with light, dark and print styles."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The sentences that sum up an `Overview`, the same wherever one is shown."""
+"""The summary line and notes for an `Overview`, shared by every place that shows one."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`Composition`: the values of declarations with ``compose``, made from the outcomes of their inputs."""
+"""Build the values of declarations that have a ``compose`` template."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 class Composition:
-    """See the module.
+    """Builds composed values from the outcomes of their inputs.
 
     Args:
         checked: the outcome of a value, after the rules of its declaration.
@@ -33,12 +33,12 @@ class Composition:
         self._missing = missing
 
     def complete(self, needed: Mapping[str, Declaration], outcomes: dict[str, ValueOutcome]) -> None:
-        """Compose values, each after those that it needs; the manifest's check refuses circles."""
+        """Compose each value after its inputs.  Manifest validation has already rejected cycles."""
         texts = {
             name: each.compose for name, each in needed.items() if each.compose is not None and name not in outcomes
         }
         needs = {name: set(inputs(text)) for name, text in texts.items()}
-        size = 0  # of all of them: a value may be made of the one before twice, and that of the one before it
+        size = 0  # total length: it can double with each value that uses the previous one twice
         for name in sort_by_inputs(needs):
             try:
                 check_length(size)  # once the limit is exceeded, the rest are not built
@@ -67,7 +67,7 @@ class Composition:
         return self._checked(declaration, Secret(composed(declaration.compose, values)), "compose", ())
 
     def _without(self, declaration: Declaration, inner: ValueOutcome) -> ValueOutcome:
-        """A composed value one of whose inputs has no value."""
+        """Return the outcome of a composed value that has an input without a value."""
         match inner.status:
             case ValueStatus.FAILED:
                 problem = (

@@ -1,4 +1,4 @@
-"""The project that a command runs in, and its resolver; both are made once."""
+"""The project that a command runs in, and its resolver.  Each is created once per session."""
 
 from __future__ import annotations
 

@@ -14,7 +14,7 @@ from .sources.store_source import StoreSource
 
 
 def dates(outcomes: Mapping[str, ValueOutcome], sources: Sources) -> Flow[dict[str, Due]]:
-    """The date of each value that is there and whose declaration has a policy; each service is listed once."""
+    """Return the due date of each existing value that has a policy.  Each service is listed once."""
     found: dict[str, Due] = {}
     listed: dict[tuple[str, str], Mapping[str, Info]] = {}
     for name, outcome in outcomes.items():
@@ -31,7 +31,7 @@ def dates(outcomes: Mapping[str, ValueOutcome], sources: Sources) -> Flow[dict[s
 def info_of(
     outcome: ValueOutcome, sources: Sources, listed: dict[tuple[str, str], Mapping[str, Info]]
 ) -> Flow[Info | None]:
-    """The store's information on the entry that has the value; ``None`` if no store has it, or keeps any.
+    """Return the metadata of the entry that holds the value; ``None`` if no store has any.
 
     Args:
         listed: the services that were listed before; this adds to them.

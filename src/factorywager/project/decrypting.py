@@ -1,4 +1,4 @@
-"""`decrypt_file`: the values of a sops file, decrypted by the user's own ``sops`` and passed through a pipe."""
+"""Decrypt a sops file with the user's own ``sops``.  The plaintext passes only through a pipe."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ class Decrypted(NamedTuple):
 
 
 def decrypt_file(source: ValueFile, timeout: float | None, *, at_terminal: bool = False) -> Flow[Decrypted]:
-    """Decrypt a file for which `sops.detect_type` has an answer.
+    """Decrypt a file that `sops.detect_type` recognizes.
 
     Raises:
         UnavailableError: sops is not installed.

@@ -1,4 +1,4 @@
-"""Delivery: only this module decides which values reach a shell, a command, its requests, or a call by name."""
+"""The only module that decides which values may reach a shell, a command, the broker or `fw get`."""
 
 from __future__ import annotations
 
@@ -85,7 +85,8 @@ def withheld(manifest: Manifest, names: Iterable[str]) -> list[str]:
 
 
 def check_declared(manifest: Manifest, names: Iterable[str]) -> None:
-    """
+    """Check that the manifest declares all of these names.
+
     Raises:
         ArgumentValueError: a name is not declared.
     """

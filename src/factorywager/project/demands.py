@@ -1,4 +1,4 @@
-"""What the project's file demands of an entry, for commands that change or delete it."""
+"""Check an entry against its declarations in the manifest, for commands that change or delete it."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 def problem_of(declaration: Declaration, value: Secret) -> str | None:
-    """The reason why a value is not valid, as a clause without any part of it; ``None`` if it is."""
+    """Return why a value is invalid, as a clause that reveals no part of it; ``None`` if it is valid."""
     try:
         with value.bytes as view:
             raw = bytes(view)
@@ -28,7 +28,7 @@ def problem_of(declaration: Declaration, value: Secret) -> str | None:
 
 
 def warn_of_rules(session: Session, ref: Ref, value: Secret) -> None:
-    """Warn of each variable for which `run` will refuse this value."""
+    """Warn about each variable for which `run` will reject this value."""
     for declaration in list_declarations(session, ref):
         if (problem := problem_of(declaration, value)) is not None:
             session.output.warning(

@@ -1,4 +1,4 @@
-"""The services of folders whose secrets were migrated and that have no manifest.
+"""Records of the service of each folder that has migrated secrets but no manifest.
 
 `migrate` records the service here, so that every command finds the entries from then on, also when the migration can no
 longer be undone.  The records mirror the folders' paths: ``folders/home+/alice+/shop+/service``.
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 FORMAT: Final = StoredFormat("the record of a directory's service", 1)
 
 _LONGEST: Final = 4096  # bytes of one record
-_RECORD: Final = "service"  # no folder's own name here: those end with a plus sign
+_RECORD: Final = "service"  # cannot clash with a mirrored folder, whose name ends with a plus sign
 
 
 def own_services(load: Callable[[], Project]) -> Sequence[str]:

@@ -1,4 +1,4 @@
-"""New random values, as a declaration demands them, or the options of `set --generate` and `rotate`.
+"""Generate random values for declarations, `fw set --generate` and `fw rotate`.
 
 The words are the large wordlist for passphrases of the Electronic Frontier Foundation (Joseph Bonneau), under CC BY 3.0
 US: https://www.eff.org/deeplinks/2016/07/new-wordlists-random-passphrases
@@ -36,7 +36,7 @@ def make(
 
     Args:
         run: runs a command and returns what it prints.
-        told: the table for `drawn`, in place of the declaration's own.
+        override: the table for `drawn`, in place of the declaration's own.
 
     Raises:
         CorruptError: the new value does not meet the declaration.

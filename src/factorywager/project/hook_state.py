@@ -154,7 +154,7 @@ def _packed(values: Mapping[str, str]) -> bytes:
 
 
 def too_long(values: Mapping[str, str]) -> list[str]:
-    """The variables, the longest first, without which the others fit into a state."""
+    """Return the variables to drop, longest first, so that the others fit into a state."""
     left = sum(map(len, values.values())) - _MOST
     longest = []
     for name in sorted(values, key=lambda name: -len(values[name])):

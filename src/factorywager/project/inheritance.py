@@ -1,4 +1,4 @@
-"""Who set this variable?  A value that `fw` has delivered is not the caller's own.
+"""Tell the caller's own variables from those that an outer `fw run` or the shell hook has set.
 
 There are two exceptions, both within one project.  What the user chose for the outer command (a profile, a store, an
 env file or a reference) stays in force.  And a value that cannot be read again, such as a protected one, is reused.

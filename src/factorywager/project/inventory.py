@@ -79,7 +79,7 @@ class Inventory:
 
     @property
     def failures(self) -> list[Place]:
-        """The places that could not be checked. Those that are not selected may be a profile's that is not for us."""
+        """The places that could not be checked.  Unselected ones may belong to a profile this user cannot read."""
         return [place for place in self.places if place.error is not None]
 
     def list_places(self, variable: str) -> list[Place]:

@@ -1,4 +1,4 @@
-"""`ManifestFile`: one directory's manifest, as text.  `ManifestChange`: write a new version, or take that back."""
+"""Read a directory's manifest as text, and write or undo a change to it."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ class ManifestChange(NamedTuple):
         """Write the file, unless that is done already; its permissions stay.
 
         Args:
-            rehearse: only refuse what cannot be written, as far as that can be known.
+            rehearse: only reject what cannot be written, as far as that can be known.
 
         Raises:
             ConflictError: another program has changed it since.
@@ -149,7 +149,7 @@ class ManifestFile(NamedTuple):
         """The change that adds declarations.
 
         Args:
-            said: keys of the grammar, by variable.
+            declarations: keys of the grammar, by variable.
 
         Raises:
             ConflictError: nothing can be added to it as it is written.

@@ -260,7 +260,7 @@ def find_first(session: Session, candidates: Iterable[Ref]) -> Ref | None:
     return None
 
 
-# --- the projects at hand ---------------------------------------------------------------------
+# --- finding the project ----------------------------------------------------------------------
 
 
 def find_manifest(session: Session) -> Manifest | None:
@@ -362,7 +362,7 @@ def find_variable(session: Session, ref: Ref) -> str | None:
 
 
 def words(session: Session, ref: Ref) -> str:
-    """An entry as a command takes it here: by its name alone, if that is enough."""
+    """Format an entry as a command-line argument for this directory: its name alone, if that is enough."""
     from ..model.shell import quote_argument
     from ..scan.finding import words_of
 
@@ -389,7 +389,7 @@ def find_declared_variable(session: Session, ref: Ref) -> str | None:
 
 
 def _warn_of_twin(session: Session, ref: Ref) -> None:
-    """Warn if an entry that is about to be written has a twin: one whose name is another spelling of its own."""
+    """Warn if an entry that is about to be written also exists under another spelling of its name."""
     from ..stores.spelling import ignores_case
 
     others = _list_spellings(ref.name)[1:]

@@ -1,4 +1,4 @@
-"""`name_other_copies`: after a command has changed entries, tell the user where their old values remain."""
+"""After a command has changed entries, tell the user where their old values remain."""
 
 from __future__ import annotations
 

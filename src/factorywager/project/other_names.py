@@ -1,4 +1,4 @@
-"""The other name that an entry may have: `migrate` of version 1.3.8 named the entries of some variables otherwise.
+"""Legacy entry names: `migrate` of version 1.3.8 named the entries of some variables differently.
 
 There, ``DATABASE_PASSWORD`` became ``db-password`` in every service, and ``_AUTH`` became ``-auth``.  Nothing renames
 these entries, and programs know them by either name.  So a search that finds none under one name tries the other, and

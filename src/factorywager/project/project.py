@@ -25,7 +25,7 @@ _SHOWN: Final = 20  # problems in one error; the others are counted
 
 
 class Project(NamedTuple):
-    """A project as it is now.
+    """A project with its current effective manifest.
 
     Attributes:
         root: the directory to which its manifests apply.

@@ -1,4 +1,4 @@
-"""One error for all values that a project needs and that are missing or not valid."""
+"""Raise one error for all of a project's values that are missing or invalid."""
 
 from __future__ import annotations
 

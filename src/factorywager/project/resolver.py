@@ -415,7 +415,7 @@ class Resolver:
         opened = self.open_sources()
         return [opened[link.source].place(declaration) for link in declaration.chain]
 
-    # --- within -------------------------------------------------------------------------------
+    # --- internals ----------------------------------------------------------------------------
 
     def _search(
         self,
@@ -575,7 +575,7 @@ def _replaced(value: Secret, raw: bytes) -> Secret:
 
 
 def _not_allowed(outcome: ValueOutcome) -> ValueOutcome:
-    """The outcome of a value that would decide what a program runs, or where it sends a login."""
+    """Return the failure for a dangerous variable, which only an allowed project may set."""
     if outcome.value is not None:
         outcome.value.wipe()
     error = AccessDeniedError(

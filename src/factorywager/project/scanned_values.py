@@ -1,4 +1,4 @@
-"""What a scan searches for in projects: the values of their inventories that are not in the store in use."""
+"""Collect the project values that a scan searches for, besides those in the selected store."""
 
 from __future__ import annotations
 

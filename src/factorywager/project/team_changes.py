@@ -35,7 +35,7 @@ _SHORTCUTS: Final = ("store-db", "store-token", "generate-jwt")
 
 
 class OtherCopies:
-    """The copies in the store that a command does not work on: the team file, or with ``--store team`` the user's own.
+    """Updates or reports the copies in the other store: the team file, or with ``--store team`` the user's.
 
     Attributes:
         in_team: whether the command works on the team file.

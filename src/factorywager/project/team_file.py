@@ -1,4 +1,4 @@
-"""The team's file beside a project: check if the project reads it, connect them, and find variables in it."""
+"""Connect a project to the team file beside it, and find variables in that file."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ BY_HAND: Final = (
 
 
 def connect(directory: str, *, rehearse: bool = False) -> str:
-    """Have the manifest in a directory read the team's file there; returns the changed file's name.
+    """Make a directory's manifest read the team file there, and return the changed file's name.
 
     Raises:
         ConflictError: the directory has no manifest, or one to which nothing can be added.

@@ -116,7 +116,8 @@ class Trust:
         return True
 
     def require(self, project: Project, what: str) -> None:
-        """
+        """Check that the user has allowed the project in its current state.
+
         Raises:
             AccessDeniedError: the project is not allowed as it is now.
             UnavailableError: see `is_allowed`.

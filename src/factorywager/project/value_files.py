@@ -1,4 +1,4 @@
-"""`ValueFile`: the values in a file, in a pipe, or in the environment.  Each problem with them has its own error."""
+"""Read variables and their values from a file, a pipe or the environment."""
 
 from __future__ import annotations
 

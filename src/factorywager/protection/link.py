@@ -1,4 +1,4 @@
-"""Encrypt and decrypt protected values for the chain, which imports this module when it first meets one."""
+"""Encrypt and decrypt protected values for the middleware, which imports this module on first use."""
 
 from __future__ import annotations
 

@@ -44,7 +44,7 @@ def describe_request(names: Sequence[str], command: Sequence[str] = ()) -> str:
 
 
 class Person:
-    """The user, who is told once what the questions are for. Use it in a ``with`` block.
+    """Prompts the user on the terminal or in a dialog, stating the purpose once. Use it in a ``with`` block.
 
     While the block lasts, the deadlines that already exist stand still. From the first message until its end, the
     prompts of other processes wait, so that an answer belongs to the purpose above it.

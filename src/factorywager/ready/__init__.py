@@ -1,6 +1,7 @@
-"""A process that has the modules loaded, and forks for each command that only reads (Linux).
+"""The daemon: a process with the modules preloaded, which forks for each read-only command (Linux).
 
-`client.c` is the program that users start.  It asks the server, unless FACTORYWAGER_READY=0, and becomes the plain
-program if there is no answer.  So every refusal here, and every failure, is an end without an answer.
+Users start `client.c`. It asks the daemon unless FACTORYWAGER_READY=0, and executes the plain program if there is no
+response. So on any rejection or failure, this code just exits without responding.
+
 Source: docs/adr/0030-ready.md.
 """

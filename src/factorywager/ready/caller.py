@@ -1,4 +1,4 @@
-"""`Caller`: the process that asks, as the kernel describes it (proc(5))."""
+"""Inspect the client process through /proc (proc(5)), and adopt its context."""
 
 from __future__ import annotations
 
@@ -32,11 +32,11 @@ _QUESTION: Final = "/memfd:question"  # where client.c puts what a tool asks
 
 
 class Caller(NamedTuple):
-    """A process that asks.
+    """The process that connected to the daemon.
 
     Attributes:
-        parent: the number of its parent.
-        line: the path by which it was started, and its arguments.
+        parent: its parent's PID.
+        line: the path that it was started with, followed by its arguments.
     """
 
     parent: int

@@ -44,7 +44,7 @@ def _shorten(deadline: Deadline, spent: float) -> Deadline:
 
 
 class _Late:
-    """A link that takes the client's wait off each operation's deadline."""
+    """Middleware that subtracts the time that the client has waited from each operation's deadline."""
 
     verbs = None
     every_read = False

@@ -1,4 +1,4 @@
-"""`serve`: have a worker ready for the next command, for as long as this server is of use."""
+"""`serve`: the daemon's main loop, which keeps one forked worker waiting for the next command."""
 
 from __future__ import annotations
 
@@ -77,7 +77,7 @@ def _is_same_file(path: str, known: os.stat_result) -> bool:
 
 
 def _drop_environment() -> None:
-    """Begin anew if this process has other variables of its first caller, which may hold values."""
+    """Re-execute with a minimal environment, because the first client's variables may contain secrets."""
     given = variables("/proc/self")
     kept = [each for each in given if each.startswith(READ_AT_START)]
     if kept != given:
@@ -152,7 +152,7 @@ def _own_memory(has_caller: Callable[[], bool]) -> None:
 
 
 def _proof() -> bytes:
-    """The name that /proc shows for our standard input, to those who may look at all of this process (ptrace(2))."""
+    """Return the name that /proc shows for our stdin. Only a process with ptrace(2) access to this one can read it."""
     os.dup2(create_memory_file(os.urandom(16).hex()), 0)
     return os.fsencode(os.readlink("/proc/self/fd/0"))
 

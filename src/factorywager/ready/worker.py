@@ -1,7 +1,7 @@
-"""`answer`: one command for one caller, in a fork of the server.
+"""`handle_client`: run one command for one client, in a fork of the daemon.
 
-The client does nothing before it has the whole answer, and without one the plain program does everything.  So this
-process ends at once, wherever it is, at every error, prompt and change.
+The client does nothing until it has the complete response, and without one the plain program runs the whole command. So
+this process can exit at any point, and does so at every error, prompt or write.
 """
 
 from __future__ import annotations
@@ -76,7 +76,7 @@ def answer(connection: socket.socket, own: tuple[Any, ...], proof: bytes, report
 
 
 def leave() -> NoReturn:
-    """Leave the rest to the client."""
+    """Exit this worker, and leave the rest to the client."""
     try:
         _hand_over_paths()
     finally:
@@ -121,7 +121,7 @@ class _Answer(Output):
 
 
 class _Errors:
-    """Standard error."""
+    """A replacement for ``sys.stderr`` that sends its text to the client."""
 
     encoding = sys.stderr.encoding
 
@@ -136,7 +136,7 @@ class _Errors:
 
 
 class _OnlyReads:
-    """A link that lets reads pass that succeed without a prompt."""
+    """Middleware that allows only reads that succeed without a prompt, and exits the worker otherwise."""
 
     verbs = None
     every_read = False
@@ -152,7 +152,7 @@ class _OnlyReads:
 
 
 class _ReadingSession(Session):
-    """Changes nothing, and asks nobody."""
+    """A session that exits the worker instead of changing anything or prompting."""
 
     links = (_OnlyReads(),)
 

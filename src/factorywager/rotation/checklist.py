@@ -1,4 +1,4 @@
-"""`Checklist`: the secrets to replace after an incident, and how far each has come.
+"""`Checklist`: the secrets to replace after an incident, and the progress of each.
 
 Starting a checklist records every value as leaked. Progress is then read from the leak records, so `fw set`,
 `fw rotate` and `fw revoke` count too, and a killed command loses none of it.

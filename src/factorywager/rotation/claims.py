@@ -1,9 +1,8 @@
-"""`Claims`: one machine at a time rotates an entry of a store that several machines use.
+"""A lock in a shared store, so that only one machine at a time rotates a secret.
 
-The lock of the ledger holds on this machine only.  So a rotation first claims the entry in the store itself, by an
-entry that only one machine can create.  The claim stays until the rotation has ended, and is checked before each step
-that others would notice: a machine whose claim was taken over, because it seemed to be gone, does nothing more.  No
-clock decides.
+The journal's lock covers this machine only. So a rotation first claims the secret in the store itself, with an entry
+that only one machine can create. The claim stays until the rotation has ended, and is checked before each step that
+others would notice: a machine whose claim was taken over, because it seemed to be gone, stops. Claims never expire.
 """
 
 from __future__ import annotations

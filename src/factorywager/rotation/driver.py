@@ -11,7 +11,7 @@ from ..operations import Operations
 
 
 class Facts(NamedTuple):
-    """Facts about a target.
+    """How a target behaves.
 
     Attributes:
         overlap: it accepts the old value beside the new one; otherwise installing the new one ends the old one.
@@ -35,7 +35,7 @@ class Facts(NamedTuple):
 
 
 class Driver(Protocol):
-    """One target.  Publishing, the sixth thing that a rotation does, is the store's.
+    """The operations that a rotation needs from one target. Saving the new value is the store's job.
 
     Every verb is a flow, can be repeated, and may have been interrupted at any point before.  An error means that it is
     not known whether it has happened; only a `ConflictError` means that the target refused, and that nothing was
@@ -91,7 +91,7 @@ class Driver(Protocol):
 
 @runtime_checkable
 class Checking(Protocol):
-    """A driver that looks at its target before a rotation begins.
+    """A driver that checks its target before a rotation starts.
 
     .. versionadded:: 1.4
     """
@@ -109,7 +109,7 @@ class Checking(Protocol):
 
 
 class Means(NamedTuple):
-    """Everything that a driver is made with.
+    """The arguments that a driver is created with.
 
     Attributes:
         ref: the entry.

@@ -1,4 +1,4 @@
-"""New private keys like old ones, and their public halves: keys for SSH, and keys that sign tokens.
+"""Generate SSH and token-signing keys of the same type as an existing key, and derive their public keys.
 
 Public halves are written as in ``authorized_keys``, and as JSON Web Keys (RFC 7517, RFC 7518, RFC 8037).
 """

@@ -1,4 +1,4 @@
-"""`Machine`: one rotation, from wherever it is forwards to its end, or backwards to where it began."""
+"""The state machine of one rotation: run it to the end from any state, or roll it back."""
 
 from __future__ import annotations
 
@@ -21,17 +21,18 @@ if TYPE_CHECKING:
 
 
 class Machine:
-    """One rotation, under the lock of its ledger.
+    """Runs or rolls back one rotation, while the journal's lock is held.
 
     Args:
         now: seconds since 1970.
-        waits: whether to keep the old value valid for as long as the rotation requires; otherwise it ends at once.
-        force: overwrite changes that others have made to an entry, or at the target, meanwhile.
+        waits: whether to keep the old value valid for as long as the rotation requires; otherwise it is revoked at
+            once.
+        force: overwrite changes that others have made to an entry, or at the target, in the meantime.
 
     Attributes:
         journal: as it was last written.
         is_open: whether there is still something to resume or undo.
-        is_overtaken: whether undoing has left everything as it was: see `_later`.
+        is_overtaken: whether the rollback kept a newer value instead of restoring the old one; see `_find_newer_value`.
     """
 
     def __init__(

@@ -1,4 +1,4 @@
-"""The rotations that a project's file requires: how each value is replaced, when it is due, and what needs a person."""
+"""The rotations that a manifest requires: how each secret is rotated, when it is due, and which need attention."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ _INHERITED: Final = "the value is inherited from another profile"
 
 
 class Planned(NamedTuple):
-    """One value of a project.
+    """The rotation policy and due date of one of a project's secrets.
 
     Attributes:
         variable: its declaration.

@@ -52,7 +52,7 @@ class RevocationRequest(NamedTuple):
 
 
 class Interface(NamedTuple):
-    """See the module.
+    """An issuer's API for revoking a token.
 
     Attributes:
         issuer: its name.
@@ -153,7 +153,7 @@ _PATIENCE: Final = 20.0  # seconds for that
 
 
 class Issued(NamedTuple):
-    """A credential, and who can revoke it.
+    """A token, and the API that can revoke it.
 
     Attributes:
         at: the address of the server that it would be sent to.

@@ -1,4 +1,4 @@
-"""`Rotated`: the record of a rotation.  It holds no value: the values lie beside it, sealed like the journal."""
+"""The journal record of a rotation. It holds no values: they are stored beside it, encrypted like the journal."""
 
 from __future__ import annotations
 

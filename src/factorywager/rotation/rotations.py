@@ -1,4 +1,4 @@
-"""`Rotations`: begin, resume, undo and rehearse the rotations of one store's entries, one process at a time."""
+"""`Rotations`: start, resume, undo and dry-run the rotations of one store, one process at a time."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ class EntryCopy(NamedTuple):
 
 
 class Rotations:
-    """The rotations of entries of the store that serves.
+    """Manages the rotations of the selected store's secrets.
 
     The first verb that changes anything takes the lock, and `close` releases it: until then no other process rotates.
 

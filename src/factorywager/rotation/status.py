@@ -1,4 +1,4 @@
-"""`statuses`: the state of each entry's rotation, without reading a value."""
+"""The state and due date of each secret's rotation, found without reading any value."""
 
 from __future__ import annotations
 

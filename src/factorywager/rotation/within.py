@@ -1,6 +1,6 @@
-"""The one secret of an entry that a rotation replaces, where the entry holds more than that: a document, a URL.
+"""Find and replace the one secret inside an entry that holds more, such as a document or a URL.
 
-Everything else in the entry stays as it is.  An entry with several secrets is refused until the user names one.
+Everything else in the entry is kept. An entry with several secrets is rejected until the user specifies one.
 """
 
 from __future__ import annotations
@@ -114,7 +114,7 @@ def _listed(names: Iterable[str]) -> str:
 
 
 class Within:
-    """A driver whose target knows a secret alone, for an entry that may hold more than that.
+    """Wraps a driver that handles a bare secret, so that it works on an entry with the secret embedded in it.
 
     Args:
         member: see `secret_of`.

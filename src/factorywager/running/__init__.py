@@ -1,1 +1,1 @@
-"""The environment and the files of a program that `run` starts, and the masks in its output."""
+"""Prepare the environment and files of a program that `fw run` starts, and mask secrets in its output."""

@@ -1,4 +1,4 @@
-"""`carry_out`: start the command of a plan, in place of this process or below it."""
+"""Start the command of a plan, either in place of this process (exec) or as its child."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`LeaseRenewal`: keeps the leases of a command alive while it runs, and ends them after it."""
+"""Renew a command's leases while it runs, and revoke them afterwards."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _BEFORE_NEXT_TRY: Final = 5.0  # seconds, when there is no new lease yet
 
 
 class LeaseRenewal:
-    """See the module.
+    """Renews leases on a background thread until `end` revokes them.
 
     Args:
         again: has the command get the values of new leases, by a new start if need be; ``None`` if it cannot.

@@ -1,4 +1,4 @@
-"""`Masking`: hides the values that a program was given in what it prints."""
+"""Mask the secrets that a program was given in its output."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from ..matching.masker import Finder, Masker, Plain, bracketed
 from .environment import is_secret, respell_names
 from .preparation import Prepared
 
-_CALL: Final = 100  # bytes that could be searched for a text in the time that it takes to begin
+_CALL: Final = 100  # the fixed cost of one search, as the number of bytes that could be searched in that time
 # Without the engine a megabyte takes 20 ms, and 1 ms more for each value (x86-64, CPython 3.11).
 _PER_MEGABYTE: Final = 0.020
 _PER_VALUE: Final = 0.001
@@ -95,7 +95,7 @@ def finder() -> Callable[[Sequence[Piece]], Finder]:
 
 
 class Late:
-    """A search for each text by itself, until so much was searched that making the engine ready pays.
+    """Searches for each text separately, and switches to `MaskEngine` once there is enough output.
 
     That takes 20 ms for a few hundred texts, as long as a megabyte without it, and most programs print little.
 

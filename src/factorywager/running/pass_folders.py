@@ -1,4 +1,4 @@
-"""`PassFolders`: writes entries into the user's own `pass`, which encrypts each with the user's own GPG key."""
+"""Write entries to the user's own `pass` store, which encrypts each with their GPG key."""
 
 from __future__ import annotations
 
@@ -32,12 +32,13 @@ _SPECIAL: Final = re.compile(r"[%\x00-\x1f\x7f]|(?:^|(?<=/))[-.]")
 
 
 class PassFolders:
-    """
+    """Adds entries to a `pass` store, without overwriting any.
+
     Args:
-        environment: where `pass` looks for its folder.
+        environment: the variables that locate the store's folder.
 
     Raises:
-        NotFoundError: it has none yet.
+        NotFoundError: the store is not initialized.
     """
 
     def __init__(self, environment: Mapping[str, str] = os.environ) -> None:

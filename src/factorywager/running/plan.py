@@ -29,7 +29,12 @@ _AGENTS: Final = ("claude", "codex", "cursor", "gemini", "opencode")  # those th
 
 
 class CommandInput(NamedTuple):
-    """The command's words, environment and files; two that are equal make no difference to it."""
+    """The command's arguments, environment and files.  Equal inputs need no restart.
+
+    Attributes:
+        prepared: its environment.
+        of_npm: the contents of npm's global configuration file, with the credentials; ``None`` if not needed.
+    """
 
     argv: Sequence[str]
     prepared: Prepared
@@ -42,7 +47,7 @@ class CommandInput(NamedTuple):
 
 
 class RunPlan(NamedTuple):
-    """What `carry_out` starts, and what the user should know about it.
+    """What `execute_plan` starts, and what the user should know about it.
 
     Attributes:
         masks: whether secrets are hidden in the command's output.

@@ -1,4 +1,4 @@
-"""`Prepared`: the environment of a program that `run` starts, from files, references and the caller's environment."""
+"""Build the environment of a program that `run` starts, from files, references and the caller's variables."""
 
 from __future__ import annotations
 

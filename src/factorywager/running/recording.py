@@ -1,4 +1,4 @@
-"""`Recording`: what one run inherits from earlier deliveries, and what it records for later ones."""
+"""Track which variables a run inherits from earlier deliveries, and which it records for later ones."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 class Recording:
-    """See the module, and `project.record`."""
+    """Works out the origin of each of the command's variables, for the delivery record."""
 
     def __init__(self, project: Project | None, settings: Settings | None, declared: DeclaredValues | None) -> None:
         self._service = "" if project is None else project.manifest.service

@@ -42,8 +42,9 @@ def references(variables: Mapping[bytes, bytes], where: str, *, whole: bool = Tr
 
 
 def unread(parent: Mapping[bytes, bytes]) -> tuple[list[str], list[str]]:
-    """The variables that are not set, and have a reference in the current directory's ``.env``: in the place of a
-    value, and in the comments and references that `import` has left there for the manifest.
+    """Find the unset variables that have a reference in the current directory's ``.env``.
+
+    Returns two lists: those with a reference as their value, and those with a comment or reference from `import`.
 
     Only the user may decide that a file of variables counts: it may be another person's.
 

@@ -1,4 +1,4 @@
-"""`SupervisedCommand`: the command of `run` below this process, masked, and started again when its values change."""
+"""Run the command of `fw run` as a child process, for masking and for restarts."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 
 class SupervisedCommand:
-    """See the module.
+    """Runs a command, masks its output if asked to, and restarts it when its values change.
 
     Args:
         masks: whether to hide the secret values in its output.

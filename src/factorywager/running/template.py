@@ -1,4 +1,4 @@
-"""A text with places for values: ``{{ NAME }}`` for a declaration, ``{{ fw://SERVICE/NAME }}`` for an entry.
+"""Templates: ``{{ NAME }}`` stands for a declared variable, ``{{ fw://SERVICE/NAME }}`` for an entry.
 
 ``{{ NAME|percent }}`` puts the value through one of the `filters` first.  ``{{{{`` is ``{{``.  Any other
 text passes unchanged; what a value holds is never read again.
@@ -19,7 +19,7 @@ _INNER: Final = re.compile(r"\s*(fw://[^\s|{}]+|[A-Za-z_][A-Za-z0-9_]*)\s*((?:\|
 
 
 class Hole(NamedTuple):
-    """A place for a value.
+    """One ``{{ … }}`` expression in a template.
 
     Attributes:
         wanted: a variable's name, or a reference.

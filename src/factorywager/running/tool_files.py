@@ -1,9 +1,9 @@
-"""Logins for npm and pnpm, which `integrate` has moved out of their file.
+"""Give npm and pnpm the credentials that `fw integrate` has moved out of their file.
 
 They are variables that are named like npm's settings, ``npm_config_//HOST/:_authToken``.  dash drops variables with
 such names, so an npm within a script would have none.  Where files can be in memory, npm gets its global file there
-instead, with the logins in it: pnpm 9 and 10 read it too, and programs go on writing the user's own file.  pnpm from
-11.6 on reads the variables (its ``config/reader``), and no global file.
+instead, with the credentials in it: pnpm 9 and 10 read it too, and programs go on writing the user's own file.  pnpm
+from 11.6 on reads the variables (its ``config/reader``), and no global file.
 """
 
 from __future__ import annotations
@@ -90,7 +90,7 @@ def _text(path: str) -> str:
 
 
 def check(found: Mapping[bytes, bytes]) -> None:
-    """Let no value of several lines reach npm, which would print it as a header that it refuses.
+    """Reject a multi-line value for npm, which would print it in its error about an invalid header.
 
     Raises:
         CorruptError: one of them has several.
@@ -125,7 +125,8 @@ def without_values(prepared: Prepared) -> Flow[Prepared]:
 
 
 def global_file(program: str, prepared: Prepared) -> Flow[bytes | None]:
-    """npm's global file with the logins in it; ``None`` if there are none, or npm does not tell where that file is.
+    """npm's global file with the credentials in it; ``None`` if there are none, or npm does not tell where that file
+    is.
 
     Args:
         program: npm, or what is installed beside it.

@@ -35,7 +35,7 @@ _BEFORE_NEXT_TRY: Final = 5.0  # seconds, when the store has gone away or is loc
 
 
 class RunWatch(Generic[T]):
-    """The input that a command was given, and the one that it would be given now.
+    """Watches the store and the files, and reloads a command's input when they change.
 
     Args:
         operations: the store.

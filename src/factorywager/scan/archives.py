@@ -1,6 +1,6 @@
-"""`Archives`: searches the members of zip, tar, ar, gz, zlib, bz2, xz, LZMA, zst, PDF files, to limits.
+"""Search inside zip, tar, ar, gz, zlib, bz2, xz, LZMA, zst and PDF files, within size and depth limits.
 
-An archive is recognized by its first bytes, whatever its name.  Nothing is unpacked to disk.  The packed bytes are
+An archive is recognized by its first bytes, whatever its name. Nothing is unpacked to disk. The compressed bytes are
 searched too: they hold stored members, comments, and any data after the end.
 """
 
@@ -104,7 +104,7 @@ class Archives:
 
 
 class _Visit:
-    """One file and the archives in it, down to the bounds.
+    """Unpacks one file and the archives nested in it, until a limit is reached.
 
     Attributes:
         skip: notes a path and why it is not searched.

@@ -1,6 +1,6 @@
 """`Baseline`: findings that were reviewed and accepted, as ``scan --write-baseline`` wrote them.
 
-Format 1 makes identities differently (`earlier_baseline`), and the file does not name their key.
+Format 1 computes IDs differently (see `legacy_baseline`), and does not record which key made them.
 """
 
 from __future__ import annotations

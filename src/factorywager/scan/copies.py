@@ -1,6 +1,6 @@
-"""`Copies`: copies of a value that are written alike, as most of those in one file are.
+"""Fast matching of repeated copies of a value that are encoded identically, as most in one file are.
 
-The first one is compared character by character with all that may stand for each; the others only with the first.
+The first copy is compared character by character with every possible encoding; the others only with the first.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ class Hit(NamedTuple):
 
 
 class Copies:
-    """Copies that are written alike, in the order in which they stand in the data.
+    """A run of identically encoded copies of a value, in the order in which they occur.
 
     Args:
         at: a position from which each copy is equally far away.

@@ -1,7 +1,7 @@
-"""The JSON document of `scan`, as docs/reference/cli.schema.json describes it, and the claim that it supports.
+"""The JSON document of `scan` (docs/reference/cli.schema.json), and the sentences that summarize its coverage.
 
-`stated` adds to a result, in the same sentence, everything that was left out.  It reads the document, so that every
-form of a report claims the same.
+`append_gaps` adds everything that was skipped to a result. It reads the document, so that every form of a report makes
+the same claim.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Read what PostgreSQL's and Redis's own dumps hold in packed form."""
+"""Extract the compressed data from PostgreSQL and Redis dump files."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _LARGEST: Final = 16 << 20  # bytes of a string; most have a few KB
 
 
 class Pieces(io.RawIOBase):
-    """A table's data or a large object, which stands in pieces."""
+    """Reads a table's data or a large object, which the dump stores in length-prefixed chunks."""
 
     def __init__(self, ahead: Ahead) -> None:
         self._ahead = ahead

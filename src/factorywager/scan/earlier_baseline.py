@@ -1,7 +1,7 @@
-"""`EarlierFindings`: the findings that a baseline of format 1 accepts, which version 1.3 wrote.
+"""Support for format 1 baselines, which version 1.3 wrote.
 
-Its identities are made of the value, the encoding, and the path as it was typed.  So they are no identities of today,
-but they show that this store's key made them; and each finding of today is compared with them when it comes up.
+Their IDs are made from the value, the encoding, and the path as it was typed. They differ from today's IDs, but they
+show whether this store's key made them, and each new finding is compared with them as it is found.
 """
 
 from __future__ import annotations

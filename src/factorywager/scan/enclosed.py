@@ -1,7 +1,7 @@
-"""Data within text: Helm's releases, what Terraform's `base64gzip` makes, attachments of mail, columns of dumps.
+"""Find binary data embedded in text: Helm releases, Terraform's `base64gzip`, mail attachments, columns of dumps.
 
-It is packed, and written in base64, in hexadecimal digits or as a binary patch of git; or it stands in lines with
-offsets, as `curl --trace` and `xxd` print it.  The search for values reports where it may begin.
+The data is compressed and written as base64, hex or a git binary patch, or it is a hex dump with offsets, as
+`curl --trace` and `xxd` print. The search for values reports where such data may start.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ _HUNK_LINE: Final = re.compile(rb"([A-Za-z])((?:[!#-&(-+0-9;-Z^-~-]{5}){1,13})(?
 
 
 class Decoded(Piecewise):
-    """The data that the text from here on encodes; what follows that text is given back.
+    """Decodes base64 or hex text from the current position; the text that follows it is left unread.
 
     Args:
         in_digits: whether it is written in hexadecimal digits, not in base64.
@@ -84,7 +84,7 @@ class Decoded(Piecewise):
 
 
 class Dumped(Piecewise):
-    """The data in the lines of a dump from here on.
+    """Decodes the lines of a hex dump from the current position.
 
     Args:
         column: where the offset stands in each line.
@@ -125,7 +125,7 @@ class Hunk(Piecewise):
 
 
 class Delta(Hunk):
-    """A hunk that says how to make a file of another one."""
+    """A binary patch hunk that holds a delta against another file."""
 
 
 def _hunks(ahead: Ahead) -> Iterator[tuple[str, Hunk]]:

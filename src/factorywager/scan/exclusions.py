@@ -1,7 +1,7 @@
-"""`ScanRules`: leave out files by choice: by ``--exclude``, ``.fwignore`` and, on request, ``.gitignore``.
+"""Exclude files from a scan with ``--exclude``, ``.fwignore`` and, on request, ``.gitignore``.
 
-A folder's rules files are as untrusted as the folder.  So each one is read within bounds, one that is not followed
-costs only itself, and the report shows how much each leaves out.
+A directory's ignore files are as untrusted as the directory. So each is read within limits, one that is rejected does
+not affect the others, and the report shows how much each excludes.
 """
 
 from __future__ import annotations
@@ -142,7 +142,7 @@ _DESCRIBED: Final = ("cat-file", "--batch-check=%(objectname) %(objecttype) %(ob
 
 
 class CommittedRules:
-    """The ``.fwignore`` files of some commits, which all have to leave out a path.
+    """The ``.fwignore`` files of some commits. A path is excluded only if every commit excludes it.
 
     Those of the work tree do not count: a file that is never committed could hide one that is, and no reviewer would
     see it.

@@ -1,4 +1,4 @@
-"""`Exposure`: the readers of a copy, as far as this machine shows them."""
+"""`Exposure`: who can read a plaintext copy, as far as this machine can tell."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _ON_A_DISK: Final = frozenset({"file", "archive", "history", "editor", "log", "t
 
 
 class Exposure(StrEnum):
-    """The readers of a copy."""
+    """Who can read a plaintext copy."""
 
     PUSHED = "pushed"  # everyone who can read a remote of the repository
     USERS = "users"  # every user of this machine

@@ -1,4 +1,4 @@
-"""Search the changes that git is about to keep: staged files, a commit's message, objects to push.
+"""Search what git is about to commit or push: staged files, a commit message, or pushed objects.
 
 .. versionadded:: 1.4
 """

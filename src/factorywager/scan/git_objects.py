@@ -1,6 +1,6 @@
 """Parse the output of ``git cat-file --batch`` and ``git log --raw`` (git-cat-file(1), git-diff(1)).
 
-`ObjectLocator` finds the object that holds a hit, and `traced` the commits that brought it in, with its paths.
+`ObjectLocator` finds the object that holds a hit, and `trace_commits` the commits that added it, with its paths.
 """
 
 from __future__ import annotations

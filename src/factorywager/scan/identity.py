@@ -1,4 +1,4 @@
-"""Identities of findings: a place has one name, however its path was typed, and a store without a key has them, too."""
+"""Stable IDs for findings: one name per path however it was typed, and IDs for stores that have no key."""
 
 from __future__ import annotations
 
@@ -38,8 +38,8 @@ def is_keyless(identity: str) -> bool:
 
 
 class Identities:
-    """Names of places: in a work tree, the path from its top, so that a baseline holds in every clone; else the
-    whole path.
+    """Gives each location one name: its path from the top of the work tree, so that a baseline works in every clone, or
+    else its absolute path.
 
     `scan --staged` uses the same names, because git does.
     """

@@ -1,4 +1,4 @@
-"""`Window`: the part of a stream that is in memory; and `Locator`: finds the place of a hit in its target."""
+"""`Window` is the part of a stream that is in memory. A `Locator` turns a hit in it into a path and line."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`Names`: values in the names of files and directories: found, and never shown."""
+"""Find secrets in the names of files and directories, and mask them in reports."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""A report of `prove` for people, as lines in which foreign text (paths, names) is marked, and as an HTML document.
+"""Render a `prove` report as text lines, with untrusted text (paths, names) marked, or as an HTML page.
 
-The document loads nothing, reads well on paper, and contains the report itself.
+The page loads no resources, prints well, and embeds the report itself.
 """
 
 from __future__ import annotations

@@ -60,7 +60,7 @@ _AS_WRITTEN: Final = _Letters(1, {})
 
 
 class _Digits(Piecewise):
-    """The data that digits of base 85 encode."""
+    """Decodes an ASCII85 stream."""
 
     def __init__(self, ahead: Ahead) -> None:
         super().__init__(ahead)
@@ -136,7 +136,7 @@ def _read(stream: io.RawIOBase) -> bytes:
 
 
 class _Text:
-    """The pages of a document, and what shows their letters.
+    """Collects a document's pages and fonts, and extracts their text.
 
     Attributes:
         between: everything outside of streams, but for images.

@@ -46,7 +46,7 @@ PLACES: Final = ("git", "archive", *ELSEWHERE)
 
 
 class Scope(NamedTuple):
-    """The targets of a search, and the values to search for.
+    """Where to search, and which values to search for.
 
     Attributes:
         paths: files and directories.

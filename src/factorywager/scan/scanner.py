@@ -1,4 +1,4 @@
-"""`Scanner`: leads one stream of bytes after another through the search, in one buffer, however long they are."""
+"""`Scanner`: runs streams of any length through the search, one after another, in a single buffer."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ Read = Callable[[memoryview], int | None]
 
 
 class Scanner:
-    """The search, its window, and its findings.
+    """Feeds data to the searcher and the detector, and turns their hits into findings.
 
     Args:
         earlier: findings that are accepted, too, if a baseline of format 1 was given.

@@ -35,7 +35,7 @@ _SOFT_BREAK: Final = re.compile(rb"=[ \t]*\r?\n")
 
 
 class Candidates:
-    """Finds the values that little data may hold, by the heads of their forms.
+    """Picks the values that a small input may contain, by the first bytes (heads) of their encoded forms.
 
     Making the engine ready for 10,000 values takes half a minute, and a commit changes a few hundred lines.  So with
     many values, little data is looked at first: each form of a value has a head of a few bytes, and only the values of
@@ -113,7 +113,7 @@ class _Anchor(NamedTuple):
 
 
 class Searcher:
-    """Prepares the values as far as the data needs it, and finds them.
+    """Finds stored values in data, compiling only as many of them as the amount of data calls for.
 
     Args:
         values: they must not be wiped before the search ends.
@@ -207,7 +207,7 @@ class Searcher:
 
 
 class _Prepared:
-    """Values with all their forms, and the engine for them."""
+    """A batch of values with all their encoded forms, and the compiled engine that finds them."""
 
     def __init__(self, values: Sequence[StoredValue], longest: int) -> None:
         found = [list(_forms(stored)) for stored in values]

@@ -97,7 +97,7 @@ class SkippedEntry(NamedTuple):
 
 
 class Gathered(NamedTuple):
-    """The values to search for, and the entries that are left out.
+    """The values to search for, and the entries that are skipped.
 
     Attributes:
         earlier: the number of entries that may have had values that are not searched for.
@@ -133,7 +133,7 @@ def gather(operations: Operations, scope: Scope, others: OtherValues) -> Flow[Ga
 
 
 class _Gathering:
-    """The state of one `gather`."""
+    """The state of one `gather_values` call."""
 
     def __init__(self, operations: Operations, scope: Scope, others: OtherValues) -> None:
         self.values = _Values()

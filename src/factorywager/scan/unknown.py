@@ -1,5 +1,5 @@
-"""`Detector`: finds possible secrets that are not in the store: credentials of known shapes, and random values that
-are assigned to a name such as ``password``.
+"""Find possible secrets that are not in the store: credentials of known shapes, and random values that are assigned to
+a name such as ``password``.
 
 The engine finds candidates; Python's regular expressions check each one in the few bytes around it.
 """

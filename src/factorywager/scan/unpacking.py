@@ -32,7 +32,7 @@ class Bounds(NamedTuple):
 
 
 class TooMuch(Exception):  # noqa: N818 - not an error: a bomb, or just a large archive
-    """A bound was reached; the text names it."""
+    """An unpacking limit was reached; the message names it."""
 
 
 # --- kinds ----------------------------------------------------------------------------------------
@@ -154,7 +154,7 @@ def _readable(made: Any, data: bytes) -> bytes:
 
 
 class Unpacked(io.RawIOBase):
-    """A stream of packed data, unpacked.
+    """A stream that decompresses another one.
 
     Args:
         make: makes a decoder, for the first stream and for each one that follows it.
@@ -230,7 +230,7 @@ class Section(io.RawIOBase):
 
 
 class Again:
-    """A stream whose first bytes have been read already."""
+    """A stream that returns some bytes that were already read, and then the rest."""
 
     def __init__(self, first: bytes, rest: Any) -> None:
         self._first = io.BytesIO(first)
@@ -288,7 +288,7 @@ _KINDS: Final = {1: "commit", 2: "tree", 3: "blob", 4: "tag", 6: "delta", 7: "de
 
 
 class Ahead:
-    """A file that is read in pieces, and takes back unused bytes."""
+    """Reads a file in chunks into the buffer ``rest``, to which callers can return unused bytes."""
 
     def __init__(self, raw: IO[bytes]) -> None:
         self._raw = raw
@@ -323,7 +323,7 @@ class Ahead:
 
 
 class Piecewise(io.RawIOBase):
-    """Data that is decoded from what lies ahead, a piece at a time."""
+    """The base class of streams that decode data from a `LookaheadReader`, one chunk at a time."""
 
     def __init__(self, ahead: Ahead) -> None:
         self._ahead = ahead

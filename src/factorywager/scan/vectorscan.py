@@ -1,4 +1,4 @@
-"""`compiled`: Vectorscan, made ready for expressions, and tested before it is believed.
+"""Compile patterns with Vectorscan, and self-test the engine before trusting it.
 
 An engine that finds nothing looks like a machine without copies: hyperscan below 0.9.1 finds nothing with several
 expressions on some processors.  So each process compares it with known positions once, and each set of expressions

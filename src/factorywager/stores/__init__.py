@@ -1,1 +1,1 @@
-"""One package for each store, their interface (``store.py``), and the way from a name to a store (``registry.py``)."""
+"""The secret stores: a package for each, their interface (``store.py``), and lookup by name (``registry.py``)."""

@@ -1,4 +1,4 @@
-"""Optional abilities of a store, beyond get, set and delete. Each is a small protocol that a store may implement.
+"""Optional capabilities of a store, beyond get, set and delete. Each is a small protocol that a store may implement.
 
 Every method is a flow, and follows the error rules in ``store.py``.
 """

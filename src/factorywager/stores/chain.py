@@ -1,4 +1,4 @@
-"""`first`: ask several places in turn until one has an answer."""
+"""`find_first`: try several stores in order until one returns a result."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ T = TypeVar("T")
 
 
 class TriedStore(NamedTuple):
-    """A place of a chain that did not serve.
+    """A store that was tried and returned no result.
 
     Attributes:
-        place: its name.
-        failure: why not; ``None`` if it answered that it has no such thing.
+        place: the store's name.
+        failure: its error; ``None`` if it reported that the item does not exist.
     """
 
     place: str
@@ -31,12 +31,12 @@ def first(
     passes_over: Callable[[StoreError], bool],
     tried: list[TriedStore],
 ) -> Flow[tuple[str, T] | None]:
-    """Ask places in turn, until one has an answer; ``None`` if none has.
+    """Return the name and result of the first store that has a result, or ``None``.
 
     Args:
-        places: each with its name.
-        passes_over: whether a place's failure does not end the search; otherwise it is raised.
-        tried: the places without an answer are added here.
+        places: pairs of a name and a store.
+        can_skip: whether the search continues after an error; otherwise the error is raised.
+        tried: the stores without a result are appended here.
     """
     for name, place in places:
         try:

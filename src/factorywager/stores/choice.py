@@ -1,5 +1,7 @@
-"""`Choice`: the store that serves.  `Only` is one store; `Named` is chosen late; `DefaultStore` is the
-keyring or the vault."""
+"""`StoreChoice`: selects the store to use.
+
+`FixedChoice` wraps one store, `LazyChoice` selects on first use, and `DefaultStore` picks the keyring or the vault.
+"""
 
 from __future__ import annotations
 
@@ -14,10 +16,10 @@ from .store import Store, Terms
 
 
 class Choice(Protocol):
-    """The source of a store.  `Operations` takes one, so that the default and a named store are the same to it.
+    """Selects a store. `Operations` takes one, so it treats the default store and a named store alike.
 
     Attributes:
-        chosen: the store that serves; ``None`` before the first operation has chosen it.
+        chosen: the selected store; ``None`` until the first operation has selected it.
 
     .. versionadded:: 1.4
     """
@@ -33,11 +35,11 @@ class Choice(Protocol):
         ...
 
     def choose(self, terms: Terms) -> Flow[Store]:
-        """The store that serves.  The first call decides, and all that follow keep to it."""
+        """Return the store to use. The first call decides, and later calls return the same store."""
         ...
 
     def remember(self) -> None:
-        """Keep to the chosen store in later processes too, because it has a secret of the user's."""
+        """Save the selection for later processes, because the store now holds one of the user's secrets."""
         ...
 
     def close(self) -> None:
@@ -46,7 +48,7 @@ class Choice(Protocol):
 
 
 class Only:
-    """A store as a choice of one."""
+    """A `StoreChoice` that always returns the same store."""
 
     def __init__(self, store: Store) -> None:
         self.chosen = store
@@ -66,12 +68,12 @@ class Only:
 
 
 class Named:
-    """The choice that a name stands for, or the settings.
+    """A `StoreChoice` that resolves a store name, or the settings, on first use.
 
     Args:
-        make: makes it; called by the first operation, so that a program may still change its environment after it has
-            imported a ready-made ``secrets``.
-        made: the choice, if it is made already.
+        make: creates the real choice. The first operation calls it, so a program can still change its environment
+            after importing the default ``secrets`` object.
+        choice: the real choice, if it already exists.
     """
 
     def __init__(self, make: Callable[[], Choice], made: Choice | None = None) -> None:
@@ -112,5 +114,5 @@ class Named:
 
 
 def choice_of(store: Store | Choice) -> Choice:
-    """A store, or a choice, as a choice."""
+    """Wrap a store in a `FixedChoice`; return a choice unchanged."""
     return store if hasattr(store, "choose") else Only(store)  # type: ignore[return-value]

@@ -1,4 +1,4 @@
-"""Values that a service computes: ``${NAME}`` in one of them stands for the value of another secret."""
+"""Detect ``${NAME}`` in a value, which Doppler and Infisical replace with the value of another secret."""
 
 from __future__ import annotations
 

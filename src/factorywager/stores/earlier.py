@@ -1,6 +1,6 @@
-"""Names that `store` had in version 1.3 and has no longer, for stores that were written for it.
+"""Legacy names that `store` exported in version 1.3, kept for stores written against that version.
 
-Most of it is in `abilities` now.  The protocols here are those that have changed there; nothing else uses them.
+Most are now in `abilities`. The protocols defined here are those that have since changed; nothing else uses them.
 """
 
 from __future__ import annotations

@@ -60,10 +60,11 @@ class FieldAccess(Protocol):
 
 
 class FieldsStore:
-    """
+    """Wraps a store so that the fields of one secret appear as the entries of a service.
+
     Args:
-        store: keeps each entry at a path of its own.
-        access: to the fields of that store's secrets.
+        store: keeps each entry at its own path.
+        access: reads and changes the fields of that store's secrets.
     """
 
     def __init__(self, store: Any, access: FieldAccess) -> None:

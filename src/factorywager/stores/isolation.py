@@ -1,6 +1,6 @@
-"""`isolation`: one store in place of every store that is chosen by name, for the duration of a test.
+"""Test isolation: replace every store that is selected by name with a single store.
 
-`factorywager.testing.isolated` begins and ends it.  A store object that a program made itself stays what it is.
+`factorywager.testing.isolated` turns it on and off. Store objects that a program created itself are not affected.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ _caches: Final[WeakSet[_Closes]] = WeakSet()
 
 
 def active() -> Store | None:
-    """The store that serves in place of all others; ``None`` outside of such a test."""
+    """Return the store that replaces all others, or ``None`` outside an isolated test."""
     return _active
 
 

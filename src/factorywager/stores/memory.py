@@ -1,4 +1,4 @@
-"""`MemoryStore`: entries that end with the process; for tests, and for programs that want no more than that."""
+"""`MemoryStore`: secrets that last until the process exits, for tests and for programs that need no persistence."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from .abilities import Formers, Stamp, Stamps, Watch, no_version, revised
 from .snapshots import Snapshot, SnapshotWatch
 from .store import VERSIONS_KEPT, Options, Terms
 
-Versions: TypeAlias = list[Version]  # inside the class, `list` is a verb
+Versions: TypeAlias = list[Version]  # inside the class, `list` is a method
 
 
 class _Entry(NamedTuple):
@@ -29,7 +29,7 @@ class _Entry(NamedTuple):
 
 
 class _Former(NamedTuple):
-    """An earlier value."""
+    """A previous version of a secret."""
 
     number: int
     written: datetime
@@ -223,7 +223,7 @@ class ProcessMemory(MemoryStore):
 
 @functools.cache
 def of_this_process() -> ProcessMemory:
-    """The one of this process."""
+    """Return the memory store that the whole process shares."""
     return ProcessMemory()
 
 
@@ -264,5 +264,5 @@ def _copy(ref: Ref, value: Secret, expires: datetime | None = None) -> Secret:
 
 
 def _nothing() -> Generator[Any, Any, None]:
-    """Make a method a flow that asks for nothing."""
+    """Yield nothing, which turns the calling method into a flow without I/O."""
     yield from ()

@@ -1,4 +1,4 @@
-"""`origin` and `parse_base_url`: the address of a server that may be sent secrets, always written in the same way."""
+"""Validate and normalize the URL of a server that will receive secrets."""
 
 from __future__ import annotations
 

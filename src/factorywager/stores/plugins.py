@@ -1,4 +1,4 @@
-"""`Plugins`: the additions of installed packages under one group of entry points, imported when they are used.
+"""`Plugins`: the entry points of installed packages in one group, imported on first use.
 
 Reading packages' metadata costs more than a whole `get`, so a built-in name is never looked up here.
 """
@@ -15,10 +15,11 @@ if TYPE_CHECKING:
 
 
 class Plugins:
-    """
+    """Finds and loads the entry points of one group.
+
     Args:
-        group: of entry points.
-        kind: what each is, for errors: ``provider``.
+        group: the entry-point group.
+        kind: what error messages call a plugin, such as ``provider``.
     """
 
     def __init__(self, group: str, kind: str) -> None:

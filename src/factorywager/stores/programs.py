@@ -1,4 +1,4 @@
-"""`ran`: another program's command, run for a store to its end."""
+"""`run_store_command`: run an external program for a store, and wait for it to exit."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`Registry`: from a store's name to its provider: a built-in one, a command of the user's, or an installed package's.
+"""`Registry`: finds a store's provider by name, among the built-in ones, ``stores.toml`` and installed packages.
 
 Installed packages are looked at only for a name that is not built in, and for a list of all names: reading their
 metadata costs more than a whole `get`.
@@ -43,10 +43,10 @@ class InstalledProvider:
 
 
 class Registry:
-    """The providers that there are.
+    """All available providers.
 
     Args:
-        built_in: those of this package, by name; a command line may put in one that can ask its user (see `replacing`).
+        built_in: this package's providers, by name. The CLI may substitute one that can prompt; see `with_factory`.
     """
 
     def __init__(self, built_in: Mapping[str, BuiltIn] = BY_NAME) -> None:
@@ -243,10 +243,10 @@ def locate_moved_services(settings: Settings) -> str:
 
 
 def opened(provider: Provider, settings: Settings, registry: Registry = PROVIDERS) -> Store:
-    """The provider's store.
+    """Open a provider's store.
 
     Raises:
-        UnavailableError: it raised something that is not an error of this library.
+        UnavailableError: the provider raised an exception that is not one of this library's.
     """
     if (isolated := isolation.active()) is not None:
         return isolated

@@ -1,4 +1,4 @@
-"""`Unwritten`: a store as a dry run sees it: reads are the store's own, and writes are checked and not made."""
+"""`DryRunStore`: a store wrapper that passes reads through, and checks writes without making them."""
 
 from __future__ import annotations
 
@@ -18,25 +18,25 @@ _TRAITS = ("options", "keeps_expiry", "text_only")
 
 @runtime_checkable
 class Rehearses(Protocol):
-    """Knows without writing whether it would take entries.
+    """Can check whether a write would succeed, without writing.
 
     .. versionadded:: 1.4
     """
 
     def rehearse(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
-        """Raise what writing these would raise, as far as that can be known beforehand; without values, what deleting
-        an entry that is there would raise.
+        """Raise the error that writing these values would raise, as far as that can be predicted.
 
-        A locked store is unlocked, as for reading; nothing else changes.
+        Without values, raise the error that deleting an existing entry would raise. A locked store is unlocked, as for
+        a read; nothing else changes.
         """
         ...
 
 
 class Unwritten:
-    """The substitute for a store in one operation of a dry run.
+    """Replaces a store for one operation of a dry run.
 
-    It has the methods that verbs which write need, and no others, so a verb that is not known here fails and writes
-    nothing.  What it was to write is there when the verb reads it back.
+    It has only the methods that the known write operations need, so an unknown operation fails and writes nothing.
+    Pending writes are visible when the operation reads them back.
 
     .. versionadded:: 1.4
     """
@@ -44,7 +44,7 @@ class Unwritten:
     def __init__(self, store: Store) -> None:
         self._store = store
         self._held: dict[Ref, Secret] = {}
-        # as attributes, where `isinstance` finds them: this has an ability only if the store has it
+        # Instance attributes, so that `isinstance` finds a capability only if the wrapped store has it.
         own = vars(self)
         own.update({trait: getattr(store, trait) for trait in _TRAITS if hasattr(store, trait)})
         if isinstance(store, KeepsVersions):
@@ -59,7 +59,7 @@ class Unwritten:
 
     @property
     def admin(self) -> Any:
-        """The actions on a vault as a whole, rehearsed."""
+        """The dry-run version of the vault's administrative operations."""
         return cast("Any", self._store).rehearsal
 
     def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]:

@@ -1,4 +1,4 @@
-"""Shared parts of stores on servers: several requests at a time, pauses between tries, and answers that lag behind."""
+"""Helpers for remote stores: concurrent requests, retries with backoff, cached logins and eventual consistency."""
 
 from __future__ import annotations
 
@@ -16,17 +16,17 @@ from .store import PLAIN, Options, Terms
 
 T = TypeVar("T")
 
-_FAR: Final = 0.005  # seconds for an answer; below that, threads cost more than they save
+_FAR: Final = 0.005  # seconds per response; below this, threads cost more than they save
 _AT_ONCE: Final = 8  # as many connections as `transports.http` keeps
-_LONGEST_PAUSE: Final = 0.5  # seconds between two looks at what others change
+_LONGEST_PAUSE: Final = 0.5  # seconds between attempts while other clients are changing a secret
 _PATIENCE: Final = 10.0  # seconds between two requests to a service that is busy
-_TRIES: Final = 5  # that no server is reached at all
+_TRIES: Final = 5  # consecutive attempts without any response
 _LATE: Final = "the server did not respond"
 _BUSY: Final = "try again later; the service is busy or unreachable"
 
 
 class RequestAttempt(Protocol):
-    """An answer, or the failure to get one; see `rest.Answer`."""
+    """A response, or the failure to get one; see `rest.RestResponse`."""
 
     @property
     def status(self) -> int: ...
@@ -42,13 +42,13 @@ A = TypeVar("A", bound=RequestAttempt)
 
 
 class Quiet:
-    """The time for which a service has asked all callers to leave it alone (``Retry-After``, RFC 9110 §10.2.3)."""
+    """Makes all callers wait for the time that a service has requested (``Retry-After``, RFC 9110 §10.2.3)."""
 
     def __init__(self) -> None:
         self._until = 0.0
 
     def heed(self, seconds: float | None) -> None:
-        """Note the time that an answer asks for."""
+        """Record the delay that a response asks for."""
         if seconds is not None:
             self._until = max(self._until, monotonic() + seconds)
 
@@ -66,17 +66,17 @@ class Quiet:
 def insist(
     send: Callable[[], Flow[A]], deadline: Deadline, translate: Callable[[A], StoreError], quiet: Quiet
 ) -> Flow[tuple[A, bool]]:
-    """Send a request, which may be done twice, until its answer is final.
+    """Send an idempotent request, and retry it until the response is final.
 
     Args:
-        quiet: of the service.
+        throttle: the service's shared `Throttle`.
 
     Returns:
-        The answer, and whether an earlier try may have been done.
+        The response, and whether an earlier attempt may have been applied.
 
     Raises:
         UnavailableError: no server can be reached.
-        DeadlineError: none served in time.
+        DeadlineError: no final response arrived in time.
     """
     turn = away = 0
     doubtful = False
@@ -100,11 +100,11 @@ def insist(
 def each(
     names: Sequence[str], one: Callable[[str], Flow[T]], terms: Terms, *, reads: bool = False
 ) -> Flow[dict[str, T]]:
-    """The results of ``one`` by name: several at a time if the server is far away, else one after the other.
+    """Call ``one`` for each name and return the results: concurrently if the server is slow, otherwise in order.
 
     Args:
-        reads: whether ``one`` changes nothing.  Then asyncio has one worker thread ask a near server for all: to have
-            each request made by a worker takes as long as the answer.
+        reads: whether ``one`` changes nothing. If so, asyncio runs all sequential requests on one worker thread,
+            because with a fast server, handing each request to a worker takes as long as the response.
     """
     names = list(dict.fromkeys(names))
     found: dict[str, T] = {}
@@ -153,7 +153,7 @@ class _Single(Protocol):
 
 
 class OneByOne:
-    """`get_many` and `set_each` for servers that take one entry in each request: several requests at a time."""
+    """Implements `get_many` and `set_each` with concurrent requests, for servers that take one entry per request."""
 
     def get_many(self: _Single, service: str, names: Sequence[str] | None, terms: Terms) -> Flow[dict[str, Secret]]:
         if names is None:
@@ -180,10 +180,10 @@ class _Whole(Protocol):
 
 
 class AllAtOnce:
-    """The writing verbs for servers that take several entries in one request, and do or refuse it as a whole.
+    """Implements the write operations for servers that accept or reject several entries in one request.
 
-    The store has ``write``, which returns the errors of entries whose value the server has kept nevertheless, and
-    ``remove``, which returns the names of those that were there.
+    The store must define ``write``, which returns an error for each entry whose old value the server kept anyway, and
+    ``remove``, which returns the names that existed.
     """
 
     def set(self: _Whole, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
@@ -233,7 +233,7 @@ class _Versioned(_Single, Protocol):
 
 
 class WrittenAgain:
-    """`restore` where the server has no request for it: the earlier value is written once more."""
+    """Implements `restore` by writing the previous version again, for servers without a restore request."""
 
     def restore(self: _Versioned, ref: Ref, number: int, terms: Terms) -> Flow[None]:
         value = yield from self.get_version(ref, number, terms)
@@ -244,7 +244,7 @@ class WrittenAgain:
 
 @runtime_checkable
 class LooksUp(Protocol):
-    """Is `abilities.Revises`, and can look up the state of a single entry, where its list may be minutes old."""
+    """Is `abilities.Revises`, and can look up one entry's revision, because its listing may be minutes out of date."""
 
     def revision(self, ref: Ref, since: str | None, terms: Terms) -> Flow[str | None]:
         """The present state of an entry, as `revisions` has it; ``None`` if there is none.
@@ -256,9 +256,9 @@ class LooksUp(Protocol):
 
 
 class Latest(Generic[T]):
-    """The version of each entry that this process has written, or read, last.
+    """The last version of each entry that this process has written or read.
 
-    For services that may return an earlier one for a while, if they are asked for the present one.
+    For eventually consistent services, which may return an older version as the current one for a while.
     """
 
     def __init__(self) -> None:
@@ -268,23 +268,23 @@ class Latest(Generic[T]):
         self._found[ref] = version
 
     def forget(self, ref: Ref) -> None:
-        """Believe the service again, after a deletion."""
+        """Trust the service's responses again, after a deletion."""
         self._found.pop(ref, None)
 
     def of(self, ref: Ref) -> T | None:
         return self._found.get(ref)
 
     def beyond(self, service: str | None, listed: Container[Ref]) -> list[Ref]:
-        """The entries of a service that a list lacks."""
+        """Return the known entries of a service that are missing from a listing."""
         return [ref for ref in list(self._found) if service in (None, ref.service) and ref not in listed]
 
 
 class KeptLogin(Generic[T]):
-    """The result of a login, kept for a while; callers that need it at the same time wait for one login.
+    """Caches the result of a login. Concurrent callers share one login.
 
     Args:
-        what: the login, as part of a sentence: ``the login to AWS``.
-        seconds: for how long it is kept.
+        what: the login's name in error messages, such as ``the AWS login``.
+        seconds: how long the result is cached.
     """
 
     def __init__(self, what: str, seconds: float, log_in: Callable[[Terms], Flow[T]]) -> None:
@@ -313,7 +313,7 @@ class KeptLogin(Generic[T]):
 
 
 def pause(turn: int, deadline: Deadline, hint: str | None) -> Flow[None]:
-    """Let some time pass before each try but the first, more each time; never the same for two callers.
+    """Wait before every attempt but the first, with exponential backoff and jitter.
 
     Raises:
         DeadlineError: there is no time left.
@@ -323,7 +323,7 @@ def pause(turn: int, deadline: Deadline, hint: str | None) -> Flow[None]:
 
 
 def _varied(seconds: float) -> float:
-    """Half of it, or up to all."""
+    """Return a random duration between half of ``seconds`` and all of it."""
     return seconds * (0.5 + os.urandom(1)[0] / 512)
 
 

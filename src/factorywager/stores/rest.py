@@ -1,4 +1,4 @@
-"""`Rest`: asks a service for JSON documents, and asks again where that may help; `RestStore`: a store that does so."""
+"""`RestClient`: a JSON API client with retries, and `RestStore`, the base class of the stores that use it."""
 
 from __future__ import annotations
 
@@ -21,18 +21,18 @@ _REJECTING: Final = (400, 401, 403)  # OAuth answers wrong credentials with 400 
 
 
 class Answer(NamedTuple):
-    """One answer, or the reason why there is none.
+    """One response, or the reason why there is none.
 
     Attributes:
-        status: of HTTP; 0 if the service could not be reached.
-        kind: the service's name for the error, or the status; empty if the request was done.
-        body: the document.
-        failure: the reason why there is no answer.
-        message: of an error, to be compared and never shown: it may quote what was sent.
-        doubtful: whether an earlier try of the same request may have been done.
-        wait: seconds for which the service asks to be left alone; ``None`` if it sets no time.
-        challenge: the login that a 401 asks for.
-        final: whether the service has ruled out that another try helps.
+        status: the HTTP status; 0 if the service could not be reached.
+        kind: the service's error code, or the status; empty on success.
+        body: the JSON document.
+        failure: the reason why there is no response.
+        message: the error message. It is compared but never shown, because it may quote the request.
+        doubtful: whether an earlier attempt of the same request may have been applied.
+        wait: the seconds in ``Retry-After``; ``None`` if there are none.
+        challenge: the ``WWW-Authenticate`` header of a 401.
+        final: whether a retry is ruled out.
     """
 
     status: int
@@ -77,7 +77,7 @@ class Answer(NamedTuple):
 
     @property
     def passing(self) -> bool:
-        """Whether the same request may be answered if it is sent again."""
+        """Whether the failure is temporary, so that the same request may succeed if it is sent again."""
         return self.failure is not None or (not self.final and (self.status >= 500 or self.status == 429))
 
 
@@ -85,7 +85,7 @@ Translate: TypeAlias = Callable[[Answer], StoreError]
 
 
 class ServiceErrors:
-    """The errors of a service: a `Translate` for answers that are final and did not do what was asked.
+    """An `ErrorTranslator` that maps a service's final error responses to exceptions with a table.
 
     Each error gets the store's name and the service's own code, and never the service's text, which may quote what was
     sent.  If there is no answer, the error is the reason for that.
@@ -129,7 +129,7 @@ class ServiceErrors:
 
 
 class Access(Protocol):
-    """The address of a service, and the proof of a login.
+    """A service's URL, and the credentials for it.
 
     Attributes:
         url: the base URL.
@@ -144,10 +144,10 @@ class Access(Protocol):
 
 
 class Bearer(NamedTuple):
-    """An `Access` by a token.
+    """A `RestAccess` that uses a bearer token.
 
     Attributes:
-        more: headers that go along.
+        more: additional headers.
     """
 
     token: str
@@ -180,11 +180,12 @@ class Identity(Protocol):
 
 
 class Rest:
-    """
+    """Sends authenticated requests. Retries temporary failures, and logs in again after a 401.
+
     Args:
-        parsed: makes an answer of a status and a body.
-        translate: the error for an answer that did not do what was asked.
-        largest: bytes of an answer.
+        parse: builds a response from a status and a body.
+        translate: builds the exception for a failed response.
+        largest: the maximum size of a response, in bytes.
     """
 
     def __init__(
@@ -219,7 +220,7 @@ class Rest:
 
         def send() -> Flow[Answer]:
             answer = yield from self._send(method, path, given, terms, action)
-            if answer.status == _UNKNOWN:  # a token may have ended early
+            if answer.status == _UNKNOWN:  # the token may have expired early
                 self.identity.forget()
                 answer = yield from self._send(method, path, given, terms, action)
             return answer

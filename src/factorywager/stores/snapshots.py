@@ -1,6 +1,6 @@
-"""`SnapshotWatch`: changes found by comparing what a store holds now with what it held before.
+"""`SnapshotWatch`: detects changes by polling a store and comparing snapshots.
 
-For stores that have no signals: a look must be cheap, because it is taken several times a second.
+For stores without change notifications. A snapshot must be cheap, because it is taken several times a second.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ _SECONDS_BETWEEN_LOOKS = 0.2
 
 
 class SnapshotWatch:
-    """A `Watch` over a function that looks at the store."""
+    """A `Watch` that polls a function for snapshots."""
 
     def __init__(self, store: str, look: Callable[[], Flow[Snapshot]]) -> None:
         self._store = store

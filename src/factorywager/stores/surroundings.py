@@ -1,6 +1,6 @@
-"""`here`: the kind of place that this program runs in.  ``auto`` and ``doctor`` use it for their advice.
+"""Detect where this process runs (Flatpak, a container, WSL, CI and so on), for the hints of ``auto`` and ``doctor``.
 
-A place is recognised by a mark, an environment variable or a file.  Sources: Flatpak's ``flatpak-metadata(5)``
+Each is recognized by an environment variable or a file. Sources: Flatpak's ``flatpak-metadata(5)``
 (``/.flatpak-info``), snapd's environment variables, WSL's kernel release, ``systemd.exec(5)``, ``sshd(8)``, systemd's
 container interface (``$container``), Docker's ``/.dockerenv``, Podman's ``/run/.containerenv``.
 """
@@ -17,13 +17,13 @@ Read: TypeAlias = Callable[[str], str | None]
 
 
 class Surrounding(NamedTuple):
-    """A kind of place in which some stores cannot work.
+    """A kind of environment in which some stores cannot work.
 
     Attributes:
-        name: ``WSL``, ``container``, …
-        where: as part of a sentence: ``in WSL``.
-        mark: what it was recognised by.
-        advice: what to do about credentials there; ``None`` if nothing has to be done.
+        name: such as ``WSL`` or ``container``.
+        where: a phrase for messages, such as ``in WSL``.
+        mark: the variable or file that identified it.
+        advice: what to do about credentials there; ``None`` if nothing is needed.
     """
 
     name: str
@@ -33,12 +33,12 @@ class Surrounding(NamedTuple):
 
 
 def here() -> list[Surrounding]:
-    """The places this process is in, innermost first; empty in an ordinary login session."""
+    """Return this process's environments, innermost first; none in an ordinary login session."""
     return places(os.environ, _read)
 
 
 def places(environ: Mapping[str, str], read: Read) -> list[Surrounding]:
-    """The places for any environment and files; see `here`."""
+    """Like `detect_host_environments`, for the given variables and files."""
     found = [look(environ, read) for look in (_flatpak, _snap, _container, _wsl, _ci, _ssh, _service)]
     return [place for place in found if place is not None]
 

@@ -1,4 +1,4 @@
-"""`WholeEntry`: an entry with all that a store keeps of it.  `Copies`: a store that gives and takes such entries."""
+"""`FullEntry`: a secret with its dates and all its versions, and the protocol of stores that export and import them."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ if TYPE_CHECKING:
 
 
 class WholeEntry(NamedTuple):
-    """One entry, with its dates and all its values.
+    """One secret, with its dates and all its versions.
 
     Attributes:
-        present: its value, and when it was written; ``None`` if it cannot be read.
-        former: the values before, the oldest first; those that cannot be read are not among them.
-        lost: how many values cannot be read.
+        present: the current value and when it was written; ``None`` if it cannot be read.
+        former: the readable previous versions, oldest first.
+        lost: how many versions cannot be read.
 
     .. versionadded:: 1.4
     """
@@ -33,13 +33,13 @@ class WholeEntry(NamedTuple):
     lost: int = 0
 
 
-# Of the entry that is there, or ``None``, and another one: what it is to be; ``None`` if it stays as it is.
+# Takes the existing entry (or ``None``) and the incoming one. Returns the entry to store, or ``None`` for no change.
 Decide: TypeAlias = Callable[[WholeEntry | None, WholeEntry], WholeEntry | None]
 
 
 @runtime_checkable
 class Copies(Protocol):
-    """Gives and takes entries with all that it keeps of them.
+    """Can export and import secrets together with their dates and all their versions.
 
     .. versionadded:: 1.4
     """

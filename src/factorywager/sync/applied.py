@@ -1,4 +1,4 @@
-"""`Applied`: the record of a change, written before it is made so that it can be undone; `SyncAttempt`: a begun run."""
+"""The journal record of a change, written first so that it can be undone, and the marker of a sync in progress."""
 
 from __future__ import annotations
 
@@ -53,15 +53,15 @@ ROOM: Final = Room("syncs", "sync", Codec(FORMAT, _encode, _decode))
 
 
 class SyncAttempt:
-    """A run that is under way, noted in a file beside the records, from before it has read anything.
+    """Marks a sync as started, in a file beside the records, before it has read anything.
 
-    A process that is killed leaves the file.  Without it, `Syncs.undo` would not know of a run that came to change
-    nothing, and would undo an earlier one than the user means.
+    A process that is killed leaves the file. Without it, `Syncer.undo` would not know of a sync that changed nothing,
+    and would undo an earlier one than the user means.
 
     Args:
-        records: beside which it is noted; writing needs their lock.
-        prints: the records' own.
-        pairing: its key.
+        records: the file is stored beside them; writing needs their lock.
+        prints: the records' fingerprints.
+        pairing: the remote's key.
     """
 
     def __init__(self, records: Records[Applied], prints: Fingerprints, pairing: str) -> None:

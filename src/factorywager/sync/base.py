@@ -1,4 +1,4 @@
-"""`Base`: the entries of a pairing as both sides held them when last in step; in the sealed records, never in git."""
+"""`SyncBase`: the last synced state of each entry. It is stored in the encrypted records, never in git."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ NUMBER: Final = Ref("base", "format")
 
 
 class Base:
-    """The base of one pairing.
+    """The merge base for one remote.
 
     Args:
         records: whose vault holds it; writing needs their lock.

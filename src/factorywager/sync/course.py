@@ -1,9 +1,9 @@
-"""`Course`: the entries in step before each earlier run, and the marks that show how many runs a side has seen.
+"""`SyncHistory`: the last synced state before each earlier sync, and marks that show how many syncs a side has seen.
 
-A store that was restored from a copy is as it was some runs ago.  Entries that are older there than in the other store
-are no changes then.  So each run leaves a mark in the stores that a user restores: it goes back together with the
-entries.  The merge compares both sides with their state at the latest moment that both have seen, and the course goes
-on from there: later runs are forgotten.  No clock decides.
+A store that was restored from a backup is as it was some syncs ago, and its older values must not count as changes.
+So each sync leaves a mark in the stores that a user may restore, and the mark is restored together with the entries.
+The merge compares both sides with the state at the latest sync that both have seen, and the history continues from
+there: later syncs are forgotten. Clocks are not used.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ class Common(NamedTuple):
 
 
 class Course:
-    """The earlier runs of one pairing.
+    """The earlier syncs with one remote.
 
     Args:
         records: whose vault holds them; writing needs their lock.

@@ -1,4 +1,4 @@
-"""`Execution`: makes the changes of a plan, a batch at a time, and writes down what is in step after each."""
+"""`PlanExecutor`: makes the changes of a plan in batches, and records what is in sync after each."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ _ORDER: Final = (Action.PULL, Action.PUSH, Action.DELETE_HERE, Action.DELETE_THE
 
 
 class Plan(NamedTuple):
-    """The changes that would bring two stores in step, without values.
+    """The changes that would bring two stores in sync. It holds no values.
 
     Attributes:
         changes: one for each entry, also for those that are in step.
@@ -66,7 +66,7 @@ class SyncOutcome(NamedTuple):
 
 
 class Execution:
-    """A run that brings the two sides of a pairing in step.
+    """Applies a plan to the local store and the remote.
 
     Args:
         operations: on the store in use.

@@ -1,4 +1,4 @@
-"""The change that follows for each entry, from its states on both sides and when it was last in step.  No I/O."""
+"""The three-way merge: decide each entry's change from its local, remote and last synced states. No I/O."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ _NEVER: Final[Mapping[str, datetime]] = {}
 
 
 class Action(StrEnum):
-    """A change that brings an entry in step."""
+    """A change that brings an entry in sync."""
 
     NONE = "none"
     PULL = "pull"
@@ -40,7 +40,7 @@ class Action(StrEnum):
 
 
 class LastInStep(NamedTuple):
-    """The state of an entry when it was last in step.
+    """The state of an entry when it was last in sync.
 
     Attributes:
         fingerprint: of the value.

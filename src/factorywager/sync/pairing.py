@@ -1,4 +1,4 @@
-"""`Pairing`: two services whose entries are kept in step, by the project's file."""
+"""`SyncRemote`: a ``[sync.NAME]`` table of the manifest, which pairs a local service with a remote one."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ _HINT: Final = 'add a [sync.NAME] table, for example with store = "openbao://HOS
 
 
 class Pairing(NamedTuple):
-    """Two services.
+    """A remote: the two services that are kept in sync, and how.
 
     Attributes:
         identity: the same for all users of the project's file; it marks the entries that the pairing maintains.

@@ -1,4 +1,4 @@
-"""`Side`: one of two stores that are kept in step."""
+"""`SyncSide`: one of the two stores of a sync."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`Syncs`: plan, apply and undo the changes that bring two stores in step, one process at a time."""
+"""`Syncer`: plan, apply and undo the changes that bring two stores in sync, one process at a time."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ class _Look(NamedTuple):
 
 
 class Syncs:
-    """The runs that keep the entries of one pairing in step.
+    """Syncs the selected store with one remote.
 
     Args:
         operations: the store in use.

@@ -1,4 +1,4 @@
-"""`restore_entries`: gives the entries that a run has changed their previous values."""
+"""Undo a sync: restore the previous values of the entries that it changed."""
 
 from __future__ import annotations
 

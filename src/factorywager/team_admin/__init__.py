@@ -1,1 +1,1 @@
-"""A team's file itself: its members and their access.  Its entries are in ``stores/team``."""
+"""`fw team`: manage a team file's members and their access. The store itself is in ``stores/team``."""

@@ -1,6 +1,6 @@
-"""`Teams`: manage access to a team's file, by operations that pass the chain like any others.
+"""`TeamOperations`: manages access to a team file, with operations that run through the middleware.
 
-The file itself, and what a merge by git leaves in it, is `stores.team`.
+The file format, and the handling of git merges, are in `stores.team`.
 """
 
 from __future__ import annotations

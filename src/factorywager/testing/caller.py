@@ -1,4 +1,4 @@
-"""`Caller`: either facade, called the same way, so that a test has one body for both."""
+"""`Caller`: calls the blocking and the asyncio API in the same way, so that one test covers both."""
 
 from __future__ import annotations
 

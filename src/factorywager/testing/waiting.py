@@ -1,4 +1,4 @@
-"""`eventually`: waiting for a condition, with an end to it; never a sleep in place of readiness."""
+"""`eventually`: poll a condition with a timeout, instead of sleeping for a fixed time."""
 
 from __future__ import annotations
 

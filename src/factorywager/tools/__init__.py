@@ -1,1 +1,1 @@
-"""Other tools: `helpers` answers their requests for credentials, `integrations` sets them up."""
+"""Integrations with other tools: `helpers` answers their requests for credentials, and `setup` configures them."""

@@ -1,4 +1,4 @@
-"""The contents of the modules in `helpers` (`Tool`) and in `integrations` (`Integrable`), for annotations."""
+"""Protocols that describe the modules in `helpers` (`Tool`) and in `setup` (`Integrable`), for type checking."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 class Tool(Protocol):
-    """The contents of each module of `helpers`.  Its functions are pure."""
+    """What each module in `helpers` defines. Its functions are pure."""
 
     def reads(self, words: Sequence[str]) -> bool:
         """Whether the tool writes to standard input in a call with these arguments; it is not read in any other."""
@@ -55,14 +55,14 @@ class Greets(Tool, Protocol):
 
 
 class Wary(Tool, Protocol):
-    """A tool that may pass on a stranger's question."""
+    """A tool that may forward a prompt from someone else, as ssh does for a server."""
 
     def is_own(self, question: Question, program: str) -> bool:
         """Whether the question is that of the program which passes it on."""
 
 
 class Integrable(Protocol):
-    """The contents of each module of `integrations`, which also is a `HasSetting` or a `FindsSetting`."""
+    """What each module in `setup` defines. Each is also a `HasSetting` or a `FindsSetting`."""
 
     @property
     def PROGRAM(self) -> str:  # noqa: N802 - a constant
@@ -119,7 +119,7 @@ class HasSetting(Protocol):
 
 
 class FindsSetting(Protocol):
-    """Any other tool."""
+    """A tool whose setup cannot be recognized by one pattern."""
 
     def find_setting(self, paths: Sequence[str], texts: Sequence[str | None]) -> str | None:
         """The file that makes the tool use the store."""

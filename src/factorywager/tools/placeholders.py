@@ -1,9 +1,10 @@
-"""Logins for tools behind the broker, which get a placeholder in the place of the value.
+"""Placeholders for the credentials of tools that run under the broker.
 
-The broker puts the value into requests to the server that the tool has named in its question, so no rule is needed.  It
-takes the value as the server of a name that only it answers, with the session's password and certificate: every process
-of the run has both in its environment, while tools close the pipes and sockets that they inherit.  Nobody gets a value
-that way: the broker answers with placeholders alone, and another program that has its port by now has no certificate.
+The broker puts the real value into requests to the server that the tool asked about, so no rule is needed. The value
+reaches the broker in a request to a host name that only the broker answers, with the session's password and
+certificate: every process of the run has both in its environment, while tools close the pipes and sockets that they
+inherit. This reveals no value: the broker answers only with placeholders, and another program that has taken over its
+port has no certificate.
 """
 
 from __future__ import annotations

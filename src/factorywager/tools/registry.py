@@ -1,4 +1,4 @@
-"""The tools that ask the store, and their modules: in `helpers` to answer a tool, in `integrations` to set it up."""
+"""The supported tools and their modules: one in `helpers` to answer a tool, and one in `setup` to configure it."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""Input and output: the places where bytes enter and leave the process."""
+"""Access to the operating system: files, processes, sockets, HTTP and D-Bus."""

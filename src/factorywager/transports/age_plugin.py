@@ -34,7 +34,7 @@ _LOCKED_OUT: Final = re.compile(r"\b(b?locked|lockout)\b", re.IGNORECASE)
 
 
 class Dialog(Protocol):
-    """How a plugin reaches the user; see `protection.prompts.Person`."""
+    """How a plugin prompts the user. See `protection.prompts.UserPrompter`."""
 
     @property
     def is_present(self) -> bool: ...

@@ -1,4 +1,4 @@
-"""`Child`: another program, with an explicit environment, bounded waits and bounded output, ended on every path.
+"""`ChildProcess`: a subprocess with an explicit environment, timeouts and output limits, which is always stopped.
 
 No inherited descriptors, and a process group of its own, so that what the program has started ends with it.
 """
@@ -33,14 +33,14 @@ _WARNINGS: Final = ("warning", "deprecat")  # node's, gpg's and a cluster's come
 
 
 class Child:
-    """A program that runs while the ``with`` block lasts.
+    """A subprocess that runs for the duration of a ``with`` block.
 
     Args:
-        given: what its standard input is: nothing, these bytes, ``"pipe"`` for `write`, or another child's output,
-            which that child then writes for this one alone.
-        complains: whether to keep the beginning of its standard error, for `complaint`.
-        together: whether its standard error is a part of its output, as on a terminal.
-        patience: seconds that `stop` lets it end by itself, once its standard input is closed.
+        input_source: its standard input: nothing, these bytes, ``"pipe"`` for `write`, or another child, whose output
+            then goes only to this one.
+        capture_stderr: whether to keep the start of its standard error, for `error_line`.
+        merge_stderr: whether its standard error is part of its output, as on a terminal.
+        exit_timeout: seconds that `stop` waits for it to exit after closing its standard input.
 
     Raises:
         PlatformError: it cannot be started.

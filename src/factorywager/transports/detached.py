@@ -1,4 +1,4 @@
-"""Programs that go on when this process has ended: they serve a clipboard, or empty it later, or are the broker."""
+"""Start programs that outlive this process: clipboard servers and cleaners, and the broker."""
 
 from __future__ import annotations
 

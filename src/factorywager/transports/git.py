@@ -1,4 +1,4 @@
-"""Commands for git that neither a repository's settings nor a variable can make run or fetch anything."""
+"""Build git commands that cannot be made to run or fetch anything by a repository's config or the environment."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`Http`: one HTTP request over kept connections, on the calling thread; asyncio has a worker thread make it.
+"""A small HTTP client with connection reuse. In asyncio, requests run on a worker thread.
 
 Nothing here follows a redirect, tries again or decompresses: only the caller knows what is secret and what is safe to
 repeat.  docs/adr/0013-http.md has the reasons for a client of our own.
@@ -57,7 +57,7 @@ class Reply:
 
 
 class Client:
-    """Connections that stay open between requests, for any number of threads.
+    """A thread-safe pool of keep-alive connections.
 
     Args:
         authorities: the certificate authorities to trust, in place of the system's; see `http_network.trust`.

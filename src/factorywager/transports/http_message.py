@@ -26,7 +26,7 @@ _HAVE_NONE: Final = (204, 304)
 
 
 class NotHttpError(Exception):
-    """A server has sent something else."""
+    """The server sent something that is not valid HTTP."""
 
 
 class EndedEarlyError(OSError):
@@ -72,7 +72,7 @@ class Receives(Protocol):
 
 
 class Incoming:
-    """The bytes that a connection brings.  They may be secret, so none stays here after it was taken."""
+    """Buffers the bytes read from a socket. They may be secret, so they are zeroed once consumed."""
 
     __slots__ = ("_buffer", "_data", "_sock")
 

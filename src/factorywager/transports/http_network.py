@@ -1,7 +1,6 @@
-"""A company's network: the proxy that leads out of it, and the certificate authorities that it has of its own.
+"""Proxy and CA settings, found the way other programs find them.
 
-Both are found as other programs find them.  Requests without TLS go past every proxy: they hardly ever leave the
-machine (`stores.origin`).
+Requests without TLS bypass every proxy, because they hardly ever leave the machine (`stores.origin`).
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""`Program`: a command that `run` starts; `replace` turns this process into it.
+"""Replace this process with the command of `fw run`.
 
 Nothing stands between the program and its caller then: the process number, the terminal, the signals and the
 descriptors are what they would be without us, and nothing of ours is left (execve(2)).
@@ -61,7 +61,7 @@ def replace(program: Program) -> NoReturn:
 
 
 def alone(*, linked: bool = True) -> None:
-    """Give up what a program must not inherit from us: what Python ignores, and the keys of the session.
+    """Reset what a program must not inherit: the signals that Python ignores, and the session keyring.
 
     Args:
         linked: see `keyctl.leave_session`.

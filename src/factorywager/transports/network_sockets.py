@@ -17,7 +17,7 @@ MOST_DESCRIPTORS: Final = 2 * MOST_PORTS + 8
 
 
 class NetworkSockets:
-    """See the module.
+    """The sockets through which a process outside a private network serves the programs inside it.
 
     Attributes:
         report: a file in memory, which the serving process writes and the network's owner reads.

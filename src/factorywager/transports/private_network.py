@@ -30,7 +30,7 @@ _SET_DUMPABLE: Final = 4  # linux/prctl.h
 
 
 class PrivateNetwork:
-    """See the module.  Make it before any value is here: it forks.
+    """A network namespace for one program. It forks, so create it before any secret is in memory.
 
     Args:
         trial: a command that must work in the network; its first word is a path.  See `wait_for_trial`.

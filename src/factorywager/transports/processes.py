@@ -1,4 +1,4 @@
-"""Programs that run to their end, or as a `child.Child` beside this one: what to start, and `Run`, the request for it.
+"""Run a subprocess to completion: `Command` describes it, and `RunProcess` is the flow request.
 
 No shell, and no search in the current directory.
 """

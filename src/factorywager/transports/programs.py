@@ -1,4 +1,4 @@
-"""`Programs`: the programs that a project's files name, which run only if the project is allowed to start any."""
+"""Run the commands that a project's manifest specifies, if the user has allowed the project."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _SECRETIVE: Final = f"{PREFIX}VAULT_"  # the keys of our own vault are not for o
 
 
 class Programs:
-    """Runs what a project's files name: no shell, in the directory of the file that names it, under a deadline.
+    """Runs a project's commands without a shell, in the manifest's directory, under a deadline.
 
     Args:
         directory: where it runs, and where a program is whose path is relative.

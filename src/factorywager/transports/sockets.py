@@ -1,4 +1,4 @@
-"""Sockets whose every wait is under one deadline; `Stream`, and `ServerSession` over it, are for what is not HTTP."""
+"""Sockets whose calls all share one deadline. `SocketStream` and `ServerSession` serve non-HTTP protocols."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`Timer`: a command that runs regularly: the definitions for each scheduler, and which ones exist here."""
+"""Schedule an `fw` command with systemd, cron, launchd or Task Scheduler."""
 
 from __future__ import annotations
 
@@ -215,7 +215,7 @@ def _write_file(path: Path, data: bytes, *, dry_run: bool) -> Path:
 
 
 def digest(*texts: str) -> str:
-    """The end of a timer's name: the same for the same directory, and another for any other."""
+    """Return a stable suffix for a timer's name, so that each directory gets its own timer."""
     return f"{crc32(os.fsencode(os.pathsep.join(texts))):08x}"
 
 

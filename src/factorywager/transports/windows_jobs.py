@@ -1,4 +1,4 @@
-"""`Job`: processes that end together, with all that they have started: Windows' job objects."""
+"""Windows job objects, which terminate a process together with everything that it has started."""
 
 from __future__ import annotations
 

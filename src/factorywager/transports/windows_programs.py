@@ -1,4 +1,4 @@
-"""Programs on Windows: where one is, and the one text that CreateProcess takes for all of its arguments.
+"""Find programs on Windows, and quote their arguments into one command line for CreateProcess.
 
 Every start of a program goes through `command_line`.  A program takes its line apart again as Microsoft's C runtime
 does.  For a batch file, which most of npm's programs are, CreateProcess starts cmd.exe, which reads the line as its own

@@ -1,1 +1,4 @@
-"""`fw ui`: the overview on a screen, with a key for each thing that one does.  Only its command imports Textual."""
+"""`fw ui`: the terminal UI, which shows the overview and has a key for each action.
+
+Only its command imports Textual.
+"""

@@ -1,6 +1,6 @@
-"""`ACTIONS`: what each key does, as the words of a command of this program.
+"""`ACTIONS`: the `fw` command behind each key.
 
-The screen runs exactly these words, so it can do nothing that the command line does not do.
+The terminal UI runs exactly these commands, so it can do nothing that the command line cannot.
 """
 
 from __future__ import annotations
@@ -26,11 +26,13 @@ _PERSON: Final = ("rule add", "vault unlock", "allow", "setup", "edit")  # these
 
 
 class Action(NamedTuple):
-    """
+    """A key and the command that it runs.
+
     Attributes:
-        label: for the line of keys.
-        explanation: for the help, and as the question that confirms it.
-        words: the command, without the program's name; ``None`` if it does not apply.
+        label: for the key bar.
+        explanation: for the help, and as the confirmation question.
+        words: builds the command line, without the program's name; returns ``None`` if it does not apply.
+        way: how the command is confirmed and run; see `RunMode`.
         of_entry: whether an entry must be selected.
     """
 
@@ -43,7 +45,7 @@ class Action(NamedTuple):
 
 
 class Selection(NamedTuple):
-    """What an action is about.
+    """The overview, options and selected entry from which an action builds its command.
 
     Attributes:
         given: options of `fw ui` that its commands need too: ``--store vault``.

@@ -1,4 +1,4 @@
-"""`OverviewApp`: the screen of `fw ui`."""
+"""The Textual application of `fw ui`."""
 
 from __future__ import annotations
 
@@ -47,12 +47,13 @@ _KEYS: Final = {"+": "plus"}  # as Textual calls it
 
 
 class OverviewApp(Commanding, App[None]):
-    """
+    """Shows the overview, and reloads it when the store or the project changes.
+
     Args:
-        options: of `fw ui`.
+        options: those of `fw ui`.
 
     Attributes:
-        failure: the bug that has ended it.
+        failure: the unexpected exception that ended it, if any.
     """
 
     CSS = STYLE

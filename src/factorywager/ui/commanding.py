@@ -1,4 +1,4 @@
-"""`Commanding`: how the screen runs commands: it shows the words, and runs exactly these."""
+"""Runs commands from the terminal UI. It shows each command line, and runs exactly that."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ _OTHER_SCREEN, _FORMER_SCREEN = (
 
 
 class Commanding(App[None]):
-    """The part of the screen that runs commands."""
+    """The base class of `OverviewApp` that confirms and runs commands."""
 
     source: Source
     overview: Overview | None

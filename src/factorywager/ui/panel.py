@@ -1,4 +1,4 @@
-"""`CommandPanel`: the command that a key stands for, what it still needs, and what it says."""
+"""`CommandPanel`: shows a key's command, its prompts and its output."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What the screen says about one entry, and about all of them, as lines of pieces."""
+"""Renders the summary line, an entry's details and the notes as styled text."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`Row`: a line of a list, as pieces of text with a tone; what the lists of the screen show."""
+"""Builds the rows of the terminal UI's lists of services and secrets."""
 
 from __future__ import annotations
 
@@ -52,11 +52,12 @@ MARKS: Final = {
 
 
 class Row(NamedTuple):
-    """
+    """One line of a list, made of styled cells.
+
     Attributes:
         key: a secret, a service or a missing variable; ``None`` for a line that cannot be selected.
-        pieces: each with its least width; the last one takes what is left.  They may be made when it is drawn.
-        is_continued: whether it is a further line of the row above.
+        pieces: the cells, each with its width; the last takes the rest. May be a function, called when drawn.
+        is_continued: whether it continues the row above.
     """
 
     key: Ref | str | None

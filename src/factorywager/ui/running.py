@@ -1,4 +1,4 @@
-"""`Running`: a command of this program as a child, whose output the screen shows, and which can be stopped."""
+"""Runs an `fw` command as a child process whose output the terminal UI shows."""
 
 from __future__ import annotations
 
@@ -29,13 +29,14 @@ def arguments(words: str) -> list[str]:
 
 
 class Running:
-    """
+    """An `fw` command in a child process, which can be stopped.
+
     Args:
-        words: the command, without the program's name.
-        say: called with each line for people, and whether the next one replaces it.
+        words: the command line, without the program's name.
+        say: called with each line of standard error, and whether the next one replaces it.
 
     Attributes:
-        out: what it has written to standard output.
+        out: its standard output so far.
     """
 
     def __init__(

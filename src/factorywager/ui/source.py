@@ -1,4 +1,4 @@
-"""`Source`: the entries behind the screen.  One thread asks the store, so that a key never waits for it."""
+"""Loads the terminal UI's data. One background thread queries the store, so that keys never wait for it."""
 
 from __future__ import annotations
 
@@ -33,9 +33,10 @@ _FILES: Final = (NAME, LOCAL, PYPROJECT, FILE)
 
 
 class Source:
-    """
+    """Reads overviews and entry details from the store, and watches it for changes.
+
     Args:
-        options: of `fw ui`.
+        options: those of `fw ui`.
     """
 
     def __init__(self, options: CommonOptions) -> None:

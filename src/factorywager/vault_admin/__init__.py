@@ -1,1 +1,1 @@
-"""The vault itself: made, unlocked, locked, given another key, and repaired.  Its engine is in ``stores/vault``."""
+"""`fw vault`: create, unlock, lock, rekey and repair the vault. Its engine is in ``stores/vault``."""

@@ -1,4 +1,4 @@
-"""The vault that a command works on, with a person to ask for its passphrase."""
+"""The vault of the current command, and the prompt for its passphrase."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def say_made(session: Session, vault: VaultStore, path: str) -> None:
     if file and mode == "passphrase":
         from .commands.passphrases import passphrase_in
 
-        passphrase_in(session, file)().wipe()  # weighs it
+        passphrase_in(session, file)().wipe()  # warns if it is weak
 
 
 class _Typed:

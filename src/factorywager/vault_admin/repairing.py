@@ -1,7 +1,7 @@
-"""Check and repair the vaults of records below the user's home.
+"""Check and repair the internal vaults that hold FactoryWager's records.
 
-There is one for each kind and store: runs that can be undone, former values, leaks, offline copies.  The store that a
-vault is about has its key.
+There is one for each store and kind of record: undo data, previous versions, leaks and offline copies. Its key is kept
+in the store that the records are about.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-_LATER: Final = re.compile(r"-\d+$")  # a second place of a store: see `ledger.sealed.directory_of`
+_LATER: Final = re.compile(r"-\d+$")  # the same store at another address: see `ledger.sealed.directory_of`
 
 
 class StoreRecords(NamedTuple):
@@ -49,7 +49,7 @@ class StoreRecords(NamedTuple):
 
 
 class Repaired(NamedTuple):
-    """The outcome of repairing records; ``failure`` if they could not be opened."""
+    """The outcome of repairing one internal vault, ``room``. ``failure`` is set if it could not be opened."""
 
     room: StoreRecords
     saved: Saved | None

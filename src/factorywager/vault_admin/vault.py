@@ -1,6 +1,6 @@
-"""`Vault`: the operations on the vault itself: make it, look at it, unlock and lock it, rekey and repair it.
+"""`VaultOperations`: create, inspect, unlock, lock, rekey and repair the vault.
 
-They pass the chain like any others, so observers and the audit log see them, too.
+These run through the middleware like any other operation, so observers and the audit log see them.
 """
 
 from __future__ import annotations

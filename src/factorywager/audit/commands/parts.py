@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 class AuditLog(NamedTuple):
-    """A log.
+    """The user's audit log: its directory, its state, and the store that has its key.
 
     Attributes:
         keeper: the store that has its key: the one that the user names, else the one that had it at the beginning.

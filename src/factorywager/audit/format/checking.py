@@ -1,7 +1,7 @@
-"""`check`: find the lines of an audit log that are not the records that were written.
+"""Find the modified or missing records in a segment of the audit log.
 
-A record that was changed, removed, inserted or moved leaves a line whose code is wrong.  The check then looks for the
-next line that is whole: each line contains its number, and the keys of any number can be found.
+A record that was changed, removed, inserted or moved leaves a line with a wrong MAC (``code``). The check then resumes
+at the next valid line, which is possible because each line contains its number, and any number's key can be derived.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ class Damage(NamedTuple):
 
 
 class SegmentLines(Sequence[bytes]):
-    """The lines of a text, which is read late: most checks need only their number.
+    """A segment's lines, loaded lazily because most checks only need their count.
 
     Args:
         read: returns the text.
@@ -105,7 +105,7 @@ def check(data: bytes, place: RecordPlace, limit: int) -> CheckedSegment:
 
 
 def unbroken(data: bytes, place: RecordPlace) -> RecordPlace | None:
-    """The end of a segment that has all its records and nothing else; ``None`` for any other segment.
+    """The fast path: return the end position of a fully intact segment, or ``None`` for any other.
 
     A code covers the bytes between the previous code and itself, which lie in one piece, so nothing is put together
     here.  That takes half the time of `whole`, but does not show where a fault is.

@@ -13,9 +13,10 @@ _FINE: Final = frozenset({"ok", "missing", "begun", "cached"})
 
 
 class AuditEvent(NamedTuple):
-    """
+    """A log record together with its log and its process.
+
     Attributes:
-        log: the log's identity; with the record's number, it identifies the event everywhere.
+        log: the log's ID. With the record's number, it identifies the event globally.
         who: the log's description of the process.
     """
 

@@ -1,4 +1,4 @@
-"""`RatchetStep`: the keys of an audit log, one for each record, which only lead forwards.
+"""The key ratchet of an audit log: one key per record, from which only later keys can be derived.
 
 A writer erases each key after use.  A stolen copy of the log's directory can therefore forge later records, but neither
 change nor read earlier ones: the forward integrity of Bellare and Yee (1997).

@@ -1,4 +1,4 @@
-"""A record of the audit log as a line, and a line as a record.
+"""Encode and decode the lines of the audit log.
 
 ::
 

@@ -11,10 +11,11 @@ EMPTY: Final = sha256().digest()
 
 
 class MerkleTree:
-    """
+    """An append-only Merkle tree that keeps only the roots of its complete subtrees.
+
     Args:
-        size: how many leaves it has.
-        peaks: the hashes of its complete subtrees, the largest first; they are enough to add more leaves.
+        size: the number of leaves.
+        peaks: the hashes of its complete subtrees, largest first.
     """
 
     def __init__(self, size: int = 0, peaks: Sequence[bytes] = ()) -> None:

@@ -1,1 +1,1 @@
-"""The commands that save a store and bring it back."""
+"""The `vault backup` and `vault restore` commands."""

@@ -1,4 +1,4 @@
-"""Get what opens a backup: a passphrase, the keys in a file, or recovery sheets."""
+"""Reads the passphrase, key file or recovery sheets that decrypt a backup."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""The commands of `rule`, and `mcp`."""
+"""The `rule` and `mcp` commands."""

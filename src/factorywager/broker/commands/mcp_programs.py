@@ -1,4 +1,4 @@
-"""`run_program`: runs an agent's command; `AgentOutput`: what the agent reads of its output."""
+"""Runs an agent's command, and masks and truncates its output."""
 
 from __future__ import annotations
 

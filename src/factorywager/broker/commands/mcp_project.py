@@ -1,4 +1,4 @@
-"""`AgentProject`: the project whose credentials an agent uses, read anew for each call of a tool."""
+"""The project whose secrets an agent uses through `fw mcp`."""
 
 from __future__ import annotations
 
@@ -104,7 +104,7 @@ class SecretsNow(NamedTuple):
 
 
 class AgentProject:
-    """See the module."""
+    """Reads the state of the project's secrets for each tool call, from the broker or from the store."""
 
     def __init__(self, output: Output, options: Options) -> None:
         self._output = output

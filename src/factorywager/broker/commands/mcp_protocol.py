@@ -75,11 +75,12 @@ class ToolCall:
 
 
 class McpServer:
-    """
+    """An MCP server that offers only tools, and runs each call on its own thread.
+
     Args:
         info: the server's name and version.
         tools: their definitions.
-        call_tool: returns a tool's structured result.  The agent gets the message of an error that it raises.
+        call_tool: returns a tool's structured result. The agent gets the message of an error that it raises.
         describe_error: makes that message.
         write: sends bytes to the client.
     """

@@ -1,7 +1,7 @@
-"""`Containment`: a command that sees only its project, and for which only the broker leads out.
+"""The sandbox: runs a command that sees only its project and reaches the network only through the broker.
 
-bubblewrap gives it a view of its own: the system's programs, the project, and the files that a list for known agents or
-the project's file names.  `PrivateNetwork` keeps it from every other server and socket.
+bubblewrap gives it a private file system with the system's programs, the project, the files of known agents, and the
+files listed in the manifest. `PrivateNetwork` blocks all other servers and sockets.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ _LEADING_OUT: Final = frozenset(
 
 
 class Containment:
-    """See the module.  Make it before any value is here.
+    """A bubblewrap sandbox for one command. Create it before any secret is read into this process.
 
     Args:
         option: the option of `fw run` that asks for it, for error messages.

@@ -72,7 +72,7 @@ def resolve_path(path: str) -> ResolvedPath:
 
 
 class ProgramSearch:
-    """See the module.
+    """Collects the files and symbolic links that the sandbox needs to run the user's programs.
 
     Args:
         writable: the directories that the sandbox can write to.

@@ -51,7 +51,8 @@ _NAMES: Final = frozenset(
 
 
 class Covers(NamedTuple):
-    """
+    """The project files that are hidden, redacted or read-only during an install.
+
     Attributes:
         replaced: the text that the command sees in place of each file, socket or pipe.
         read_only: files and directories that it cannot change.

@@ -137,7 +137,7 @@ class _PlainDownloads(PlainForwarding):
 
 
 class DownloadBroker(Broker):
-    """See the module.
+    """The broker for `fw run --sandbox`, which adds registry credentials only to downloads.
 
     Args:
         handed, report: see `Downloads`.

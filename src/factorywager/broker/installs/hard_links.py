@@ -17,7 +17,8 @@ from ..containment import untrusted
 
 
 class InstalledFiles:
-    """
+    """Replaces hard links in a project's installed packages with copies.
+
     Args:
         directories: ``node_modules`` and ``site-packages``.
         record: a file that remembers which of them have no links, so that they need not be searched each time.

@@ -1,4 +1,4 @@
-"""`Installation`: a command that installs packages, and where it may write."""
+"""Works out which directories a package manager's command installs into."""
 
 from __future__ import annotations
 
@@ -11,7 +11,8 @@ from .workspace import find_environments, find_root
 
 
 class Installation(NamedTuple):
-    """
+    """A package manager's command, and the directories that it reads and writes.
+
     Attributes:
         ecosystems: those whose settings and credentials it gets.
         root: the project or workspace.

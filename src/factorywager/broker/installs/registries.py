@@ -63,7 +63,7 @@ def remove_logins(text: str) -> str:
 
 
 class Registries:
-    """See the module.
+    """Collects the user's package registries, their credentials, and the settings for the sandbox.
 
     Attributes:
         servers: the trusted ones.

@@ -94,7 +94,7 @@ class _InstallView(ToolView):
 
 
 class InstallSandbox(Containment):
-    """See the module.
+    """The sandbox for a package manager under `fw run --sandbox`.
 
     Args:
         started: has the network.  It is created first, so that the broker can start while this module is loaded.

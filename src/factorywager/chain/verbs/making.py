@@ -1,9 +1,9 @@
-"""`get_or_create`: a value is made once, and every caller gets the one that is stored.
+"""`get_or_create`: create a value once, and give every caller the one that was stored.
 
-The threads and tasks of a process take turns, so that the second finds what the first has stored.  Processes do not
-wait for each other's ``make``, which may run a program; they agree when they store.  There a store that `Creates`
-decides.  For any other one, the processes of a user on one machine take turns at storing, under a lock of this program:
-only machines that share such a store can still replace each other's value.
+The threads and tasks of a process take a lock, so the second finds what the first has stored. Processes do not wait for
+each other's ``make``, which may run a program; they settle the race when they store. A store that implements `Creates`
+does that atomically. For other stores, one user's processes on one machine store under a file lock, so only separate
+machines can still overwrite each other's value.
 """
 
 from __future__ import annotations
@@ -114,7 +114,7 @@ _turns: Final[dict[tuple[str, Ref], _Turn]] = {}  # of values that are being mad
 
 
 class _Take(Request[bool]):
-    """Waits for a turn.  ``False`` if it would wait for itself: `make` has called, or a signal handler."""
+    """Acquire a `_CreationLock`. Returns ``False`` on re-entry, from ``make`` or a signal handler."""
 
     __slots__ = ("_deadline", "_turn")
 

@@ -1,6 +1,6 @@
-"""Several entries of one service, read: as one step if the store can, else one by one.
+"""Read several secrets of one service: in one call if the store supports it, else one by one.
 
-Apart from ``entries.py``, because that imports the table of abilities, which takes as long as reading fifty secrets.
+This is separate from ``entries.py``, whose import of the capability protocols takes as long as reading fifty secrets.
 """
 
 from __future__ import annotations

@@ -1,1 +1,1 @@
-"""The terminal: hidden answers, questions, the width of a table, a line of progress, Ctrl-C."""
+"""Terminal handling: prompts, hidden input, table layout, progress lines and Ctrl-C."""

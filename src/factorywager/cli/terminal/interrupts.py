@@ -1,4 +1,4 @@
-"""`cleaning_up`: work that is done at the end, also if the user or the system ends the program before."""
+"""`guarantee_cleanup`: run cleanup code even if the user or the system terminates the program."""
 
 from __future__ import annotations
 

@@ -1,7 +1,8 @@
-"""`Silence`: a terminal that shows nothing of what is typed, given back before any signal acts (readpassphrase(3)).
+"""`NoEcho`: turns off terminal echo, and restores it before a signal takes effect (like readpassphrase(3)).
 
-A signal that ends or stops the program takes effect only after the terminal is as it was; a program that goes on
-(``fg``) makes it silent again and asks anew.  Python runs a handler on the main thread only, and so does this.
+A signal that terminates or stops the program acts only after the terminal has been restored. When the program continues
+(``fg``), echo is turned off and the prompt is shown again. Python runs signal handlers only on the main thread, so they
+are installed only there.
 """
 
 from __future__ import annotations
@@ -25,15 +26,15 @@ _MOST_STOPS: Final = 100  # tries to be in the foreground; an orphaned process g
 
 
 class Silence:
-    """Use as ``with Silence(descriptor, asked): …``.
+    """A context manager that disables echo for a hidden prompt.
 
     Args:
-        descriptor: of the controlling terminal.
-        began: called each time that the terminal has become silent; asks the question.
-        ended: called each time before the terminal is as it was.
+        descriptor: the controlling terminal.
+        began: called whenever echo has been turned off; shows the prompt.
+        ended: called whenever the terminal is about to be restored.
 
     Attributes:
-        resumed: whether the program was stopped and goes on, so that what was typed before does not count.
+        resumed: whether the program was stopped and continued, so that earlier input must be discarded.
     """
 
     def __init__(self, descriptor: int, began: Callable[[], None], ended: Callable[[], None]) -> None:
@@ -51,7 +52,7 @@ class Silence:
             raise NotImplementedError
         import termios
 
-        self._come_forward()  # before the look: in the background these are the shell's own settings
+        self._come_forward()  # first: in the background, tcgetattr would return the shell's settings
         self._before = termios.tcgetattr(self._descriptor)
         if threading.current_thread() is threading.main_thread():
             for name in (*_ENDING, *_STOPPING, "SIGCONT"):

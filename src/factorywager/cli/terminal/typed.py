@@ -1,4 +1,4 @@
-"""`Typed`: a hidden answer as it is typed or pasted, byte by byte in locked memory; no I/O.
+"""`InputBuffer`: collects typed or pasted input byte by byte in locked memory, with line editing. No I/O.
 
 Enter ends an answer, except within what the terminal marks as pasted (bracketed paste), and within a PEM block, which
 is read whole on every terminal and console: a private key is the usual secret of several lines.
@@ -30,11 +30,11 @@ _PIPE: Final = f"to enter a multi-line value, pipe it in: `{redirect_input('fw s
 
 
 class Typed:
-    """An answer in the making: ``with Typed() as typed: …`` wipes an answer that was not taken with `finished`.
+    """Input in progress. As a context manager, it wipes the input unless `finish` has returned it.
 
     Attributes:
-        pasted: whether any of it was marked as pasted.
-        size: its bytes so far.
+        pasted: whether the terminal marked any of it as pasted.
+        size: the number of bytes so far.
     """
 
     def __init__(self) -> None:

@@ -89,7 +89,7 @@ def _over(widths: Sequence[int], available: int) -> int:
 
 
 def _narrow(widths: list[int], columns: Sequence[Sequence[str]], available: int) -> bool:
-    """Take from the widest columns what is too much, if their words and `_READABLE` leave enough."""
+    """Shrink the widest columns until the table fits. Return ``False`` if long words or `_READABLE` prevent that."""
     least = [
         max(_READABLE if size > 2 * _READABLE else 0, *(width(word) for cell in column for word in cell.split(" ")))
         for size, column in zip(widths, columns, strict=True)

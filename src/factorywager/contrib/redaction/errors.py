@@ -1,8 +1,8 @@
-"""`Errors`: likenesses of exceptions, whose texts, variables and lines of source are without values.
+"""`ExceptionCopier`: copies exceptions with secrets masked in their messages, variables and source lines.
 
-Formatters write tracebacks in many ways: with variables or without, as text or as fields.  So they get a real exception
-with a real traceback.  Each of its frames has the place and the name of the original one, and variables of its own.
-These are read only when a formatter asks for them, because the text of an object may cost a query to a database.
+Formatters write tracebacks in many ways: with or without variables, as text or as fields. So they get a real exception
+with a real traceback. Each frame has the location and name of the original, and its own variables. These are read only
+when a formatter asks for them, because turning an object into text may cost a database query.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ _PRIVATE: Final = "*" * 20  # as Django shows it
 
 
 class Errors:
-    """The exceptions of one record.
+    """Makes masked copies of the exceptions in one log record.
 
     Args:
         redactor: hides the values.
@@ -41,7 +41,7 @@ class Errors:
         self._made: dict[int, BaseException] = {}
 
     def likeness(self, error: BaseException, traceback: Any) -> BaseException:
-        """The likeness of an exception with this traceback.  If there can be none, one whose text has everything."""
+        """Copy an exception with this traceback. If that fails, return one whose message is the masked traceback."""
         try:
             return self.error(error, traceback)
         except Exception:  # noqa: BLE001 - nothing may cost a line of the log, or show a value
@@ -49,7 +49,7 @@ class Errors:
             return cast("BaseException", _stand_in(type(error), Exception, (text, text)))
 
     def error(self, error: BaseException, traceback: TracebackType | None) -> BaseException:
-        """The likeness of an exception, and of its causes, with that of this traceback."""
+        """Copy an exception, its causes and this traceback, with secrets masked."""
         if id(error) in self._made:
             return self._made[id(error)]
         made = self._twin(error)
@@ -154,7 +154,7 @@ def _frame(redactor: Redactor, code: CodeType, frame: FrameType) -> FrameType:
 
 
 class _Variables(Mapping[str, Any]):
-    """The local variables of a frame, without values."""
+    """The local variables of a frame, with secrets masked."""
 
     def __init__(self, redactor: Redactor, frame: FrameType) -> None:
         self._redactor = redactor
@@ -177,7 +177,7 @@ class _Variables(Mapping[str, Any]):
 
 
 def _private(frame: FrameType | None) -> Any:
-    """The variables that Django's decorator `sensitive_variables` hides: it marks a caller, and a likeness has none."""
+    """Return the variables that Django's `sensitive_variables` hides. It marks a calling frame, which a copy lacks."""
     while frame is not None:
         if frame.f_code.co_name == _DECORATOR and _DECORATOR in frame.f_locals:
             return getattr(frame.f_locals[_DECORATOR], "sensitive_variables", ())
@@ -198,7 +198,8 @@ class _Names(dict[str, Any]):
 
 
 class _Source(str):
-    """The name of a file, as `linecache` knows its lines without values; and what Django and Sentry ask for them.
+    """A file name under which `linecache` has the file's masked lines. It is also the loader that Django and Sentry
+    ask.
 
     It equals no other name, so other code still finds the file's real lines.
     """

@@ -1,4 +1,4 @@
-"""Hooks that `guard` puts before the functions through which logging, warnings and the interpreter write."""
+"""The wrappers that `guard` installs around the output functions of logging, warnings and the interpreter."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`ObjectWalk`: a copy of any object in which a mask stands in the place of each value."""
+"""`ObjectWalk`: copies any object with each secret replaced by a mask."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _FIELDS: Final = ("__dataclass_fields__", "__attrs_attrs__", "__pydantic_fields_
 
 
 class Likeness:
-    """Stands in the place of an object: it shows the object's texts, and forwards attributes, all without values.
+    """A proxy for an object, which masks secrets in its `str`, its `repr` and the attributes that it forwards.
 
     So a formatter that asks for ``record.request.META`` still gets it.
     """
@@ -58,7 +58,7 @@ class Likeness:
 
 
 class Text(Likeness, str):
-    """A `Likeness` that formatters can write as they write any text, also where they expect a number."""
+    """A `MaskedProxy` that is a string, and that formatters can also write where they expect a number."""
 
     def __format__(self, form: str) -> str:
         try:

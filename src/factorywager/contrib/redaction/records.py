@@ -1,4 +1,4 @@
-"""`without_values`: a record of the standard library's logging in which masks stand in the place of values."""
+"""`redact_record`: mask the secrets in a `logging.LogRecord`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`Sandbox`: a made-up project in a folder of its own, what runs there, and the removal of all that it leaves."""
+"""Creates the demo's example project in a temporary folder, runs commands in it, and cleans up."""
 
 from __future__ import annotations
 
@@ -83,7 +83,7 @@ class Sandbox:
         self._home = self._folder / "home"
 
     def rehearse(self) -> None:
-        """Refuse what `run` would refuse, as far as that can be known."""
+        """Raise the error that `run` would get from the store, as far as a dry run can tell."""
         if not self._has_vault:
             self._session.run(self._operations.set(self._refs[0], Secret("made up")))
 

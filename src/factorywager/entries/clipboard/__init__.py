@@ -1,1 +1,1 @@
-"""The clipboard, to which a process of its own copies a value, and which it empties later."""
+"""Clipboard support: a helper process copies a value to the clipboard, and clears it later."""

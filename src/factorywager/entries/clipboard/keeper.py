@@ -1,8 +1,8 @@
-"""The process that puts a value on the clipboard, and empties the clipboard when the time is over.
+"""The helper process that puts a value on the clipboard, and clears the clipboard after a delay.
 
-Its command line has the kind of the clipboard and the seconds.  Its standard input has the value, behind eight bytes
-with its length.  Its standard output confirms that the value is on the clipboard, or gives the reason why not.  From
-then on the process knows only a keyed hash of the value, unless no other program can serve it (Wayland).
+Its arguments are the kind of clipboard and the delay in seconds. It reads the value from standard input, after an
+eight-byte length. On standard output it confirms the copy, or gives the reason for a failure. After that it keeps only
+a keyed hash of the value, unless it has to serve the value itself (Wayland).
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ from ...transports.libc import leave_no_dump
 
 DONE: Final = b"copied"
 _PATIENCE: Final = 10.0  # seconds for our parent to hand over the value
-_LOOK: Final = 1.0  # seconds between two looks whether a later copy has taken over
+_LOOK: Final = 1.0  # seconds between checks for a later copy
 
 # the variables that identify a clipboard
 _PLACES: Final = ("WAYLAND_DISPLAY", "DISPLAY", "TMUX", "STY", "SSH_TTY")
@@ -123,10 +123,10 @@ KINDS: Final[Mapping[str, Callable[[Mapping[str, str]], Clipboard]]] = {
 
 
 class Turn:
-    """A file with a random name for the latest copy to a clipboard, which holds nothing of the value.
+    """A file with a random token that identifies the latest copy to a clipboard. It reveals nothing about the value.
 
-    The latest copy's process empties the clipboard, and the others end.  Without a place for the file, each process
-    believes that its copy is the latest.
+    The latest copy's process clears the clipboard, and the others exit. If the file cannot be written, each process
+    assumes that its copy is the latest.
     """
 
     def __init__(self, kind: str, environment: Mapping[str, str]) -> None:

@@ -1,4 +1,4 @@
-"""Clipboards that another program reaches.  It gets the value on its standard input, and never as an argument.
+"""Clipboards that are accessed through an external program, which gets the value on stdin and never as an argument.
 
 Sources: xclip(1), xsel(1), termux-clipboard-set of Termux:API, System.Windows.Forms.Clipboard of .NET.
 """
@@ -70,9 +70,9 @@ LINES: Final[Mapping[str, ClipboardCommands]] = {
 
 
 class ProgramClipboard:
-    """The clipboard that the command lines of this name reach."""
+    """A clipboard that is accessed with the commands in ``CLIPBOARD_COMMANDS[name]``."""
 
-    serves = False  # what copies goes on by itself, if it has to
+    serves = False  # the copy program keeps running by itself if it needs to
 
     def __init__(self, name: str, environment: Mapping[str, str]) -> None:
         self._lines = LINES[name]

@@ -42,7 +42,7 @@ def made(environment: Mapping[str, str]) -> TerminalClipboard:
 
 
 class TerminalClipboard:
-    """A terminal of which our standard error is the one descriptor."""
+    """The clipboard of the terminal on this process's standard error."""
 
     serves = False
 

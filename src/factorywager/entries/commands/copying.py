@@ -1,4 +1,4 @@
-"""`choose`, `copy` and `copied`: put a value on the clipboard, and leave a process behind that empties it."""
+"""Choose a clipboard, copy a value to it, and leave a helper process running that clears it."""
 
 from __future__ import annotations
 

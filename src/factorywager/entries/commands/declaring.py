@@ -1,4 +1,4 @@
-"""`Declaring`: a new entry of a project becomes a variable that `run` passes to programs."""
+"""`PendingDeclaration`: adds a project's new secret to the manifest, so that `fw run` passes it to programs."""
 
 from __future__ import annotations
 
@@ -36,9 +36,9 @@ class Declaring(NamedTuple):
 
     @classmethod
     def of(cls, session: Session, name: str, ref: Ref) -> Declaring | None:
-        """The declaration that an entry needs; ``None`` if the project has one already.
+        """Return the declaration that a new secret needs, or ``None`` if it needs none.
 
-        A person is asked.  A script declares a name that is written as a variable is, and no other.
+        At a terminal the user is asked. In a script, only a name that is written like a variable is declared.
         """
         manifest = current.manifest(session)
         if name.startswith("fw://") or manifest is None or declared(session, name) is not None:

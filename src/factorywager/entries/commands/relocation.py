@@ -1,4 +1,6 @@
-"""`relocated`: the work of `copy` and `rename`: two places, questions, steps, and warnings about the old name."""
+"""The shared implementation of `fw copy` and `fw rename`: find the target, confirm, copy, and warn about
+the old name.
+"""
 
 from __future__ import annotations
 
@@ -193,7 +195,7 @@ def _demand_leave(
     lost: Sequence[str],
     exposed: Plan | None,
 ) -> None:
-    """Ask before anything is lost: another value, or what cannot go along and is deleted with the old entry."""
+    """Ask before anything is lost: the target's value, or data that cannot be moved and is deleted with the source."""
     present = session.run((new.operations if there.is_protected else new.operations.stored()).get(new.ref))
     reasons = []
     if present is not None:

@@ -1,4 +1,4 @@
-"""The service of the entries with fixed names: the API token, the signing key and the database's credentials."""
+"""Choose the service for the secrets with fixed names: the API token, the signing key and the database credentials."""
 
 from __future__ import annotations
 

@@ -23,7 +23,7 @@ _TAG: Final = 16
 
 
 class Sealing:
-    """Encrypts a file, piece by piece.
+    """Encrypts an age file as a stream.
 
     Attributes:
         header: the beginning of the file.

@@ -211,9 +211,10 @@ def encoded(raw: bytes) -> str:
 
 
 def decoded(text: str, size: int | None = None) -> bytes:
-    """
+    """Decode unpadded base64.
+
     Raises:
-        ValueError: it is not what `encoded` makes of so many bytes.
+        ValueError: it is not canonical, or does not decode to ``size`` bytes.
     """
     raw = b64decode(text + "=" * (-len(text) % 4), validate=True)
     if encoded(raw) != text or size not in (None, len(raw)):

@@ -53,7 +53,7 @@ class Fix(NamedTuple):
 
 
 class Gap(NamedTuple):
-    """Something that could not be checked."""
+    """A file, folder or store that could not be checked, and why."""
 
     where: str
     why: str

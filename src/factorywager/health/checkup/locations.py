@@ -12,11 +12,11 @@ from ...project.dotenv.file_names import is_copy, is_dotenv_name, is_example
 
 
 class Source(NamedTuple):
-    """A file to read.
+    """A file that may hold credentials.
 
     Attributes:
         tool: the tool that reads it.
-        form: a name from `formats.registry`, or one of the readers in `reading`.
+        form: its format: a name from `formats.registry`, or one of the readers in `reading`.
         is_in_use: as in `Exposure`.
     """
 

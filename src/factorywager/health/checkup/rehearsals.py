@@ -1,4 +1,4 @@
-"""Plan `fw import`, `fw migrate` and `fw integrate` without the store, to learn what each would leave in a file."""
+"""Dry runs of `fw import`, `fw migrate` and `fw integrate` without the store, to see what each leaves in a file."""
 
 from __future__ import annotations
 

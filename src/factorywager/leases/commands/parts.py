@@ -1,4 +1,4 @@
-"""The common part of the ``lease`` commands: the ledger, and the report of revoked leases."""
+"""Shared by the `lease` commands: opening the ledger, and reporting revoked leases."""
 
 from __future__ import annotations
 

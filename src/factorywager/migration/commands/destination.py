@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 
 class Destination(NamedTuple):
-    """The destination of values.
+    """The service and project that migrated values go to.
 
     Attributes:
         service: that of the values.

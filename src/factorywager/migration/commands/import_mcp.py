@@ -50,7 +50,7 @@ class McpOptions(Protocol):
 
 
 def import_mcp(session: Session, options: McpOptions, *, may_ask: bool) -> Result[Any]:
-    """Move the tokens of each file, with one migration for each.  All are rehearsed before any file changes."""
+    """Move the tokens of each file, one migration for each.  All get a dry run before any file changes."""
     if options.resolve_op:
         raise ArgumentValueError("--resolve-op can be used only with dotenv files", hint="remove --resolve-op")
     files = _read_files(session, options.files)

@@ -60,7 +60,7 @@ class ImportReport:
         is_answered: whether the user chose the variables, so that other secrets stay on purpose.
 
     Attributes:
-        tallies: the progress of each job.
+        job_progresses: the progress of each job.
     """
 
     def __init__(

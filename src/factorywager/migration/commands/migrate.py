@@ -135,7 +135,7 @@ class Options(RehearsedOptions):
         return MigrateVerb.MIGRATE
 
     def check(self) -> None:
-        """Refuse options that would have no effect.
+        """Reject options that would have no effect.
 
         Raises:
             ArgumentValueError: an option has no effect.
@@ -293,7 +293,7 @@ def _on_record(session: Session, place: Destination) -> list[ManifestChange]:
 
 
 def heed_interrupted(session: Session, paths: set[str], journals: Sequence[Journal[FileNote]]) -> None:
-    """Refuse files that an interrupted migration has begun to change, and warn of other interrupted migrations.
+    """Reject files that an interrupted migration has begun to change, and warn of other interrupted ones.
 
     Raises:
         ConflictError: one is among these files.

@@ -1,4 +1,4 @@
-"""The programs that read a file that `migrate` changes: warn of their reaction, or have them ask the store instead."""
+"""Warn about the programs that read a file that `migrate` changes, or offer a credential helper."""
 
 from __future__ import annotations
 
@@ -72,7 +72,7 @@ def offer(session: Session, read: list[ValueFile]) -> list[ValueFile]:
 
 
 class _Readers(NamedTuple):
-    """The readers of one format: their reaction to a reference, and to an empty value if that is unexpected."""
+    """The warnings for one format: what its readers do with a reference, and with an empty value."""
 
     reference: str
     blank: str | None = None

@@ -51,7 +51,7 @@ class MigrateReport:
         choice: the values that go, and those that are left.
 
     Attributes:
-        tally: the changes so far; the migration fills it.
+        progress: the changes so far; the migration fills it.
         others: files of the project that have secrets, too.
     """
 
@@ -109,7 +109,7 @@ class MigrateReport:
         table = self._table(steps) if steps else None
         return Result(lambda: self._document(steps), table=table, note=notes, failure=failure, status=self._status())
 
-    # --- within -------------------------------------------------------------------------------
+    # --- internals ----------------------------------------------------------------------------
 
     def _left_values(self) -> Iterator[str]:
         """Notes on likely secrets that stay, and on other values that stay, with the reasons."""

@@ -70,7 +70,7 @@ def ask_which(session: Session, journals: Sequence[Journal[FileNote]]) -> str:
 def reverted(
     session: Session, journal: Journal[FileNote], undone: Sequence[UndoneItem], *, resumed: bool, dry_run: bool
 ) -> Result[Any]:
-    """The report of `--undo` and `--resume`, or of their rehearsal."""
+    """Build the report of `--undo` or `--resume`, or of their dry run."""
     outcome = "resumed" if resumed else "undone"
     document = {
         "service": journal.items[0].service,
@@ -109,7 +109,7 @@ def _explain_kept(item: UndoneItem) -> str:
 
 
 def forgotten(session: Session, journals: Sequence[Journal[FileNote]], *, dry_run: bool) -> Result[Any]:
-    """The report of `--forget`, or of its rehearsal."""
+    """Build the report of `--forget`, or of its dry run."""
     count = len(journals)
     document = {
         "store": session.store,

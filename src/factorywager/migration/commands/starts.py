@@ -1,4 +1,4 @@
-"""`Starting`: the advice of `migrate` on starting programs whose `.env` file has no values any more."""
+"""What `migrate` advises about starting programs whose `.env` file no longer has the values."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ _MOST: Final = 5  # lines that are shown; --json has all of them
 
 
 class Starting(NamedTuple):
-    """The way in which programs get the values from now on.
+    """How to start programs so that they get the migrated values.
 
     Attributes:
         folder: the folder in which to type the command, from here; empty for this one.

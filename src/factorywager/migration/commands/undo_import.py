@@ -52,7 +52,7 @@ class UndoOptions(Protocol):
 
 
 def undo_import(session: Session, options: UndoOptions) -> Result[UndoneImport]:
-    """Undo the latest import of this folder's project, or with ``--all`` each one.  All is rehearsed before any change.
+    """Undo this project's latest import, or with ``--all`` each one.  A dry run precedes any change.
 
     Raises:
         NotFoundError: there is nothing to undo, or only ``--all`` can do it.
@@ -205,10 +205,10 @@ def _plan_writes(
     prospect: Prospect,
     changed: Container[Ref],
 ) -> list[WriteBack]:
-    """The files after the rehearsed undoings, with the values that `run` delivers now.
+    """Plan the files after the simulated undo, with the values that `run` delivers now.
 
     Args:
-        before: those of them that the undoings restore, as they are now.
+        before: those of them that the undo restores, as they are now.
         changed: the entries that no longer have the imported value.
     """
     restored = {

@@ -128,7 +128,7 @@ def carry_out(
     """Run the migrations, then verify what `run` delivers.
 
     Args:
-        tallies: one for each job; they are filled meanwhile.
+        job_progresses: one for each job; they are filled meanwhile.
 
     Raises:
         FactoryWagerError: a migration failed, and its journal stays for `--resume` and `--undo`; or the verification

@@ -28,7 +28,7 @@ COMMITTED: Final = "a committed default"  # `Candidate.why` of one
 
 
 class Wishes(NamedTuple):
-    """The user's choice.
+    """Which variables the user wants to import.
 
     Attributes:
         every: take settings too.

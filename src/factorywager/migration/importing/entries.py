@@ -1,4 +1,4 @@
-"""`Entries`: the store's entries for the variables of one folder."""
+"""Choose the store entries for the variables of one folder."""
 
 from __future__ import annotations
 

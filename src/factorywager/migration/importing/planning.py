@@ -92,7 +92,7 @@ class FolderPlan(NamedTuple):
 
 
 class Context(NamedTuple):
-    """What all folders of an import share.
+    """The settings that all folders of an import share.
 
     Attributes:
         top: the root of the repository, or else of the import.
@@ -314,7 +314,7 @@ class _Planner:
 
 
 def _draft_table(context: Context, target: Target, files: Sequence[ImportFile]) -> DotenvTable:
-    """The table with all these files and their loaders, and with every file below the folder that may be a rival."""
+    """Draft the table with these files, their loaders, and every file below that may set the same variables."""
     before, folder = target.table, target.folder
     found = [reader.loader for file in files for reader in file.readers if reader.loader != DOCKER]
     paths = [os.path.relpath(file.path, folder).replace(os.sep, "/") for file in files]

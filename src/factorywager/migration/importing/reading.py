@@ -116,7 +116,7 @@ def read_line(file: ImportFile, found: Found, loaders: Sequence[Loader], variabl
 
 
 def has_own_secret(written: str) -> bool:
-    """Whether a value that is built from others also has a secret in the clear: ``postgres://app:hunter2@${HOST}``."""
+    """Whether a value that is built from others also has a secret in plaintext: ``postgres://app:hunter2@${HOST}``."""
     text = written.strip("'\"`")
     if judge("", _SUBSTITUTION.sub("xxxxxxxx", text)).suspicion is not None:  # a placeholder, if it is the password
         return True

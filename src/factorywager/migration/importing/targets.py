@@ -61,7 +61,7 @@ class Target(NamedTuple):
 
 
 class Services(NamedTuple):
-    """What decides a new manifest's service.
+    """The inputs for choosing a new manifest's service.
 
     Attributes:
         default: the one that all projects share, or the one that the user named.

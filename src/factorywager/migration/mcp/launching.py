@@ -19,7 +19,7 @@ _KEY_FILES: Final = (VAULT_KEY_FILE.variable, VAULT_PASSPHRASE_FILE.variable)
 def choose_launcher(config: McpConfig, own_path: str, store: str | None) -> Launcher:
     """The launcher for a file's servers.
 
-    A project's file is often committed, so it gets no personal path.  A user-level file gets this program's path,
+    A project-level file is often committed, so it gets no personal path.  A user-level file gets this program's path,
     because desktop applications do not have the shell's `PATH`.
     """
     launcher = Launcher(own_path if config.project is None else PROGRAM, ("--store", store) if store else ())

@@ -1,4 +1,4 @@
-"""`passing`: the line that the file of a tool needs because its tasks get only the variables that it names.
+"""The line that Turborepo's or tox's configuration needs, because tasks get only the listed variables.
 
 .. versionadded:: 1.4
 """

@@ -35,7 +35,7 @@ def _variable(text: str) -> str:
 
 
 def _type(text: str) -> Any:
-    """A type's name, or its table in TOML."""
+    """Parse a type's name, or its table in TOML."""
     said: Any = text
     if text.lstrip().startswith("{"):
         import tomllib

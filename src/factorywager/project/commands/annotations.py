@@ -1,4 +1,4 @@
-"""Annotations: lines from which GitHub Actions shows a message beside a line of a file (its "workflow commands")."""
+"""GitHub Actions annotations: "workflow commands" that show a message beside a line of a file."""
 
 from __future__ import annotations
 
@@ -40,13 +40,13 @@ def wanted() -> bool:
 
 
 def of_problems(message: str) -> Iterator[Annotation]:
-    """Of the error for wrong files, which has each problem with its place on a line."""
+    """Yield an annotation for each problem in an invalid manifest's error, which has one on each line."""
     for found in _PROBLEM.finditer(message.partition(":\n")[2] or message.partition(": ")[2] or message):
         yield Annotation("error", found[1], found[2])
 
 
 def _from_workspace(file: str) -> str:
-    """GitHub knows files by their paths from the checkout."""
+    """Return a path relative to the checkout, which is how GitHub identifies files."""
     base = os.environ.get("GITHUB_WORKSPACE")
     path = os.path.realpath(file)
     base = os.path.realpath(base) if base else None

@@ -205,7 +205,7 @@ def _usage(session: Session) -> Comparison:
 
 
 def _drop_settings(usage: Comparison, manifest: Manifest, root: str) -> list[Undeclared]:
-    """The undeclared variables of an imported project that are no settings; its manifest declares only secrets.
+    """Return the undeclared variables that are not settings; an imported project declares only secrets.
 
     A setting is in a dotenv file.  Where those are missing, as in CI, only a name that suggests a secret is none.
     A line that `import` left in place of a secret does not count: without its declaration, nothing delivers the value.

@@ -1,4 +1,4 @@
-"""The dotenv files in `check`: a dry run of the delivery, and the searches of `import`."""
+"""The dotenv part of `fw check`: a dry run of the delivery, and the searches that `fw import` does."""
 
 from __future__ import annotations
 

@@ -70,7 +70,7 @@ def drafted(
     read: Sequence[ValueFile] = (),
     entries: Mapping[str, Ref] | None = None,
 ) -> Initial:
-    """The manifest that a directory could have.
+    """Draft a manifest for a directory.
 
     Args:
         files: the files with the variables; if none is named, all that mention any.

@@ -132,11 +132,11 @@ def _set_up(session: Session, options: Options, resolver: Resolver, only: Sequen
 
 
 class _Setup:
-    """One run.
+    """The prompts and results of `fw setup` for one project.
 
     Attributes:
         stored: the variables that were stored, with their places.
-        left: the variables that are still missing.
+        skipped: the variables that are still missing.
         example_only: the undeclared variables that only an example file has.
         has_edited_files: whether a dotenv file was created or updated.
     """

@@ -1,4 +1,4 @@
-"""The dotenv files in `setup`: before its questions they are copied from the example, and afterwards linked."""
+"""The dotenv part of `fw setup`: copy the example files before the prompts, and link secrets after."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def copy_examples(session: Session, resolver: Resolver) -> bool:
 
 
 def heed_lines(resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> dict[str, ValueOutcome]:
-    """The outcomes to ask by: a sample counts as missing, and a line that is built from others needs no answer."""
+    """Adjust outcomes for prompting: a sample counts as missing, and a line built from others is skipped."""
     kept = {}
     for name, outcome in outcomes.items():
         layout = resolver.dotenv.by_name.get(name)

@@ -1,4 +1,4 @@
-"""`team_advice`: a hint for values that a project misses and the team's file has."""
+"""A hint for values that are missing from a project but are in its team file."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 def team_advice(session: Session, missing: Sequence[str]) -> str | None:
-    """The way to get these variables from the team's file; ``None`` if it has none of them, or the project reads it."""
+    """Explain how to get these variables from the team file; ``None`` if it has none or is already used."""
     manifest = current.project(session).manifest
     there = [] if manifest.reads_team else in_team_file(manifest, missing)
     if not there:

@@ -1,4 +1,4 @@
-"""`Delivery`: the variables that give a program its imported secrets, in the layer where its loader had them.
+"""Compute the variables that deliver imported secrets at the precedence that their dotenv lines had.
 
 `run`, `export`, the shell hook and `load` all take them from here.
 """
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
 
 class Request(NamedTuple):
-    """What a program is to get.
+    """Describes the program that a delivery is for, and how to report problems.
 
     Attributes:
         environment: the caller's variables.
@@ -81,7 +81,9 @@ def limit_names(
 
 
 class Delivery:
-    """The variables for one program.  Call `excuse` before the outcomes are checked, then `arrange`.
+    """The variables for one program.
+
+    Call `relax_requirements` before the outcomes are checked, then `compute_variables`.
 
     Attributes:
         variables: all that are to be set.
@@ -114,7 +116,7 @@ class Delivery:
         resolver.operations.unlocker.announce(self._list_entries)
 
     def excuse(self, outcomes: Mapping[str, ValueOutcome]) -> dict[str, ValueOutcome]:
-        """The outcomes that must be complete: without those that a file has a value for, or does not use."""
+        """Return the outcomes to check, without requiring those that a dotenv file sets or does not use."""
         dotenv, kept = self._resolver.dotenv, {}
         for name, outcome in outcomes.items():
             if dotenv.is_from_file(outcome):
@@ -222,7 +224,7 @@ class Delivery:
         return outcome._replace(status=ValueStatus.MISSING_OPTIONAL)
 
     def _relink(self, resolver: Resolver, values: Mapping[str, str]) -> Flow[None]:
-        """Give the secrets a reference that another dotenv file has come to set too."""
+        """Turn a secret's comment into a reference if another dotenv file now sets the variable too."""
         for layout in resolver.dotenv.layouts if self._request.may_edit else ():
             own = [name for name in layout.table.variables if name in values and name in resolver.dotenv.by_name]
             late = [name for name in own if self.routing.needs_reference(layout, name, values[name])]
@@ -455,7 +457,7 @@ class Delivery:
     # --- a monorepo ---------------------------------------------------------------------------
 
     def _serve_members(self, own: dict[str, str]) -> Flow[None]:
-        """Serve the apps below the project's own folder.  Their loaders keep the values apart.
+        """Deliver to the apps below the project's own folder.  Their loaders keep the values apart.
 
         Args:
             own: the plain variables so far; it gets those that apps without references need.
@@ -487,7 +489,7 @@ class Delivery:
                 )
 
     def _serve_member(self, member: Resolver) -> Flow[dict[str, str]]:
-        """Serve one app; returns the values that need a plain variable."""
+        """Deliver to one app, and return the values that need a plain variable."""
         request, layout, declared = self._request, member.dotenv.layouts[-1], member.manifest.declarations
         self._resolver.dotenv.watched += [*member.project.present, *layout.watched]
         self.known.update(layout.table.variables)

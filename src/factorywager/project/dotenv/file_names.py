@@ -1,4 +1,4 @@
-"""What the name of a dotenv file says about it.  No I/O."""
+"""Classify dotenv files by their names.  No I/O."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`Layout`: which dotenv files of a project set which variables."""
+"""Find a project's dotenv files, and which of them set each variable."""
 
 from __future__ import annotations
 
@@ -196,7 +196,9 @@ class Layout:
         return os.path.normpath(os.path.join(self.table.directory, relative))
 
     def find_home(self, name: str) -> DotenvFile | None:
-        """The strongest imported file that has a line for a variable in every mode; a moved secret's comes first.
+        """Return the highest-precedence imported file that sets a variable in every mode.
+
+        A file with the line of a moved secret is preferred.
 
         A value that the user has put in a secret's place in the file of a selected profile comes before that.
         """

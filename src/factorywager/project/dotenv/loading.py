@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 def begin_delivery(resolver: Resolver, environment: Mapping[str, str], *, override: bool) -> Delivery:
-    """The delivery to this very process."""
+    """Create the delivery for the current process."""
     words = ["pytest"] if "pytest" in sys.modules else sys.argv
     request = Request(environment, lambda text: warn(text, BestPracticeWarning), words, callers_first=not override)
     return Delivery(resolver, request._replace(admits=lambda name: not resolver.is_inherited(name)))

@@ -1,4 +1,4 @@
-"""The modes that a command evidently runs in.
+"""Detect the mode (test, production) that a command runs in.
 
 Most commands do not show their mode, so no reference depends on this.  It only decides when `run` leaves a plain
 variable unset, and it errs towards test mode: tests must not get the development database.

@@ -1,4 +1,4 @@
-"""`DotenvSources`: the part of resolving that involves the caller's variables and the project's dotenv files."""
+"""The part of resolving that involves the caller's variables and the project's dotenv files."""
 
 from __future__ import annotations
 

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 class Routing:
-    """The decisions for one command.
+    """Decides, for one command, which variables are set directly in its environment.
 
     Args:
         words: the command; empty if it is not known.

@@ -26,7 +26,7 @@ _CODE: Final = (
 _SCRIPTS: Final = (
     ".sh", ".bash", ".mk", ".ini", ".cfg", ".toml", ".xml", ".xml.dist", "file", "package.json", "composer.json",
 )  # fmt: skip
-_MOST_FILES: Final = 20_000  # in one search; it ends that of a folder that is no project
+_MOST_FILES: Final = 20_000  # per search, so that it also ends in a folder that is not a project
 
 # NAME stands for the variable, and VARIABLE for ``env.NAME`` or ``env["NAME"]``.
 _VARIABLE: Final = r"""(?:env|ENV|environ|_SERVER)(?:\.NAME\b|\[["']NAME["']\])"""

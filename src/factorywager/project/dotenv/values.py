@@ -1,4 +1,4 @@
-"""`Expander`: values that are still in a dotenv file or are built from other variables, and the caller's own.
+"""Read and expand values that are still in a dotenv file or are built from other variables.
 
 It reads only spellings on which loaders agree.  For any other, the answer is ``None`` and the loader does the work.
 """

@@ -1,4 +1,4 @@
-"""Values with a structure of their own: JSON, PEM, JSON web tokens, SSH keys, UUIDs, encoded bytes, issuers' tokens."""
+"""Structured types: JSON, PEM, JSON Web Tokens, SSH keys, UUIDs, encoded bytes and API tokens."""
 
 from __future__ import annotations
 

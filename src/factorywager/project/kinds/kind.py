@@ -1,4 +1,4 @@
-"""`Kind`: one type of value, and the options that it takes."""
+"""The definition of a value type, and of the options that it takes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Texts, numbers, yes and no, spans of time, and lists of them."""
+"""Basic types: strings, numbers, booleans, enums, regular expressions and durations."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The type that a value's shape suggests.  No part of the value leaves this module."""
+"""Infer a value's type from what it looks like.  No part of the value leaves this module."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`Manifest`: the effective manifest of a project and its profiles, the only form that other packages read.
+"""The effective manifest of a project and its profiles, the only form that other packages read.
 
 It is a JSON document with typed views, so that it can be cached and read again without the checks.
 """
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 DEFAULT: Final = "default"  # the profile that is there without a declaration
 
 # Here and not in the grammar, which is not imported to read a manifest that was compiled before.
-# Each way of delivery, with all that it reaches; `broker`: requests alone, so that no program has the value itself.
+# The levels that each `deliver` setting allows.  `broker` allows only requests, so no program has the value itself.
 DELIVERIES: Final[Mapping[str, Sequence[str]]] = {
     "shell": ("shell", "run", "broker", "get"),
     "run": ("run", "broker", "get"),
@@ -104,7 +104,7 @@ class Declaration:
 
     Args:
         variable: the environment variable.
-        said: its keys, after merging and with all defaults.
+        table: its keys, after merging and with all defaults.
 
     Attributes:
         entry: the entry's name in the project's service.
@@ -121,7 +121,7 @@ class Declaration:
 
     @property
     def kept_as(self) -> str | None:
-        """The entry that another program or protocol keeps, if it has the value."""
+        """The ``from`` key: the entry of another program or protocol that holds the value, if any."""
         return self.said.get("from")
 
     @property
@@ -145,7 +145,7 @@ class Declaration:
         return None
 
     def reaches(self, delivery: str) -> bool:
-        """Whether it may be delivered as far as this: ``shell`` is the farthest."""
+        """Whether its ``deliver`` setting allows this delivery level; ``shell`` is the most permissive."""
         return delivery in DELIVERIES[self.delivery]
 
     @property
@@ -234,7 +234,7 @@ class Manifest:
         return services[at - at % len(self.profiles)]
 
     def _profiled(self, services: Sequence[str]) -> list[str]:
-        """Each service of each profile, strongest first."""
+        """Return each service's name in each active profile, highest precedence first."""
         return [
             service if profile == DEFAULT else f"{service}/{profile}"
             for service in reversed(services)
@@ -329,7 +329,7 @@ class Manifest:
 
     @property
     def sync(self) -> Mapping[str, Mapping[str, str]]:
-        """The keys of each pairing with another store."""
+        """The settings of each sync remote."""
         return self.document["sync"]  # type: ignore[no-any-return]
 
     @property

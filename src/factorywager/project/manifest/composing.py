@@ -1,4 +1,4 @@
-"""Texts with other declarations' values in them: ``postgresql://app:${DB_PASSWORD|percent}@${DB_HOST}/shop``.
+"""Templates that use other declarations: ``postgresql://app:${DB_PASSWORD|percent}@${DB_HOST}/shop``.
 
 ``${NAME}`` is the value of a declaration, ``${NAME|FILTER}`` the value after a filter, ``$$`` a dollar sign.  Nothing
 else is expanded: neither the environment nor a value's own text.

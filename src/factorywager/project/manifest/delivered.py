@@ -43,7 +43,7 @@ def extracted(declaration: Declaration, stored: bytes) -> bytes:
 
 
 def end_in_file(value: bytes | memoryview) -> bytes:
-    """The line end that a file needs after a value, if that is a key.
+    """Return the newline that must follow a PEM key in a file; empty for any other value.
 
     OpenSSH demands it ("error in libcrypto"), and shells and prompts remove it.
     """

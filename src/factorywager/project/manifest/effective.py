@@ -34,7 +34,7 @@ _ONLY_FOR: Final = {
     **dict.fromkeys(LEASES, ("lease",)),
 }
 
-# What a lease cannot be without, by its issuer.
+# The keys that each issuer's leases require.
 _NEEDED: Final = {
     "azure": ("resource",),
     "github": ("app", "account"),
@@ -96,7 +96,7 @@ def _document(
     for said in secrets.values():
         if isinstance(said["required"], list):
             said["required"] = any(profile in said["required"] for profile in active)
-    # a table that is new since `allow` was released has no part in the digest of a project without it
+    # omitted when empty, so that tables newer than `fw allow` do not change the digest of existing projects
     new = {
         "agents": tables["agents"],
         "dotenv": dotenv_tables.compile_tables(layers, secrets),
@@ -248,7 +248,7 @@ class _Whole:
             )
 
     def _credential(self, path: Path, text: object) -> Iterator[Problem]:
-        """Check that the credential of a source is in a source that needs none itself, so that there are no circles."""
+        """Check that a source's credential comes from a source that needs none itself, to rule out cycles."""
         if isinstance(text, str) and is_reference(text):
             return
         source, colon, _ = text.partition(":") if isinstance(text, str) else ("", "", "")

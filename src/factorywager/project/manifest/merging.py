@@ -26,7 +26,7 @@ _FILES: Final[Mapping[Role, str]] = {"user": "your user-level manifest", "local"
 
 
 class Layer(NamedTuple):
-    """One file, and what it may change.
+    """One manifest file, and what it may change.
 
     Attributes:
         role: ``user``: sources and defaults only; ``local``: personalises what the project declares.
@@ -168,7 +168,7 @@ _LOCAL_HINT: Final = f"it can only change {', '.join(sorted(LOCAL))}, and remove
 
 
 def _weakens(secret: Mapping[str, Any], key: str, value: object) -> str | None:
-    """The reason why a local file may not set this: it adapts a project to its user, and weakens nothing."""
+    """Return why a local manifest may not set this key; it may adapt a project, but not weaken it."""
     if key == "absent":
         return None if secret.get("required") is False else "cannot remove the required variable"
     if key not in LOCAL:

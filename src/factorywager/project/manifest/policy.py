@@ -1,4 +1,4 @@
-"""Policies: a value is due when it is older than its declaration allows, or close to its end."""
+"""Rotation policies: a value is due when it is older than its declaration allows, or about to expire."""
 
 from __future__ import annotations
 
@@ -77,10 +77,10 @@ def is_within(window: str, now: datetime) -> bool:
 
 
 def seconds(text: str) -> int:
-    """A span that a user gave, in seconds.
+    """Parse a duration that the user gave, and return it in seconds.
 
     Raises:
-        ArgumentValueError: the text is not a span.
+        ArgumentValueError: the text is not a duration.
     """
     from .check import SPAN
 
@@ -90,7 +90,7 @@ def seconds(text: str) -> int:
 
 
 def span(text: str) -> timedelta:
-    """A span of the grammar's shape: ``90d``."""
+    """Parse a duration that the grammar has already checked, such as ``90d``."""
     from datetime import timedelta
 
     return timedelta(**{_UNITS[text[-1]]: int(text[:-1])})

@@ -1,4 +1,4 @@
-"""`Problem`: a mistake in a manifest, with its place.  All of a file's problems are reported at once."""
+"""An error or warning in a manifest, with its position.  All problems are reported at once."""
 
 from __future__ import annotations
 

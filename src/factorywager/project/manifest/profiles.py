@@ -21,7 +21,7 @@ def declared(layers: Sequence[Layer]) -> dict[str, dict[str, Any]]:
 
 
 def inherited(profiles: Mapping[str, Mapping[str, Any]], layers: Sequence[Layer]) -> Iterator[Problem]:
-    """The problems of the inheritance: profiles that do not exist, and circles."""
+    """Yield the problems with ``inherits``: unknown profiles and cycles."""
     for layer in layers:
         for name, table in layer.tree.below("profiles").values.items():
             parents = table.get("inherits", ()) if isinstance(table, Mapping) else ()
@@ -34,7 +34,7 @@ def inherited(profiles: Mapping[str, Mapping[str, Any]], layers: Sequence[Layer]
 
 
 def active(profiles: Mapping[str, Mapping[str, Any]], named: Sequence[str]) -> list[str]:
-    """The active profiles, weakest first: each after those that it inherits from.  A circle is ignored."""
+    """Return the active profiles, lowest precedence first: each follows its parents.  Cycles are ignored."""
     found: list[str] = []
     rest = [(name, False) for name in reversed(named)]
     begun: set[str] = set()

@@ -7,7 +7,7 @@ one segment or a part of one, and ``**`` any number of segments; ``*.`` at the b
 ``?key`` allows the value in this query parameter, or field of a form or JSON object, instead of a header.
 ``{secret}`` in a path allows the value at that position, as well as in a header.
 
-`described` writes a request that was made in the same form, so that a refusal can name the rule that is missing.
+`described` writes a request that was made in the same form, so that a rejection can name the rule that is missing.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ _SLASH: Final = re.compile("%2f", re.IGNORECASE)
 
 
 class AllowedRequest(NamedTuple):
-    """See the module.
+    """One rule for the requests that may carry a secret.  The module docstring has the syntax.
 
     Attributes:
         methods: any if empty.
@@ -151,7 +151,7 @@ def is_unclear(path: str) -> bool:
 
 
 def _without_body(method: str) -> str:
-    """The method whose answer has the same head."""
+    """Return the method in upper case, with ``HEAD`` treated as ``GET``."""
     return "GET" if method.upper() == "HEAD" else method.upper()
 
 

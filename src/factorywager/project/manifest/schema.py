@@ -37,7 +37,7 @@ _SHAPES: Final[Mapping[str, dict[str, Any]]] = {
 
 
 def schema() -> dict[str, Any]:
-    """The schema."""
+    """Return the JSON Schema of `factorywager.toml`."""
     document = _table(ROOT, is_open=False)
     scopes = document["properties"]["scopes"]["additionalProperties"]
     document["properties"]["scopes"]["additionalProperties"] = {"oneOf": [_TEXTS, scopes]}

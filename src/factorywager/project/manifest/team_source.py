@@ -1,4 +1,4 @@
-"""`with_team`: add the team's file to a manifest's sources, and change no other byte."""
+"""Add the team file to a manifest's sources, without changing any other byte."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _ABOUT: Final = "# Secrets shared with the team are in factorywager.team.\n"
 
 
 def with_team(text: str, below: Sequence[str] = ()) -> str:
-    """The text with the team's file as a source of all variables, and as `sync`'s other side if it has none.
+    """Return the text with the team file as a source of all variables, and as a sync remote if none exists.
 
     Args:
         below: the tables above the project's own: those of ``pyproject.toml``.

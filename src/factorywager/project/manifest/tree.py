@@ -1,4 +1,4 @@
-"""`ValueTree`: one manifest's values, with the place of each key."""
+"""Parse one manifest into its values and the position of each key."""
 
 from __future__ import annotations
 

@@ -24,7 +24,7 @@ _FIXED: Final = "cannot edit the file automatically because of the way it is for
 
 
 class UnwritableError(ValueError):
-    """A file to which nothing can be added as it is written."""
+    """The manifest is formatted in a way that cannot be edited automatically."""
 
 
 def value(said: Any) -> str:
@@ -45,7 +45,7 @@ def declaration(variable: str, said: Mapping[str, Any], below: Sequence[str] = (
     """One declaration as a table.
 
     Args:
-        said: keys of the grammar.
+        keys: keys of the grammar.
         below: the tables above ``secrets``: those of ``pyproject.toml``.
     """
     lines = [_format_head((*below, "secrets", variable))]
@@ -63,7 +63,7 @@ def add_declarations(
     """The text of a file with more declarations.  In a file with a ``[secrets]`` table, each one is a line of it.
 
     Args:
-        said: keys of the grammar, by variable.
+        declarations: keys of the grammar, by variable.
         compact: whether to begin that table if the file has none.
 
     Raises:
@@ -173,7 +173,7 @@ def _prove_any(tries: Iterable[str], expected: Mapping[str, Any], before: str) -
 
 
 def with_key(text: str, table: tuple[str, ...], name: str, said: Any) -> str:
-    """The text of a file with one key more in a table that is there.
+    """Return the text with a key added to an existing table.
 
     Raises:
         UnwritableError: the table has a form to which nothing can be added.
@@ -201,7 +201,7 @@ def with_key(text: str, table: tuple[str, ...], name: str, said: Any) -> str:
 
 
 def with_text(text: str, path: tuple[str, ...], item: str) -> str:
-    """The text of a file with one text more in a list of texts that is there.
+    """Return the text with a string appended to an existing array.
 
     Raises:
         UnwritableError: the list has a form to which nothing can be added.
@@ -236,7 +236,7 @@ def inserted(text: str, at: int, lines: str, gap: str) -> str:
 
 
 def proved(made: str, expected: Mapping[str, Any], before: str) -> str:
-    """Read a new text again, and return it with the line ends of the old one.
+    """Parse the edited text to verify it, and return it with the original's newlines.
 
     Raises:
         UnwritableError: it does not have the expected values.

@@ -1,4 +1,4 @@
-"""`Drafts`: proposals for declarations, from everything that a project already has.
+"""Draft declarations from a project's dotenv files, source code and other tools' manifests.
 
 No part of a value is kept: only its type, by its shape, and whether it looks like a secret.
 """
@@ -40,7 +40,10 @@ _OF_ONE_MACHINE: Final = ".env.local"  # programs that read it prefer its values
 
 
 def staying(prefix: str = "") -> dict[str, str]:
-    """The sources for what stays in files, the strongest first; the files above a part of a repository have others."""
+    """Return the file sources for values that stay in dotenv files, highest precedence first.
+
+    A subproject passes a prefix, so that its sources differ from those of the manifests above it.
+    """
     return {f"{prefix}dotenv-of-profile": _STAYS_OF_PROFILE, f"{prefix}dotenv": _STAYS}
 
 
@@ -94,7 +97,7 @@ class Drafts:
         return len(self._drafts)
 
     def said(self, file: str, said: ForeignDeclaration) -> None:
-        """Take a declaration of another tool's manifest; a later one only adds descriptions."""
+        """Add a declaration from another tool's manifest; a later one only adds descriptions."""
         draft = self._found(said.variable, f"{file}:{said.line}")
         for key, value in said.keys.items():
             if not draft.is_said or key in _DESCRIBES:
@@ -104,7 +107,7 @@ class Drafts:
             self.groups.setdefault(group, {}).setdefault(rule, []).append(said.variable)
 
     def read(self, source: ValueFile, *, example: bool) -> None:
-        """Take the variables of a file of values, unless it has been read.
+        """Add the variables of a file of values, unless it has already been read.
 
         Args:
             example: whether the values are examples.
@@ -133,13 +136,13 @@ class Drafts:
                 self._value(draft, found, file, example=example)
 
     def _reference(self, draft: VariableDraft, text: str, file: str) -> None:
-        """Take a reference that stands in the place of a value."""
+        """Record a reference that stands in place of a value."""
         draft.entry = parse(text).ref
         draft.valued.add(file)
         self._in_use.append(file)
 
     def _value(self, draft: VariableDraft, found: Found, file: str, *, example: bool) -> None:
-        """Take a value in the clear."""
+        """Record a plaintext value."""
         name = found.beside or found.key
         if file == _STAYS:
             draft.stays.add(_STAYS)
@@ -165,7 +168,7 @@ class Drafts:
                 self._in_use.append(file)
 
     def use(self, place: str, use: Use) -> None:
-        """Take a read by a program."""
+        """Record that source code reads a variable."""
         if is_surrounding(use.name) and use.name not in self._drafts:
             return
         draft = self._found(use.name, place)
@@ -179,7 +182,7 @@ class Drafts:
         return {name: draft.entry for name, draft in self._drafts.items() if draft.entry and not draft.types}
 
     def shaped(self, name: str, value: str) -> None:
-        """Take the type of a variable from its stored value."""
+        """Infer a variable's type from its stored value."""
         if (proposed := type_of(name, value, example=False)) is not None:
             self._drafts[name].types.append(proposed)
 
@@ -243,7 +246,7 @@ class Drafts:
         return found
 
     def _required(self, draft: VariableDraft) -> list[str] | bool | None:
-        """The profiles in which programs need it, as the files of values show; ``None`` if they do not.
+        """Infer ``required`` from the dotenv files: a list of profiles, ``False``, or ``None`` if unknown.
 
         Programs run with the file of values that they have: what it lacks, they can do without.
         """

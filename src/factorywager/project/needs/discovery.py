@@ -53,7 +53,7 @@ def collect(
     Args:
         directory: absolute; everything below it is looked at unless there are ``files``.
         files: these only, as the user names them.
-        passed_over: is called with each file that cannot be read, unless the user named it.
+        on_skip: is called with each file that cannot be read, unless the user named it.
 
     Raises:
         NotFoundError, AccessDeniedError, CorruptError, ArgumentValueError: a file that the user named cannot be read.

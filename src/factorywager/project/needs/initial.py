@@ -39,9 +39,9 @@ class Initial(NamedTuple):
         declarations: the keys of each variable.
         places: the places where each was found.
         groups: rules over several of them.
-        files: those that have secrets in the clear.
+        files: those that have secrets in plaintext.
         profiles: those that have a file of values.
-        has_team: whether there is a team's file beside it.
+        has_team: whether there is a team file beside it.
     """
 
     path: str
@@ -98,7 +98,8 @@ def _profiles_in(required: Any) -> list[str]:
 
 
 def refuse_existing(directory: str) -> None:
-    """
+    """Check that a directory has no manifest yet.
+
     Raises:
         ConflictError: the directory has a manifest, on this branch or another.
     """
@@ -113,7 +114,7 @@ def refuse_existing(directory: str) -> None:
 
 
 def part_of(above: Manifest, directory: str) -> str | None:
-    """A service for one part of a repository, so that its entries and those of another part are apart."""
+    """Return a service for a subproject, which keeps its entries apart from those of other subprojects."""
     part = _ODD.sub("-", os.path.basename(directory).lower()).strip("-")
     return f"{above.service}.{part}" if part else None
 

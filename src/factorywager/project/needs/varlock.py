@@ -43,7 +43,8 @@ _TYPES: Final = {
 
 
 class _Item(NamedTuple):
-    """
+    """One variable of the schema.
+
     Attributes:
         above: the lines of the comment above it, without their marks.
         value: as it is written.

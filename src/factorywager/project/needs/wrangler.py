@@ -44,7 +44,7 @@ def wrangler(raw: bytes, file: str) -> Iterator[ForeignDeclaration]:
 
 
 def includes(raw: bytes, file: str) -> Sequence[Included]:
-    """None: such a file takes over no other one."""
+    """Return nothing: a Wrangler configuration includes no other file."""
     return ()
 
 

@@ -1,4 +1,4 @@
-"""Files that are sealed to keys of age (https://age-encryption.org/v1): age's own program opens them."""
+"""Decrypt age files (https://age-encryption.org/v1) with the ``age`` program."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ _HEEDED: Final = frozenset({"PATH", "HOME"})  # age looks for its plugins in the
 def opened(
     path: str, identity: Secret, environment: Mapping[str, str], deadline: Deadline, longest: int
 ) -> Flow[bytes]:
-    """The content of a sealed file.
+    """Return the plaintext of an age-encrypted file.
 
     Args:
         path: absolute.
         identity: the file that age-keygen writes, or a private key of OpenSSH.
-        longest: the most bytes.
+        max_bytes: the most bytes.
 
     Raises:
         PlatformError: age is not installed.

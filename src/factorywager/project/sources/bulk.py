@@ -37,7 +37,7 @@ def read_all(
 
     Args:
         may_reach: whether the author of the references may have an entry's value; the program's own entries are always
-            refused.
+            rejected.
 
     .. versionadded:: 1.4
     """

@@ -23,7 +23,7 @@ class FileSource:
         path: absolute.
         root: the project's directory.
         allowed: whether a file outside of it may be read; asked only then.
-        identity: finds the key that opens the file if it is sealed; also returns the place that was searched.
+        identity: finds the key that opens the file if it is encrypted; also returns the place that was searched.
     """
 
     waits = is_text = True

@@ -1,4 +1,4 @@
-"""`LeaseSource`: credentials that are made for one run of a program, and end with it."""
+"""A source of short-lived credentials, which are created for one run of a program."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`opened`: the OpenBao store of a source that names its server, its path, or its login."""
+"""Open the OpenBao store of a source that sets its own address, path or credentials."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def opened(
     """The store, and the service that the path names.  Nothing is connected yet.
 
     Args:
-        said: the source's keys in the manifest.
+        source_keys: the source's keys in the manifest.
         profile: replaces ``{profile}`` in the path.
         credential: reads a credential that ``auth`` names, and returns its place.
 

@@ -1,4 +1,4 @@
-"""`Search`: many values at once, each down its own chain of sources; each source is asked as seldom as possible."""
+"""Search for many values at once, each along its own chain, asking each source as rarely as possible."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _HAS_NOT = "has no value"
 
 
 class ChainWalk:
-    """One declaration on its way down its chain.
+    """The state of the search for one declaration along its chain of sources.
 
     Attributes:
         value: the value, once it is found.

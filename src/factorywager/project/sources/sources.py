@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 
 class Sources:
-    """See `Resolver` for the arguments."""
+    """Opens a project's sources on demand.  The arguments are those of `Resolver`."""
 
     def __init__(
         self,
@@ -184,8 +184,8 @@ class Sources:
     def may_set(self, declaration: Declaration, value: Secret | None = None) -> bool:
         """Whether a program may get this value in its variable.
 
-        Some variables decide what programs run, or where they send logins.  A manifest sets them only if the user has
-        allowed the project; without that, they stay as they are in the environment.  A value from a store is no
+        Some variables decide what programs run, or where they send credentials.  A manifest sets them only if the user
+        has allowed the project; without that, they stay as they are in the environment.  A value from a store is no
         exception: the manifest chooses the entry, and may have had it generated.
 
         Args:
@@ -279,7 +279,7 @@ class Sources:
         """The credential that opens a source, and its place.
 
         Args:
-            said: an entry of another source, ``SOURCE:ENTRY``; or a reference.
+            location: an entry of another source, ``SOURCE:ENTRY``; or a reference.
         """
         if is_reference(said):
             source, declaration = self.source("store", ask=False), Declaration(name, {"from": said})
@@ -319,7 +319,7 @@ class Sources:
         return self._operations.on(open_named(kind, f"the source {name}", settings))
 
 
-_IDENTITY: Final = "store:age-identity"  # opens a sealed file whose source names no identity
+_IDENTITY: Final = "store:age-identity"  # decrypts an age file whose source sets no identity
 
 
 class _Opened(dict[str, Source]):

@@ -1,1 +1,1 @@
-"""The commands that replace and end values."""
+"""The `rotate` and `revoke` commands."""

@@ -1,4 +1,4 @@
-"""`rotate --due` and `--plan`, by the policies of the project's file; `--resume`, with which `--due` begins."""
+"""`rotate --due` and `--plan`, which follow the manifest's schedule, and `--resume`, which `--due` runs first."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The reports of `rotate`."""
+"""The output and warnings of `rotate`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`rotate --install-timer`: a timer that replaces a project's credentials when they are due."""
+"""`rotate --install-timer`: schedule the rotation of a project's secrets when they are due."""
 
 from __future__ import annotations
 

@@ -1,10 +1,10 @@
-"""The access key of a user of AWS (IAM), or a secret of AWS Secrets Manager.
+"""Rotate an AWS IAM user's access key, or a secret in AWS Secrets Manager.
 
-AWS makes each access key itself, and allows two at a time.  The entry contains the output of
+AWS creates each access key itself, and allows two at a time. The entry contains the output of
 ``aws configure export-credentials``, or the lines of a profile in ``~/.aws/credentials``.
 
-AWS rotates a secret by a function of the account's.  The entry contains all of its value, or the password in it, or a
-different document or URL with the login.
+Secrets Manager rotates a secret with the account's rotation function. The entry contains the secret's whole value, the
+password in it, or a different document or URL with the credentials.
 """
 
 from __future__ import annotations
@@ -74,7 +74,7 @@ def make(means: Means) -> Flow[AccessKey | ManagedSecret]:
 
 
 class AccessKey(Generated):
-    """See the module."""
+    """Rotates an IAM user's access key."""
 
     facts = Facts(overlap=True, mints=True, patience=_PROPAGATION)
 
@@ -193,7 +193,7 @@ def _unclear(status: int) -> PlatformError:
 
 
 class ManagedSecret(Issuer):
-    """See the module."""
+    """Has AWS Secrets Manager rotate a secret, and fetches the new value."""
 
     def __init__(self, means: Means) -> None:
         super().__init__({})

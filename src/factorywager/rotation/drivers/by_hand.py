@@ -1,4 +1,4 @@
-"""Values that no program can make: a person makes a new one on its issuer's page, types it, and removes the old one."""
+"""Manual rotation: the user creates a new value at its issuer, enters it, and revokes the old one."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def make(means: Means) -> Flow[Within]:
 
 
 class ByHand:
-    """See the module."""
+    """Prompts for the new value, and verifies it if the ``check`` option gives a URL."""
 
     def __init__(self, means: Means) -> None:
         self._means = means

@@ -60,7 +60,7 @@ def make(means: Means) -> Flow[CommandDriver]:
 
 
 class CommandDriver(Generated):
-    """See the module."""
+    """Runs the user's program for each step of a rotation."""
 
     def __init__(self, means: Means, argv: list[str]) -> None:
         super().__init__({name: value for name, value in means.options.items() if name in RECIPE})

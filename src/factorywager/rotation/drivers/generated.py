@@ -1,4 +1,4 @@
-"""A random value that only its readers use: a key that signs sessions, a token between two programs of one's own."""
+"""Rotate a random value that no other system has to be told about, such as a session signing key."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ def _alike(old: Secret) -> dict[str, Any] | None:
 
 
 class Generated:
-    """See the module; its target is the store.
+    """Generates a new random value; only the store changes. Also the base class of most other drivers.
 
     Args:
         options: of those in `OPTIONS`.

@@ -1,6 +1,6 @@
-"""`Issuer`: the common part of drivers whose server replaces a credential itself, and keeps the valid one.
+"""The base class of drivers whose server rotates a credential itself and stores the current one.
 
-The server needs no value from here, and a lost answer loses none.  But a value that it has replaced is gone.
+The server needs no value from us, and a lost response loses nothing. But a value that it has replaced is gone.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ _AGAIN: Final = 0.5  # seconds
 
 
 class Issuer(Generated):
-    """See the module.  The entry has the password, or a login within a URL or a document."""
+    """Asks the server to rotate a credential. The entry holds the password, or a URL or document with it."""
 
     facts = Facts(mints=True, at_once=True)
 

@@ -49,7 +49,7 @@ def make(means: Means) -> Flow[KeySet]:
 
 
 class KeySet:
-    """See the module."""
+    """Rotates a signing key and updates the JWKS file that publishes its public key."""
 
     def __init__(self, means: Means) -> None:
         options = means.options

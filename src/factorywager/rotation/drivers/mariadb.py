@@ -152,7 +152,7 @@ OPTIONS: Final = server.OPTIONS
 
 
 class MariaUser(ServerDriver):
-    """See the module."""
+    """Rotates the password of a MariaDB or MySQL user."""
 
     schemes = ("mariadb", "mysql")
     protocol = "mysql"

@@ -1,9 +1,8 @@
-"""A token of OpenBao or HashiCorp Vault, the secret id with which a program logs in as a role (AppRole), or the
-password of a database's user that the server manages (a static role).
+"""Rotate an OpenBao or HashiCorp Vault token, an AppRole secret ID, or the password of a static database role.
 
-A secret id is made here, so that it can be given to the server twice, and again after it was revoked.  A token is made
-by the server, with the policies, the time and the metadata of the old one.  So is a database's password, which the
-server keeps.
+A secret ID is generated here, so that it can be sent to the server twice, and again after it was revoked. A token is
+created by the server, with the policies, lifetime and metadata of the old one. The server also creates and stores a
+static role's password.
 """
 
 from __future__ import annotations
@@ -82,7 +81,7 @@ def make(means: Means) -> Flow[Within | StaticRole]:
 
 
 class _Server:
-    """The cluster, asked with one token or another.
+    """Sends requests to the cluster, with the admin token or the token being rotated.
 
     Args:
         admin: a token; empty for that of the environment.
@@ -119,7 +118,7 @@ class _Server:
 
 
 class TokenDriver(Generated):
-    """A token; see the module."""
+    """Rotates a token."""
 
     facts = Facts(overlap=True, mints=True)
 
@@ -192,7 +191,7 @@ class TokenDriver(Generated):
 
 
 class SecretId(Generated):
-    """The secret id of an AppRole; see the module."""
+    """Rotates the secret ID of an AppRole."""
 
     facts = Facts(overlap=True)
 
@@ -239,7 +238,7 @@ class SecretId(Generated):
 
 
 class StaticRole(Issuer):
-    """The password of a database's user, which the server replaces there; see the module."""
+    """Has the server rotate the password of a static database role."""
 
     def __init__(self, server: _Server, means: Means) -> None:
         super().__init__({})

@@ -1,7 +1,7 @@
-"""The password of a role of PostgreSQL, or of two roles that take turns, so that the old one stays valid for a while.
+"""Rotate the password of a PostgreSQL role, or alternate between two roles so that the old one stays valid for a while.
 
-The server gets a verifier that is made here, never the password, so its log of the statement opens nothing.  The
-verifier is of the kind that the server is set to, as with psql's ``\\password``.
+The server receives a verifier that is computed here, never the password, so its statement log does not reveal it. The
+verifier is of the kind that the server is configured for, as with psql's password command.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ _OF_ROLE: Final = "select {} from pg_stat_activity where usename = {} and pid <>
 
 
 class Postgres(ServerDriver):
-    """See the module."""
+    """Rotates the password of a PostgreSQL role."""
 
     schemes = ("postgresql", "postgres")
     protocol = "postgresql"

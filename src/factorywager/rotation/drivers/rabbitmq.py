@@ -40,7 +40,7 @@ _SALT: Final = 4  # bytes, as the server has it with all of them
 
 
 class RabbitUser(ServerDriver):
-    """See the module."""
+    """Rotates the password of a RabbitMQ user."""
 
     schemes = ("amqp", "amqps")
     engines = ENGINES["rabbitmq"]

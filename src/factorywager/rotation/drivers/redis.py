@@ -30,7 +30,7 @@ _ELSEWHERE: Final = (
 
 
 class RedisUser(ServerDriver):
-    """See the module."""
+    """Rotates the password of a Redis or Valkey user."""
 
     schemes = ("redis", "rediss", "valkey", "valkeys")
     engines = ENGINES["redis"]

@@ -1,7 +1,7 @@
-"""`ServerDriver`: the common part of drivers for servers: the address, the login, and the one that changes passwords.
+"""The base class of drivers for database and queue servers: addresses, credentials and the admin session.
 
-The entry contains a login and the server's address: a URL, a connection string, a document.  Or it contains only a
-password, and the option ``url`` has the rest.
+The entry contains credentials and the server's address, as a URL, a connection string or a document. Or it contains
+only a password, and the ``url`` option has the rest.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ T = TypeVar("T")
 
 
 class ServerDriver(Generated):
-    """One user of one server.
+    """Rotates the password of one user on one server.
 
     Attributes:
         schemes: of its URLs.

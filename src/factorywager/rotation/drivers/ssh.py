@@ -1,7 +1,7 @@
-"""A private key that logs in by SSH, and the line of its public half in the server's ``authorized_keys``.
+"""Rotate an SSH private key, and its public key's line in the server's ``authorized_keys``.
 
-The new line is a copy of the old one with the new key, so that it has the same options, and each change of the file is
-one step.  The user's own configuration of ssh is not read: another key in it would make every answer a yes.
+The new line is a copy of the old one with the new key, so it keeps the same options, and each change to the file is
+atomic. The user's ssh configuration is not read: another key in it would make every login check succeed.
 """
 
 from __future__ import annotations
@@ -67,7 +67,7 @@ def make(means: Means) -> Flow[SshKey]:
 
 
 class SshKey:
-    """See the module."""
+    """Rotates an SSH key by editing ``authorized_keys`` over ssh."""
 
     facts = Facts(overlap=True)
 

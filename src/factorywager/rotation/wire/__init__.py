@@ -1,1 +1,1 @@
-"""The protocols of database servers and brokers, as far as a change of password needs them."""
+"""Minimal clients for database servers and message brokers: just enough to log in and manage credentials."""

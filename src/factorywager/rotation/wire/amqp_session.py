@@ -1,4 +1,4 @@
-"""`Amqp`: a login to a message broker, and nothing else of AMQP 0-9-1 (specification, sections 2.2.4 and 4.2)."""
+"""`AmqpSession`: log in to a message broker, and nothing else of AMQP 0-9-1 (specification, 2.2.4 and 4.2)."""
 
 from __future__ import annotations
 

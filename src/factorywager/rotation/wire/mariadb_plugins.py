@@ -1,4 +1,4 @@
-"""The plug-ins by which MariaDB and MySQL check a password: the answers at a login, and the hashes that servers keep.
+"""The authentication plugins of MariaDB and MySQL: challenge responses, and the password hashes that servers store.
 
 MariaDB's are those of Connector/C (``plugins/auth``), MySQL's those of ``sql/auth/sha2_password.cc``.
 """
@@ -42,7 +42,7 @@ class LoginChallenge(NamedTuple):
 
 
 class Plugin(NamedTuple):
-    """One plug-in.
+    """One authentication plugin.
 
     Attributes:
         answer: the packet that proves a password; ``None`` if the server wants none now.

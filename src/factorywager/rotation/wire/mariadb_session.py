@@ -1,4 +1,4 @@
-"""`MariaDB`: one session with a server of MariaDB or MySQL: a login, and simple queries."""
+"""`MariaDbSession`: a connection to a MariaDB or MySQL server, for logging in and running simple queries."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`Redis`: one session with a server: a login, and commands (RESP, version 2)."""
+"""`RedisSession`: a connection to a Redis server, for logging in and running commands (RESP2)."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""The commands that hand values to programs."""
+"""The commands that pass values to programs."""

@@ -88,7 +88,8 @@ def run(session: Session, options: Options) -> Result[Injected]:
 
 
 def _refuse_template(template: str, output: str) -> None:
-    """
+    """Check that the output is not the template itself.
+
     Raises:
         ArgumentValueError: the output would take the template's place, whose only copy it may be.
     """

@@ -1,4 +1,4 @@
-"""`BrokeredRun`: a run whose command gets placeholders, which the broker replaces in its requests."""
+"""`fw run --broker`: the command gets placeholders, and the broker replaces them in its requests."""
 
 from __future__ import annotations
 
@@ -38,7 +38,9 @@ _NOT_STORED: Final = (ValueStatus.MISSING_REQUIRED, ValueStatus.MISSING_OPTIONAL
 
 
 class BrokeredRun:
-    """See the module.  The broker starts now, so that it is ready when the values are.
+    """The broker and optional sandbox of one run.
+
+    The broker starts on construction, so that it is ready when the values are.
 
     Raises:
         ArgumentValueError: the command's caller is behind a broker already.
@@ -237,7 +239,7 @@ class BrokeredRun:
         environment[BROKER_ENV.encode()] = pack_variables(public, [*others, *given])
 
     def contained(self, program: Program, files: Sequence[bytes]) -> Program:
-        """The program, or what starts it where only the broker leads out.
+        """Return the program wrapped in the sandbox, if there is one; its only way out is the broker.
 
         Args:
             files: the paths of its values.

@@ -1,4 +1,4 @@
-"""Notes of `run` about the values of its command: it gets none, or a file beside it has others."""
+"""Warnings of `fw run`: the command gets no values, or a dotenv file has different ones."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 def say_nothing(output: Output, project: Project | None) -> None:
-    """Name the command that gives the program something.
+    """Warn that the program gets no values, and suggest the command that fixes it.
 
     A person who types `run` gets the note each time, and a program that starts others through it once per directory.
     A project with a dotenv file works as it is, and may have nothing to import, so its note comes only once.

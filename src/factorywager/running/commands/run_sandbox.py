@@ -31,7 +31,9 @@ _INTERRUPTED: Final = 130  # Ctrl-C, as shells and bubblewrap report it
 
 
 class SandboxedRun(BrokeredRun):
-    """See the module.  The broker starts first, so that it is ready when the project has been searched.
+    """The sandbox and broker of one package install.
+
+    The broker starts first, so that it is ready when the project has been searched.
 
     Raises:
         ArgumentValueError: the options, the command or the directory do not fit.

@@ -1,4 +1,4 @@
-"""`Export`: one form in which variables are written, and the names and values that its readers can have.
+"""An output format of `fw export`, and the names and values that it can hold.
 
 A reader gets each value as it is.  A value that the form cannot hold is an error that names its variable.  A name that
 the reader keeps for itself is left out, with a remark.  A value that only some readers get as it is has a remark, too.
@@ -18,13 +18,13 @@ def _agreed(value: str) -> str | None:
 
 
 class Export(NamedTuple):
-    """One form.
+    """One output format.
 
     Attributes:
         name: as ``--format`` has it.
         summary: one clause, for help and the reference.
         write: the text that sets the variables.
-        unset: the text that takes them back; ``None`` if the form has none.
+        unset: the text that unsets them; ``None`` if the form has none.
         doubt: the readers that misread a value, and a way out, as a clause; ``None`` if they agree.
     """
 

@@ -1,4 +1,4 @@
-"""Names that a shell or a CI runner keeps for itself: setting one fails, changes something else, or is of no use.
+"""Names that a shell or CI runner reserves: setting one fails, changes something else, or has no effect.
 
 A shell that fails at such a name does not read what follows it; root's zsh becomes the user that ``UID`` names.  The
 tests ask each shell for all its names.

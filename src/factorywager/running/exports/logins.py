@@ -1,4 +1,4 @@
-"""Files of logins, made of the URLs among the values: ``~/.netrc``, PostgreSQL's service file, MySQL's option file."""
+"""Credential files built from URL values: ``~/.netrc``, PostgreSQL's service file, MySQL's option file."""
 
 from __future__ import annotations
 

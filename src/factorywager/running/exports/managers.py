@@ -1,6 +1,6 @@
 """Files that password managers import, with every entry of a store: Bitwarden, 1Password and KeePass.
 
-Each is as complete as its reader allows: an entry that the reader would refuse, or change, is named with the reason.
+Each is as complete as its reader allows: an entry that the reader would reject, or change, is named with the reason.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ class ExportedEntry(NamedTuple):
 
 
 class Manager(NamedTuple):
-    """One form.
+    """A password manager's import format.
 
     Attributes:
         title: the program's name.

@@ -1,4 +1,4 @@
-"""Every form in which variables are written."""
+"""All output formats of `fw export` for variables, by name."""
 
 from __future__ import annotations
 

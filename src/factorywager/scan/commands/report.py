@@ -1,4 +1,4 @@
-"""The output of `scan` for people: a table of the copies, advice, and everything that was left out."""
+"""The text output of `scan`: a table of findings, advice, and everything that was skipped."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The meaning of the answers of AWS's JSON services."""
+"""Parse and classify the responses of AWS's JSON services."""
 
 from __future__ import annotations
 
@@ -40,14 +40,14 @@ _AGAIN: Final = frozenset(
         "TooManyUpdates",
     }
 )
-# AWS answers 400 to nearly everything; this is what the errors would have elsewhere
+# AWS returns 400 for nearly every error; these are the statuses that other services would use
 _STATUS: Final = dict.fromkeys(UNKNOWN, 401) | dict.fromkeys(_AGAIN, 429)
 _XML: Final = re.compile(rb"<Code>([A-Za-z]+)</Code>")
 _ERRORS: Final = 400
 
 
 def parsed(status: int, raw: bytes | bytearray) -> Answer:
-    """An answer's meaning.  What is not JSON comes from something in between, such as a proxy."""
+    """Parse a response. A body that is not JSON comes from an intermediary, such as a proxy."""
     try:
         body = json.loads(raw)
     except ValueError:
@@ -70,7 +70,7 @@ def absent(answer: Answer) -> bool:
 
 
 def deleted(answer: Answer) -> bool:
-    """Whether the secret waits for its end, and its name cannot be used; the API has no code of its own for it."""
+    """Return whether the secret is scheduled for deletion, which blocks its name. The API has no code for this."""
     return answer.kind == "InvalidRequestException" and "delet" in answer.message
 
 

@@ -28,11 +28,11 @@ _MANAGER: Final = "secretsmanager"
 
 
 class Configured(NamedTuple):
-    """AWS's own configuration, beside the environment.
+    """The settings from ``~/.aws/config``.
 
     Attributes:
-        profile: the members of the profile's section.
-        services: of each section ``[services NAME]``, by its name, the members by service.
+        profile: the keys of the profile's section.
+        services: the ``[services NAME]`` sections by name, each with its settings by service.
     """
 
     profile: Mapping[str, Any]

@@ -1,4 +1,4 @@
-"""The findings of `factorywager doctor` on one of AWS's services."""
+"""The `fw doctor` checks for an AWS service."""
 
 from __future__ import annotations
 

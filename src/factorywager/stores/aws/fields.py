@@ -16,7 +16,7 @@ from .store import AwsStore
 
 
 class JsonFields:
-    """See `fields.FieldAccess`."""
+    """Implements `fields.FieldAccess` for a secret whose value is a JSON object."""
 
     def __init__(self, store: AwsStore) -> None:
         self._store = store

@@ -1,4 +1,4 @@
-"""`FormClient`: asks IAM and STS, whose requests are forms, and whose answers are XML."""
+"""`FormClient`: a client for IAM and STS, which take form-encoded requests and respond with XML."""
 
 from __future__ import annotations
 
@@ -20,10 +20,10 @@ _BUSY: Final = ("Throttling", "ThrottlingException", "RequestLimitExceeded", "To
 
 
 class FormClient:
-    """See the module.
+    """Sends signed, form-encoded requests with retries.
 
     Args:
-        client: has the connections.
+        client: the HTTP client.
     """
 
     def __init__(self, client: Client) -> None:

@@ -28,19 +28,19 @@ if TYPE_CHECKING:
     from .mfa import RoleSessions
     from .stored_key import StoredKey
 
-_KEPT: Final = 60.0  # seconds; botocore renews a session's key ten minutes before its end
+_KEPT: Final = 60.0  # seconds; botocore renews a session's key ten minutes before it expires
 _PORT: Final = 443
 _LONGEST: Final = 1 << 20  # characters of a configuration file
 _NOTHING: Final = Configured({}, {})
 
 
 class AwsService(NamedTuple):
-    """One of AWS's services.
+    """The names of an AWS service.
 
     Attributes:
-        name: as signatures, policies and hosts have it.
-        target: what requests put before an action; empty if they are forms.
-        section: as the user's configuration names it.
+        name: its name in signatures, policies and host names.
+        target: the prefix of its actions in requests; empty if requests are form-encoded.
+        section: its name in the user's configuration.
     """
 
     name: str
@@ -76,12 +76,13 @@ class AwsAccess(NamedTuple):
 
 
 class AwsIdentity:
-    """
+    """Finds and caches the credentials, region and endpoint for one AWS service.
+
     Args:
-        profile: a section of ``~/.aws/config``; empty for the one that the environment names.
+        profile: a section of ``~/.aws/config``; if empty, the environment selects it.
 
     Attributes:
-        client: has the connections.
+        client: the HTTP client.
     """
 
     def __init__(self, profile: str, service: AwsService) -> None:

@@ -25,7 +25,7 @@ _ABSENT: Final = frozenset({"ParameterNotFound", "ParameterVersionNotFound"})
 _TAKEN: Final = "ParameterAlreadyExists"
 _BATCH: Final = 10  # parameters of one request
 _PAST: Final = 50  # versions of one request
-_STAYS: Final = ("KeyId", "Tier", "Description", "AllowedPattern", "DataType")  # unless a write sets them
+_STAYS: Final = ("KeyId", "Tier", "Description", "AllowedPattern", "DataType")  # lost unless every write repeats them
 
 
 class ParameterStore(WrittenAgain):
@@ -129,8 +129,9 @@ class ParameterStore(WrittenAgain):
         return self._look(ref, terms)
 
     def revise(self, ref: Ref, value: Secret | None, revision: str | None, terms: Terms) -> Flow[str | None]:
-        """AWS has no condition for replacing a parameter, so a look comes first.  A value that another program writes
-        between the two becomes the version before the last."""
+        """AWS cannot replace a parameter conditionally, so the revision is checked first. A value that another program
+        writes in between becomes the previous version.
+        """
         if (yield from self._look(ref, terms)) != revision:
             raise revised(STORE, ref)
         if value is None:

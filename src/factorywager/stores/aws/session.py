@@ -1,6 +1,6 @@
-"""`AwsSession`: asks one of AWS's JSON services, again where that may help.
+"""`AwsSession`: a client for one of AWS's JSON services, with retries.
 
-Every request here is the same done twice, or what is there afterwards shows whether it was done.
+Every request here is idempotent, or the resulting state shows whether it was applied.
 """
 
 from __future__ import annotations

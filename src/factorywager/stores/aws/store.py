@@ -32,7 +32,7 @@ from .translate import STORE
 _CURRENT: Final = "AWSCURRENT"
 _BATCH: Final = 20  # secrets of one BatchGetSecretValue
 _PAGE: Final = 100  # secrets of one ListSecrets
-_TURNS: Final = 10  # in which a secret appears and vanishes while it is written
+_TURNS: Final = 10  # attempts, in case other clients create and delete the secret during a write
 
 _NAME_TOO_LONG: Final = (
     f"name too long: AWS Secrets Manager allows {LONGEST} characters for the service and name combined"
@@ -87,7 +87,7 @@ class AwsStore(OneByOne):
         return None
 
     def _not_before(self, ref: Ref, secret: str, answer: Answer, terms: Terms) -> Flow[Answer]:
-        """The answer about the present version, or about the one that was written here, if AWS has not got to it."""
+        """Return ``answer``, or the version that this process wrote if AWS is still serving an older one."""
         written = self._latest.of(ref)
         if written in (None, answer.body.get("VersionId")) or deleted(answer):
             return answer
@@ -204,8 +204,9 @@ class AwsStore(OneByOne):
         return None if entry is None else _current(entry)
 
     def revise(self, ref: Ref, value: Secret | None, revision: str | None, terms: Terms) -> Flow[str | None]:
-        """AWS moves the mark of the current version only from the version that is named.  Nothing of the kind is there
-        for a deletion, which follows a look; but it can be taken back."""
+        """AWS moves the AWSCURRENT label only from the specified version. Deletion has no such condition, so the
+        revision is checked first; a deletion can be undone.
+        """
         secret = yield from self._named(ref, terms)
         members = None if value is None else _written(value)
         if revision is None and members is not None:

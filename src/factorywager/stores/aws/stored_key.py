@@ -1,6 +1,6 @@
-"""`stored_key`: an access key of AWS, as people store it.
+"""Parse an AWS access key that is stored as a secret.
 
-An entry has what ``aws configure export-credentials`` or ``aws sts`` prints, or the lines of a profile in
+The value is the output of ``aws configure export-credentials`` or ``aws sts``, or the lines of a profile in
 ~/.aws/credentials.
 """
 
@@ -41,11 +41,12 @@ _SECRET: Final = re.compile(r"[\w/+=]{16,}", re.A)
 
 
 class StoredKey(NamedTuple):
-    """
+    """An AWS access key that was read from a secret.
+
     Attributes:
-        key: the access key's identifier, which is not secret.
-        token: of a session; ``None`` for a key that has no end.
-        region: of the profile's lines; empty if there is none.
+        key: the access key ID, which is not secret.
+        token: the session token; ``None`` for a long-lived key.
+        region: the region in the profile's lines; empty if there is none.
     """
 
     key: str

@@ -1,4 +1,4 @@
-"""Translates what AWS's services answer.  Its own texts are left out: they may quote what was sent."""
+"""Translate AWS's error responses. AWS's own messages are omitted, because they may quote the request."""
 
 from __future__ import annotations
 

@@ -16,12 +16,13 @@ from .translate import PUBLIC, STORE, parsed, resource_of, translate
 
 
 class AzureIdentity:
-    """
+    """Finds a Key Vault's URL, and caches the token for it.
+
     Args:
-        vault: its name, or its host; empty for the one that the environment names.
+        vault: its name or host; if empty, the environment selects it.
 
     Attributes:
-        client: has the connections, to the vault and to the login.
+        client: the HTTP client for both the vault and the login.
     """
 
     def __init__(self, vault: str) -> None:

@@ -30,9 +30,10 @@ _CODE: Final = re.compile(r"\bAADSTS[0-9]+\b")
 
 
 class AzureToken(NamedTuple):
-    """
+    """An Azure access token.
+
     Attributes:
-        seconds: for which it is still valid.
+        seconds: its remaining lifetime.
     """
 
     token: str
@@ -59,11 +60,12 @@ def refused(refusal: Refusal) -> AuthenticationError:
 
 
 class AzureLogin:
-    """
+    """Gets access tokens for a service principal from the environment, or from ``az``.
+
     Args:
-        client: for the connections to the login.
-        environment: that of this process, which ``az`` gets too.
-        error: makes the error of a refusal.
+        client: the HTTP client.
+        environment: this process's environment, which ``az`` inherits.
+        error: builds the exception for a `LoginRejection`.
     """
 
     def __init__(

@@ -23,7 +23,7 @@ from .translate import STORE, absent, deleted, parsed, translate
 _VERSION: Final = "api-version=7.4"
 _WRITTEN: Final = "factorywager-written"  # a tag: when, in nanoseconds since 1970
 _MOST_TAGS: Final = 15  # of a secret
-_TURNS: Final = 60  # in which a deleted secret comes back; that took some seconds
+_TURNS: Final = 60  # attempts while a deleted secret is being recovered, which took a few seconds
 
 
 class AzureStore(RestStore, WrittenAgain, OneByOne):
@@ -146,8 +146,9 @@ class AzureStore(RestStore, WrittenAgain, OneByOne):
         return None if absent(found) else _state(found.body)
 
     def revise(self, ref: Ref, value: Secret | None, revision: str | None, terms: Terms) -> Flow[str | None]:
-        """The vault has no conditional write, so a look comes first.  A value that another program writes between the
-        two becomes the version before the last."""
+        """Key Vault has no conditional write, so the revision is checked first. A value that another program writes in
+        between becomes the previous version.
+        """
         if (yield from self.revision(ref, None, terms)) != revision:
             raise revised(STORE, ref)
         if value is None:

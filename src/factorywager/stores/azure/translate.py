@@ -1,4 +1,4 @@
-"""The meaning of the answers of an Azure Key Vault, and the errors for them."""
+"""Parse Azure Key Vault's responses and translate its errors."""
 
 from __future__ import annotations
 

@@ -19,7 +19,8 @@ from .lines import StoreCommands
 
 
 class CommandStore:
-    """Entries that a program keeps.  It has no terminal, and what it complains of is never shown: it may hold a value.
+    """A store that runs an external program. The program has no terminal, and its error output is never shown, because
+    it may contain a value.
 
     Args:
         name: what its user has called it.

@@ -22,7 +22,7 @@ _PAGE: Final = 1000  # variables of one request
 
 
 class ConjurStore(RestStore, WrittenAgain, OneByOne):
-    """Variables of one account.  Written from Conjur's documentation, and tried with a double only.
+    """The variables of one account. Written from Conjur's documentation, and tested only against a mock.
 
     Policies declare variables; this store gives them values, and neither makes nor deletes them.
 

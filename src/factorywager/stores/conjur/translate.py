@@ -1,4 +1,4 @@
-"""The meaning of Conjur's answers, and the errors for them."""
+"""Parse Conjur's responses and translate its errors."""
 
 from __future__ import annotations
 

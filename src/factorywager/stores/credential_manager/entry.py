@@ -1,4 +1,4 @@
-"""Entries as credentials: `target` and `ref` convert between them, `check` and `value` refuse what is not ours."""
+"""Convert between secrets and Windows credentials, and reject credentials that belong to something else."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The findings of ``factorywager doctor`` on Windows Credential Manager."""
+"""The `fw doctor` checks for Windows Credential Manager."""
 
 from __future__ import annotations
 

@@ -18,9 +18,10 @@ _OF_A_CONFIG: Final = "dp.st."  # how tokens begin that are for one config
 
 
 class DopplerIdentity:
-    """
+    """Reads the token, project and config for each request.
+
     Args:
-        place: ``PROJECT/CONFIG``; empty for what the environment names, or the token is for.
+        place: ``PROJECT/CONFIG``; if empty, the environment or the token selects them.
     """
 
     def __init__(self, place: str) -> None:

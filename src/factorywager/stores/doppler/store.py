@@ -21,7 +21,7 @@ from .identity import DopplerIdentity
 from .names import ref_of, secret_of
 from .translate import STORE, parsed, translate
 
-_STATIC: Final = {"include_dynamic_secrets": "false"}  # to read a dynamic one would make it
+_STATIC: Final = {"include_dynamic_secrets": "false"}  # reading a dynamic secret would create it
 
 
 class DopplerStore(RestStore, AllAtOnce):

@@ -1,4 +1,4 @@
-"""The meaning of Doppler's answers, and the errors for them."""
+"""Parse Doppler's responses and translate its errors."""
 
 from __future__ import annotations
 

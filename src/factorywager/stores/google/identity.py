@@ -20,12 +20,13 @@ _KEPT: Final = 60.0  # seconds; google-auth renews a token some minutes before i
 
 
 class GoogleIdentity:
-    """
+    """Finds the project and endpoint, and caches the access token.
+
     Args:
-        project: its identifier; empty for the one that the environment, or the credentials, name.
+        project: the project ID; if empty, the environment or the credentials select it.
 
     Attributes:
-        client: has the connections, to the service and to the login.
+        client: the HTTP client for both the service and the login.
     """
 
     def __init__(self, project: str) -> None:

@@ -20,10 +20,11 @@ _REJECTIONS: Final = ("invalid_grant", "invalid_client", "unauthorized_client", 
 
 
 class GoogleToken(NamedTuple):
-    """
+    """A Google Cloud access token.
+
     Attributes:
-        project: the one that the credentials name; may be empty.
-        payer: the project that pays for requests.
+        project: the project in the credentials; may be empty.
+        payer: the quota project, which is billed for requests.
     """
 
     token: str
@@ -36,12 +37,13 @@ class GoogleToken(NamedTuple):
 
 
 class GoogleLogin:
-    """
+    """Gets access tokens from ``CLOUDSDK_AUTH_ACCESS_TOKEN`` or through google-auth.
+
     Args:
-        environment: that of this process, which google-auth reads too.
+        environment: this process's environment, which google-auth also reads.
 
     Attributes:
-        client: has the connections, to the login and to services.
+        client: the HTTP client for both the login and the services.
     """
 
     def __init__(self, environment: Mapping[str, str] = os.environ) -> None:

@@ -27,14 +27,14 @@ from .names import LONGEST, beginning_of, ref_of, secret_of
 from .translate import STORE, absent, parsed, translate
 
 _PAGE: Final = 1000  # secrets of one request
-_TURNS: Final = 10  # looks at a secret that another program has created, and that has no value yet
+_TURNS: Final = 10  # polls of a secret that another program has created but not yet given a value
 
 
 class _Numbered(NamedTuple):
-    """A version.
+    """A version of a secret.
 
     Attributes:
-        made: when, as Google has it: after a deletion, numbers begin anew.
+        made: Google's creation timestamp. It is needed because numbering restarts after a deletion.
     """
 
     number: int
@@ -93,8 +93,9 @@ class GoogleStore(RestStore, WrittenAgain, OneByOne):
         raise translate(answer)
 
     def create(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[bool]:
-        """The program that creates the secret adds its value.  If it does not within a moment, it has ended, and others
-        may."""
+        """Whoever creates the secret also adds its value. If no value appears soon, that process is assumed to have
+        died, and this one adds its own.
+        """
         secret, payload = _named(ref), _written(value)
         made = (yield from self._make(secret, terms)).done
         turn = 0
@@ -175,8 +176,9 @@ class GoogleStore(RestStore, WrittenAgain, OneByOne):
         return (yield from self._state(ref, terms))
 
     def revise(self, ref: Ref, value: Secret | None, revision: str | None, terms: Terms) -> Flow[str | None]:
-        """Google has no conditional write, so a look comes first.  A value that another program writes between the two
-        becomes the version before the last."""
+        """Google has no conditional write, so the revision is checked first. A value that another program writes in
+        between becomes the previous version.
+        """
         if value is not None:
             _written(value)  # refused before anything is asked
         if (yield from self._state(ref, terms)) != revision:

@@ -1,4 +1,4 @@
-"""The meaning of the answers of Google's services (``google.rpc.Code``), and the errors for them."""
+"""Parse the responses of Google's services (``google.rpc.Code``) and translate their errors."""
 
 from __future__ import annotations
 

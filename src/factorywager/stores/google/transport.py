@@ -36,7 +36,7 @@ class _Answer(Response):
 
 
 class Transport(Request):
-    """See `google.auth.transport.Request`."""
+    """A `google.auth.transport.Request` that uses the store's HTTP client."""
 
     def __init__(self, client: Client) -> None:
         self._client = client

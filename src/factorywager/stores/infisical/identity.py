@@ -21,13 +21,14 @@ _KEPT: Final = 3000.0  # seconds; a token that ends before is refused, and then 
 
 
 class InfisicalIdentity:
-    """
+    """Finds the server and the folder, and caches the access token.
+
     Args:
-        place: ``PROJECT/ENVIRONMENT/FOLDER…``; the defaults are the project that the environment names, ``dev``, and
-            the top.
+        place: ``PROJECT/ENVIRONMENT/FOLDER…``. The defaults are the project from the environment, ``dev`` and the
+            root folder.
 
     Attributes:
-        client: has the connections.
+        client: the HTTP client.
     """
 
     def __init__(self, place: str) -> None:

@@ -1,7 +1,6 @@
 """`InfisicalStore`: entries in a folder of Infisical.
 
-Version 4 of its interface is asked, and version 3 where the server has no other: that one is deprecated
-(`deprecated-secret-router.ts`).
+It uses API version 4, and falls back to the deprecated version 3 (`deprecated-secret-router.ts`) on older servers.
 """
 
 from __future__ import annotations
@@ -151,8 +150,9 @@ class InfisicalStore(RestStore, AllAtOnce):
         return None if entry is None else _state(entry)
 
     def revise(self, ref: Ref, value: Secret | None, revision: str | None, terms: Terms) -> Flow[str | None]:
-        """Infisical has no conditional write, so a look comes first.  A value that another program writes between the
-        two becomes the version before the last."""
+        """Infisical has no conditional write, so the revision is checked first. A value that another program writes in
+        between becomes the previous version.
+        """
         secret = secret_of(ref)
         text = None if value is None else value.reveal()
         entry = yield from self._entry(secret, _NAMES, terms)

@@ -1,4 +1,4 @@
-"""The meaning of Infisical's answers, and the errors for them."""
+"""Parse Infisical's responses and translate its errors."""
 
 from __future__ import annotations
 

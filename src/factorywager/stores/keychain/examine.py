@@ -1,4 +1,4 @@
-"""The findings of `factorywager doctor` on the Keychain, and on this Python's signature."""
+"""The `fw doctor` checks for the Keychain and for this Python's code signature."""
 
 from __future__ import annotations
 

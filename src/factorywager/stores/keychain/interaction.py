@@ -1,4 +1,4 @@
-"""`Interaction`: decides whether Security may show the user a dialog.
+"""`DialogGate`: controls whether the Security framework may show a dialog.
 
 For the login keychain this is a setting of the whole process (``SecKeychainSetUserInteractionAllowed``); the option of
 a single query (``kSecUseAuthenticationUI``) affects the data protection keychain only.  So calls that may prompt and
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 class Interaction:
-    """Admits calls that may prompt one at a time, and calls that may not together.
+    """Serializes calls that may prompt, and lets calls that may not prompt run concurrently.
 
     Calls that may prompt run one at a time, because a person answers one dialog at a time, and the first answer often
     unlocks the keychain for all.

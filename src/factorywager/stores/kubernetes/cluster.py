@@ -1,7 +1,6 @@
-"""`Kubectl`: requests to the API of a cluster, through kubectl.
+"""`Kubectl`: sends requests to a cluster's API through kubectl.
 
-It finds the cluster and logs in, in each of the ways that clusters have; what it is given and prints passes through
-pipes.
+kubectl finds the cluster and supports every authentication method. Its input and output go through pipes.
 """
 
 from __future__ import annotations
@@ -37,7 +36,7 @@ _FLAGS: Final = {
 
 
 class Place(NamedTuple):
-    """Where kubectl leads.
+    """The context, namespace and server that kubectl uses.
 
     Attributes:
         context: its name in the kubeconfig.
@@ -51,9 +50,10 @@ class Place(NamedTuple):
 
 
 class Kubectl:
-    """
+    """Runs raw API requests with kubectl, always against the same context.
+
     Args:
-        context: of the kubeconfig; empty for the current one.
+        context: a context in the kubeconfig; empty for the current one.
     """
 
     def __init__(self, context: str = "") -> None:

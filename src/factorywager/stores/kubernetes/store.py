@@ -23,7 +23,7 @@ from .cluster import PAGE, Kubectl
 from .names import key_of, object_of, read
 from .translate import STORE, translate
 
-_TURNS: Final = 20  # in which others change the object at the same time
+_TURNS: Final = 20  # attempts while other clients change the object concurrently
 _REVIEWS: Final = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews"
 _KIND: Final = "Opaque"  # of objects that people make; the others belong to programs
 _BUSY: Final = frozenset({"Conflict", "AlreadyExists", "NotFound"})

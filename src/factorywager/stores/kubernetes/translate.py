@@ -1,4 +1,4 @@
-"""Translates the reasons that a cluster gives.  Its texts are left out: they may quote what was sent."""
+"""Translate kubectl's failures. The cluster's own messages are omitted, because they may quote the request."""
 
 from __future__ import annotations
 

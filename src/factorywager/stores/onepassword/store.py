@@ -21,11 +21,11 @@ from .names import TOP, ref_of, title_of
 from .translate import STORE, absent, field_of, is_entry, parsed, translate
 
 _KEPT: Final = 3600.0  # seconds for which a vault's identifier is not looked up again
-_TURNS: Final = 10  # in which others delete the item that was just found
+_TURNS: Final = 10  # attempts, in case another client deletes the item that was just found
 
 
 class OnePasswordStore(RestStore, OneByOne):
-    """Items of one vault.  Written from 1Password's documentation, and tried with a double only.
+    """The items of one vault. Written from 1Password's documentation, and tested only against a mock.
 
     Titles are not unique in 1Password, and nothing can be written on a condition: two that write a new entry at the
     same time make two items.  The older one is the entry; the next `set` removes the other.
@@ -88,7 +88,10 @@ class OnePasswordStore(RestStore, OneByOne):
         return _state(found[0]) if found else None
 
     def revise(self, ref: Ref, value: Secret | None, revision: str | None, terms: Terms) -> Flow[str | None]:
-        """Connect has no condition for a write, which follows a look: of two new values, the later one stays."""
+        """Connect has no conditional write, so the revision is checked first.
+
+        If two writes race, the later one wins.
+        """
         found = yield from self._titled(ref, terms)
         if (_state(found[0]) if found else None) != revision:
             raise revised(STORE, ref)

@@ -1,4 +1,4 @@
-"""The meaning of a Connect server's answers, the errors for them, and the secret of an item."""
+"""Parse a Connect server's responses, translate its errors, and find the field that holds an item's secret."""
 
 from __future__ import annotations
 

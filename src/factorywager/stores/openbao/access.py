@@ -1,4 +1,4 @@
-"""`OpenBaoAccess` and `LoginRequest`: servers, authorities, namespace and login, from the environment.
+"""Read OpenBao's connection settings (servers, CAs, namespace) and login method from the environment.
 
 ``BAO_*`` is looked at first, then ``VAULT_*``, as OpenBao does.  ``BAO_SKIP_VERIFY`` is not followed: the server's
 certificate is always verified.
@@ -30,7 +30,7 @@ _OWN_HEADERS: Final = ("host", "content-length", "transfer-encoding", "trailer",
 
 
 class OpenBaoAccess(NamedTuple):
-    """The way to the servers.
+    """The settings and the HTTP client for connecting to a cluster.
 
     Attributes:
         namespace: whose engines are meant; ``None`` for the root.
@@ -135,7 +135,7 @@ def login(environment: Mapping[str, str]) -> LoginRequest | None:
 
 
 def said(name: str, environment: Mapping[str, str]) -> str | None:
-    """A variable of OpenBao's, else the one of Vault's; an empty one counts as not set."""
+    """Return ``BAO_<name>``, or else ``VAULT_<name>``. An empty value counts as unset."""
     return environment.get(f"BAO_{name}", environment.get(f"VAULT_{name}")) or None
 
 

@@ -1,4 +1,4 @@
-"""The meaning of a server's answers: whether it serves, the fields of an entry, and its versions.
+"""Parse a server's responses: its availability, the fields of an entry, and the entry's versions.
 
 Seen on OpenBao 2.7 in a cluster of three: a server that does not lead answers reads itself, refuses a compare-and-set
 because of versions that it has not heard of, and during an election answers 307 or 500.  A write that was answered with
@@ -28,7 +28,7 @@ _NEVER: Final = str(1 << 62)  # changes; a cluster counts them in 64 bits
 
 
 class OpenBaoAnswer(NamedTuple):
-    """One answer of one server.
+    """One response from one server, or the reason why there was none.
 
     Attributes:
         status: of HTTP; 0 if there was none.
@@ -61,7 +61,7 @@ class OpenBaoAnswer(NamedTuple):
 
     @property
     def serves(self) -> Literal["yes", "later", "no"]:
-        """``yes``: this is the cluster's answer; ``later``: ask again, or ask another server; ``no``: ask another."""
+        """``yes``: this response is final; ``later``: retry here or on another server; ``no``: try another server."""
         if self.status in (0, 501) or (self.status == 503 and any("sealed" in each for each in self.errors)):
             return "no"
         if self.too_long:
@@ -206,10 +206,10 @@ def _odd(what: str) -> CorruptError:
 
 
 def ahead(index: str) -> str:
-    """A state that the cluster will never be in, from one that it was in (``X-Vault-Index``).
+    """Turn an ``X-Vault-Index`` into one that the cluster will never reach.
 
-    A server that is asked with it passes the question on to the one that leads.  OpenBao 2.7 writes Base64 of a JSON
-    object; an index of another form is returned as it is, and asks for a state that is not older.
+    A standby that receives it forwards the request to the leader. OpenBao 2.7 writes the index as a Base64-encoded JSON
+    object. An index in another format is returned unchanged, and then only rules out older states.
     """
     try:
         found = json.loads(base64.b64decode(index, validate=True))

@@ -27,13 +27,14 @@ _LONGEST: Final = 32 << 20
 
 
 class OpenBaoEngine(OneByOne, ABC):
-    """
+    """The base class of the stores for KV versions 1 and 2.
+
     Args:
-        place: the part after ``openbao://`` in the store's name; empty for the server that the environment names.
+        place: the part of the store's name after ``openbao://``; if empty, the environment selects the server.
         environment, login: see `OpenBaoSession`.
 
     Attributes:
-        version: of the KV engine.
+        version: the version of the KV engine.
     """
 
     name = STORE

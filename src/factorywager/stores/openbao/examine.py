@@ -1,4 +1,4 @@
-"""The findings of `factorywager doctor` on an OpenBao server."""
+"""The `fw doctor` checks for an OpenBao server."""
 
 from __future__ import annotations
 

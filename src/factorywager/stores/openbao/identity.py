@@ -1,4 +1,4 @@
-"""`OpenBaoIdentity`: the token that goes along with each request: the user's own, or one that a login has given."""
+"""`OpenBaoIdentity`: provides the token for each request, either the user's own or one from a login."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from .saved_token import find_saved_token
 from .translate import STORE, translate
 
 _RENEW: Final = "auth/token/renew-self"
-_EARLY: Final = 2 / 3  # of its time, after which a token is renewed, as OpenBao's agent does
+_EARLY: Final = 2 / 3  # the part of its lifetime after which a token is renewed, as in OpenBao's agent
 
 
 class OpenBaoIdentity:
@@ -44,7 +44,7 @@ class OpenBaoIdentity:
         self._token: str | None = None
         self._known = False  # whether there is a token, or that there is none
         self._due = inf
-        self._lock = Lock("the OpenBao login")  # a secret that may be used once is used once
+        self._lock = Lock("the OpenBao login")  # so that a single-use secret is not sent twice
 
     def forget(self) -> None:
         """Look for a token anew when one is needed."""

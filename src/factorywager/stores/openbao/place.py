@@ -23,7 +23,7 @@ _MOUNT: Final = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_.-]*(?:/[A-Za-z0-9_][A-Za-z0
 
 
 class OpenBaoPlace(NamedTuple):
-    """The place of entries.
+    """The servers of a cluster and the mount path of its KV engine.
 
     Attributes:
         nodes: the base URL of each server of one cluster, such as ``https://bao.example:8200``, or one ``unix://PATH``.

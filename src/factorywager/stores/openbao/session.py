@@ -1,10 +1,10 @@
-"""`OpenBaoSession`: asks whichever server of a cluster serves, and gets the answer of the one that leads.
+"""`OpenBaoSession`: sends requests to any available server of a cluster, and gets the leader's response.
 
-- The others hear of a write up to a third of a second later.  So each request asks for a state that none of them has,
-  and they pass it on.  Nobody reads an older value than he has written, also if another process of his has written it.
-  What such a state is called, the first answer says, which is about the engine.
-- A server that is away, sealed or without a leader is left for the next one; a redirect counts only to a server that
-  the user has named, because the token goes along.
+- Standby servers see a write up to a third of a second late. So each request asks for a state index that none of
+  them has, which makes them forward it to the leader. A user therefore always reads their own writes, even those of
+  another process. The index format is learned from the first response, which describes the mount.
+- A server that is unreachable, sealed or without a leader is skipped for the next one. A redirect is followed only to
+  a server that the user has listed, because the token is sent along.
 """
 
 from __future__ import annotations
@@ -203,7 +203,7 @@ class OpenBaoSession:
     # --- understanding ------------------------------------------------------------------------
 
     def _expired(self, terms: Terms) -> Flow[bool]:
-        """Whether the token is why something was refused: one text stands for that and for a policy."""
+        """Return whether a request was denied because of its token. The error is the same as for a policy."""
         answer = yield from self.send("GET", "auth/token/lookup-self", terms)
         if answer.unauthorized and not self._identity.is_nobody:
             self._identity.forget()

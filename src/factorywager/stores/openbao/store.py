@@ -25,7 +25,7 @@ from .engine import OpenBaoEngine, body_of, with_value
 from .paths import folder_of, path_of, ref_of, url
 from .translate import translate
 
-_MARK: Final = "factorywager"  # of the metadata: who looks after an entry
+_MARK: Final = "factorywager"  # the custom metadata key that names an entry's owner
 _PAGE: Final = 200  # entries; each has some hundred bytes for each of its versions
 
 
@@ -188,7 +188,7 @@ class OpenBaoStore(OpenBaoEngine):
                 if doubtful is not None:
                     error.message += "; the value may or may not have been stored"
                 raise
-            if refused == found.version:  # falsely, or this server is behind: the one that leads does neither
+            if refused == found.version:  # a spurious rejection or a stale server; the leader has neither problem
                 self._session.move_on()
             fields = make(found)
             if fields is None:

@@ -1,4 +1,4 @@
-"""Translates what a server answers.  Its own texts are left out: they may quote what was sent."""
+"""Translate a server's error responses. Its own messages are omitted, because they may quote the request."""
 
 from __future__ import annotations
 

@@ -18,9 +18,10 @@ from .translate import translate
 
 
 class UnversionedStore(OpenBaoEngine):
-    """
+    """The store for a KV engine of version 1.
+
     Args:
-        place: as `OpenBaoEngine` has it, with `UNVERSIONED` at its end.
+        place: as for `OpenBaoEngine`, followed by `UNVERSIONED`.
         session: an open session to share.
 
     .. versionadded:: 1.4

@@ -1,6 +1,6 @@
-"""`unwrapped`: the content that a server has wrapped for this process alone: a token, or the secret of a role.
+"""Unwrap a response-wrapping token, which contains a token or an AppRole secret ID.
 
-A wrapping token opens once.  So what it held is kept for as long as the process lives, whichever of its stores asks.
+A wrapping token can be used only once, so its content is cached for the life of the process and shared by all stores.
 """
 
 from __future__ import annotations

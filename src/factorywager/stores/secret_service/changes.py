@@ -1,6 +1,6 @@
-"""`SignalStamps`: the daemon's signals, heard on a connection and a thread of their own.
+"""`SignalStamps`: detects changes by listening to the daemon's signals on a separate connection and thread.
 
-So reading a cached value never looks at a socket, neither in a blocking program nor in an asyncio one.
+Reading a cached value therefore never touches a socket, in either blocking or asyncio programs.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""`Conversation`: one verb's way to talk to the daemon; `converse` runs a verb, and repeats it by `RETRIES`."""
+"""`Conversation`: the context of one operation on the keyring daemon. `run_conversation` retries it by `RETRIES`."""
 
 from __future__ import annotations
 
@@ -26,11 +26,11 @@ _ANYWHERE: Final = nullcontext()  # tasks of one loop may take turns; each has i
 
 
 class Conversation:
-    """A usable link, the store's prompts, and the conditions of the verb.
+    """The connection, the prompt handler and the `Terms` of one operation.
 
     Attributes:
-        link, prompts, terms: these.
-        deadline: of the terms.
+        link: the open session with the daemon.
+        deadline: a shortcut for ``terms.deadline``.
     """
 
     __slots__ = ("deadline", "link", "prompts", "terms")
@@ -75,7 +75,7 @@ class Conversation:
 def converse(
     links: SessionLinks, prompts: DaemonPrompts, terms: Terms, act: Callable[[Conversation], Flow[T]]
 ) -> Flow[T]:
-    """Run ``act`` on a usable link, and repeat it by `RETRIES`."""
+    """Run ``act`` on a usable connection, and retry it according to `RETRIES`."""
     world: AbstractEventLoop | None = yield WORLD
     with links.inside.once() if world is None else _ANYWHERE:
         renewals = 0
@@ -110,7 +110,7 @@ def converse(
 
 
 def distrust(links: SessionLinks, link: SessionLink) -> None:
-    """Drop the link if only part of a message has arrived; for a verb that reports failures without raising."""
+    """Drop the connection if a message was cut off. For operations that return their failures instead of raising."""
     if link.bus.router.torn:
         links.drop(link, "message torn")
 

@@ -1,4 +1,4 @@
-"""The findings of `factorywager doctor` on the Secret Service."""
+"""The `fw doctor` checks for the Secret Service."""
 
 from __future__ import annotations
 

@@ -36,18 +36,18 @@ if sys.platform != "linux":
 if TYPE_CHECKING:
     from .link import SessionLink
 
-_FEWEST: Final = 4  # entries; searching for fewer takes no longer than the check
+_FEWEST: Final = 4  # entries; for fewer, a search is as fast as checking the listener
 _LARGEST: Final = 1 << 17  # bytes of a message, about 2,000 entries; Linux's default buffer has 208 KiB
 
 
 class _Found(NamedTuple):
-    """What a listener vouches for.
+    """The item paths that stay valid for as long as a listener receives no signal.
 
     Attributes:
         keyring: identifies the keyring's process and the state of its files.
-        default: the default collection.  Only its items are handed over: unlocking another collection sends no signal
-            if PAM does it, and may reveal a duplicate, which the default collection's item wins against.
-        services: for each service, the paths by name.  The service that was used last comes last.
+        default: the default collection. Only its items are handed over: unlocking another collection sends no signal
+            if PAM does it, and may reveal a duplicate, over which the default collection's item takes precedence.
+        services: for each service, the paths by name. The most recently used service comes last.
     """
 
     keyring: tuple[Any, ...]

@@ -1,4 +1,4 @@
-"""Finding the items that are an entry, choosing among several, and reading their values."""
+"""Find the keyring items that hold a secret, choose among duplicates, and read their values."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""`SessionLink`: a connection with a session on it; `SessionLinks`: one for all threads, and one for each asyncio loop.
+"""`KeyringConnection`: a D-Bus connection with an encrypted session, and `KeyringConnections`, their pool.
 
-A link's states, and what moves it from one to the next, are in ``states.py``.
+The pool has one connection for all threads and one for each asyncio loop. The state machine is in ``states.py``.
 """
 
 from __future__ import annotations
@@ -66,7 +66,7 @@ class SessionLink:
 
     @property
     def usable(self) -> bool:
-        """False once the link is lost, as far as has been heard."""
+        """Whether the connection is still usable, according to the signals received so far."""
         if self.bus.closed:
             self.life.on("connection ended")
         elif self.bus.inherited:
@@ -126,10 +126,11 @@ class SessionLink:
 
 
 class SessionLinks:
-    """The links to one bus, which all stores of this process share: a bus and a daemon accept some hundred connections.
+    """The connections to one bus. All stores of a process share them, because a bus or daemon accepts only a few
+    hundred.
 
     Attributes:
-        inside: the threads that run a verb.
+        reentrancy_guard: tracks the threads that are running an operation.
     """
 
     def __init__(self) -> None:
@@ -141,7 +142,7 @@ class SessionLinks:
 
     @classmethod
     def shared(cls, user: object) -> SessionLinks:
-        """The links to the session bus of the moment.  They last as long as they have users.
+        """Return the pool for the current session bus. It lives as long as it has users.
 
         Args:
             user: an object that calls `leave` in the end, or is forgotten.
@@ -155,23 +156,23 @@ class SessionLinks:
         return links
 
     def leave(self, user: object) -> None:
-        """Close the links if they have no other user; one that comes at this moment connects again."""
+        """Close the connections if they have no other user. A user that arrives at this moment reconnects."""
         self._users.discard(user)
         if not self._users:
             self.close()
 
     def obtain(self, deadline: Deadline) -> Flow[SessionLink]:
-        """The link of the thread world or the loop that this flow runs in; connects if there is none."""
+        """Return the connection for this flow's event loop, or the one that threads share. Connect if there is none."""
         world: AbstractEventLoop | None = yield WORLD
         return self.find(world) or (yield from self.connect(world, deadline))
 
     def find(self, world: AbstractEventLoop | None) -> SessionLink | None:
-        """The usable link of a loop, or of all threads, if there is one."""
+        """Return the usable connection of an event loop, or the one that threads share, if there is one."""
         link = self._blocking if world is None else self._by_loop.get(world)
         return link if link is not None and link.usable else None
 
     def connect(self, world: AbstractEventLoop | None, deadline: Deadline) -> Flow[SessionLink]:
-        """Make that link, unless another flow has made it meanwhile."""
+        """Connect, unless another flow has done so in the meantime."""
         yield self._lock.acquire(deadline)
         try:
             link = self.find(world)
@@ -183,7 +184,7 @@ class SessionLinks:
         return link
 
     def drop(self, link: SessionLink, event: Event) -> None:
-        """The link is lost.  Its connection stays open while others still wait on it."""
+        """Mark a connection as lost. Its socket stays open while other callers are still waiting on it."""
         link.life.on(event)
         if self._blocking is link:
             self._blocking = None

@@ -1,4 +1,4 @@
-"""The Secret Service API as messages: the calls, and the meaning of their replies.
+"""Build the Secret Service API's D-Bus calls, and parse their replies.
 
 Source: Secret Service API draft (freedesktop.org), and libsecret's schema convention for Bun's entries
 (``xdg:schema``).  ``transports`` sends the messages.
@@ -47,7 +47,7 @@ OWNER_CHANGED: Final = (
 
 
 class Ciphertext(NamedTuple):
-    """A secret as it travels: the struct ``(oayays)``."""
+    """An encrypted secret on the wire: the struct ``(oayays)``."""
 
     session: str
     iv: bytes

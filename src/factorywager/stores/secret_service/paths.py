@@ -24,7 +24,7 @@ _MOST_CHANGES = 4096
 
 
 class KnownPaths:
-    """The memory of one link.
+    """One connection's cache of which item path holds which secret.
 
     Attributes:
         unidentified: items that appeared or changed and have not been asked which entry they are.  While there are

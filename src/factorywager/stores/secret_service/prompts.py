@@ -1,4 +1,4 @@
-"""`DaemonPrompts`: the daemon's dialogs, one at a time, by the table `states.PROMPTS`."""
+"""`DaemonPrompts`: shows the keyring daemon's dialogs one at a time, following `states.PROMPT_TRANSITIONS`."""
 
 from __future__ import annotations
 

@@ -1,8 +1,8 @@
-"""`Reads`: reads of items whose paths are known, sent together with those that others make at the same moment.
+"""`ReadBatcher`: combines concurrent reads of items whose paths are known into one `GetSecrets` call.
 
-The reads of one moment are sent as one `GetSecrets`: fifty tasks that each read an entry make one round trip.  A moment
-is a turn of the event loop; among threads it lasts as long as the previous call.  Two readers of one item share its
-reply, unless the call has already been sent: its reply may be older than a change that the second reader knows of.
+Fifty tasks that each read a secret make one round trip. A batch collects the reads of one event loop iteration or,
+among threads, those that arrive during the previous call. Two readers of one item share its reply, unless the call has
+already been sent: that reply may predate a change that the second reader knows about.
 """
 
 from __future__ import annotations
@@ -59,7 +59,7 @@ class Ticket:
 
 
 class Reads:
-    """The reads of one link that wait to be sent."""
+    """Queues one connection's reads, and sends them in batches."""
 
     def __init__(self, bus: Bus, session: str) -> None:
         self._bus = bus

@@ -1,22 +1,22 @@
-"""Tables for a conversation with the Secret Service: its states, the events between them, and the retries.
+"""State machines and retry rules for talking to the Secret Service.
 
-**A link** is a connection to the bus with an encrypted session on it.  `Life` is one link's place in this table::
+**A connection** to the bus has an encrypted session on it. `ConnectionLifecycle` tracks its state::
 
     ABSENT ──connected──▶ CONNECTED ──greeted──▶ GREETED ──session opened──▶ USABLE ──▶ LOST
                               │                  │     ▲                       (session lost, daemon replaced,
                               └──────failed──────┤     └─doubtful key─┐         connection ended, message torn,
                                      LOST ◀──────┴────────────────────┘         forked, closed)
 
-``OpenSession`` is sent in GREETED only: as a first call it may end GNOME Keyring (see ``greeting`` in
-``stores/secret_service/messages.py``).  A link in LOST is never used again; the next verb makes a new one.
+``OpenSession`` is sent only in GREETED, because as a first call it can crash GNOME Keyring (see ``greeting`` in
+``messages.py``). A LOST connection is never used again; the next operation opens a new one.
 
-**A verb** runs on a usable link.  `RETRIES` defines the reaction to a failed step.
+**An operation** runs on a usable connection. `RETRIES` defines what happens when a step fails.
 
-**An item** is known to be an entry until the daemon signals a change (`ITEMS`; `KnownPaths` keeps the states).
+**An item** is known to hold a secret until the daemon signals a change (`ITEM_TRANSITIONS`, kept by `KnownPaths`).
 
-**A prompt** is shown one at a time, and not again right after the user dismissed one (`PROMPTS`).
+**Prompts** are shown one at a time, and not right after the user has dismissed one (`PROMPT_TRANSITIONS`).
 
-The code in this package moves by these tables and keeps no other state; ``tests/faults/test_states.py`` walks them.
+This package follows these tables and keeps no other state. The tests in ``test_states.py`` walk them.
 """
 
 from __future__ import annotations
@@ -78,7 +78,7 @@ MOST_CONNECTS: Final = 2
 
 
 class Life:
-    """One link's place in `LINKS`."""
+    """One connection's state in `CONNECTION_TRANSITIONS`."""
 
     __slots__ = ("state",)
 
@@ -86,19 +86,19 @@ class Life:
         self.state: State = "absent"
 
     def on(self, event: Event) -> None:
-        """Move on.  A lost link stays lost, whatever else is noticed of it."""
+        """Apply an event. A lost connection stays lost."""
         if self.state != "lost":
             self.state = LINKS[self.state][event]
 
 
 class Retry(NamedTuple):
-    """The reaction to a failed step of a verb.
+    """What to do when a step of an operation fails.
 
     Attributes:
-        event: what that means for the link; ``None``: nothing.
-        again: how often the verb is begun anew, at most; ``None``: until its deadline.
-        at_once: how many of these go without a pause before each.
-        pause: seconds.
+        event: the event to apply to the connection, if any.
+        again: the maximum number of restarts; ``None`` to retry until the deadline.
+        at_once: how many restarts happen without a pause.
+        pause: the pause before later restarts, in seconds.
     """
 
     event: Event | None

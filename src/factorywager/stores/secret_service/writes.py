@@ -273,7 +273,7 @@ def _no_collection(conversation: Conversation) -> Flow[UnavailableError]:
 
 
 def way_to_default(link: SessionLink, deadline: Deadline) -> Flow[str]:
-    """How a user gets a default collection.  Whoever has deleted theirs may have others."""
+    """Return a hint on how to get a default collection. A user who has deleted theirs may have others."""
     collections = yield from link.collections(deadline)
     other = next((path for path in collections if path != api.SESSION_COLLECTION), None)
     if other is None:

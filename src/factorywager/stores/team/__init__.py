@@ -1,1 +1,1 @@
-"""A team's secrets in one file that git keeps."""
+"""The team store: a team's secrets in one encrypted file that is committed to git."""

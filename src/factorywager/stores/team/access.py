@@ -50,11 +50,11 @@ _EARLIER: Final = "is an old version from before a member was removed"
 
 
 class TeamAccess:
-    """The place of a team's file, and the keys that open it.
+    """Finds, decrypts and locks a team file.
 
     Args:
-        where: see `place.find`.
-        keeper: chooses the store that keeps this user's identity, and the name of the team's key that was last seen.
+        where: see `storage.find`.
+        keeper: selects the store that holds this user's identity and the ID of the last team key that they saw.
     """
 
     def __init__(self, where: str, settings: Settings, keeper: Callable[[], Choice]) -> None:
@@ -204,7 +204,9 @@ class TeamAccess:
             self._writing.release()
 
     def remember(self, terms: Terms) -> Flow[None]:
-        """Have this user's store remember the team's present key: from now on, only one that follows from it counts."""
+        """Save the current team key's ID in the user's store. From now on, only that key and its successors are
+        trusted.
+        """
         yield from self._remember(self.path, (yield from self.read(terms)), terms)
 
     def identities(self, terms: Terms, make: Callable[[], Secret] | None = None) -> Flow[Sequence[TeamIdentity]]:
@@ -237,10 +239,10 @@ class TeamAccess:
         return read_team_identities(key, f"the secret {IDENTITY} in the {store.name} store", may_prompt=False)
 
     def own(self, ref: Ref, terms: Terms) -> Flow[tuple[Store, Ref]]:
-        """The store and the entry of the key for records about this team's entries: they are this user's, and so is the
-        store.
+        """Return the store and entry that hold the key for this user's records about the team's secrets.
 
-        In the team's file it would be gone on another branch, and with it what a rotation has kept.
+        It is kept in the user's own store. In the team file it would be missing on another branch, and a rotation's
+        undo data would be lost with it.
         """
         opened = yield from self.read(terms)
         first = list(opened.keys)[-1]  # which stays the same when a member leaves
@@ -270,7 +272,7 @@ class TeamAccess:
         return parsed
 
     def _locked(self, path: str, terms: Terms) -> Flow[ExitStack]:
-        """The right to write, first among the callers in this process: they are woken, and other processes must try."""
+        """Acquire the write lock: first within this process, where waiters are woken, then between processes."""
         yield self._writing.acquire(terms.deadline)
         try:
             return (yield from place.locked(path, terms.deadline))

@@ -1,4 +1,4 @@
-"""`TeamAdmin`: the members of a team, and the new keys when one leaves."""
+"""`TeamAdmin`: manages a team's members, and replaces the team key when one is removed."""
 
 from __future__ import annotations
 
@@ -43,10 +43,10 @@ class Team(NamedTuple):
 
 
 class TeamAdmin:
-    """The actions on a team as a whole.
+    """Administrative operations on a team.
 
     Args:
-        rehearses: refuse what would be refused, and change nothing.
+        rehearses: do a dry run: raise the same errors, but change nothing.
 
     .. versionadded:: 1.4
     """
@@ -158,7 +158,7 @@ class TeamAdmin:
                     hint="add another member first",
                     store=STORE,
                 )
-            if name == opened.me():  # who makes the new key could keep it
+            if name == opened.me():  # whoever generates the new key could keep it
                 raise ArgumentValueError(
                     "you cannot remove yourself, because you would generate the new team key and so still know it",
                     hint=f"ask another member to run `fw team remove {name}`",
@@ -231,7 +231,7 @@ def _rekeyed(opened: OpenTeam, leaving: str) -> Book:
 
 
 def _recorded(book: Book, line: TeamLine) -> Book:
-    """The book with a member's new line, which does not make a key good that the member has lost."""
+    """Return the contents with a member's new line, keeping the removals of keys that the member has lost."""
     lost = [each for each in book.lines.get(line.names, ()) if each.gone and {*each.publics} - {*line.publics}]
     return book._replace(lines={**book.lines, line.names: (line, *lost)})
 

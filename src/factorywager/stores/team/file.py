@@ -1,4 +1,4 @@
-"""The file of a team's secrets: lines that git can merge, each sealed and bound to its place.  No I/O.
+"""The team file format: lines that git can merge, each encrypted and bound to its name. No I/O.
 
 Every line is a JSON object::
 
@@ -7,15 +7,14 @@ Every line is a JSON object::
     {"member": "alice", "public": "age1…", …, "sealed": "…"}
     {"service": "…", "name": "…", "by": "alice", …, "sealed": "…"}
 
-Only a holder of the team's key can make a line that `unseal` accepts: a public key that an outsider has put among the
-members does not count, and a value cannot be moved to another entry.
+Only a holder of the team key can create a line that `decrypt_line` accepts. So a public key that an outsider adds to
+the members is not trusted, and a value cannot be moved to another entry.
 
-Each line has an identity, and names those that it has replaced.  So a file that holds the lines of two branches, as
-git's ``union`` leaves it, or with the marks of a conflict in it, is still read rightly: a line that another one has
-replaced does not count, and two that do not know of each other are a conflict, which need not be settled to read the
-other entries.
+Each line has an ID and lists the IDs of the lines that it replaced. So a file with the lines of two branches, after a
+``union`` merge or with conflict markers, is still read correctly: a replaced line is ignored, and two lines of which
+neither replaces the other are a conflict. Other entries stay readable while a conflict is unresolved.
 
-A damaged line costs only itself.  It stays in the file, until `team repair` takes it from git.
+A damaged line affects only itself. It stays in the file until `team repair` restores it from git.
 """
 
 from __future__ import annotations
@@ -46,7 +45,7 @@ _NONCE_BYTES: Final = 12
 _TAG_BYTES: Final = 16
 _BLOCK: Final = 32  # bytes; a value's length is hidden up to the next multiple
 _END: Final = 0x80  # ISO/IEC 7816-4: ends the value, and zeros fill the block
-_REMEMBERED: Final = 12  # earlier lines that one names: as often may a branch change an entry, and be merged
+_REMEMBERED: Final = 12  # predecessors per line: a branch can change an entry this often and still merge
 
 _TEXT: Final = rb'("(?:[^"\\\\]|\\\\.)*")'
 _NAMED: Final = re.compile(rb'\{"(?:member":%b|service":%b,"name":%b),' % (_TEXT, _TEXT, _TEXT))
@@ -59,20 +58,20 @@ Names: TypeAlias = tuple[str, ...]  # a member's name alone, or service and name
 
 
 class TeamLine(NamedTuple):
-    """A record about a member or an entry.
+    """One line of the team file, about a member or an entry.
 
     Attributes:
-        names: of what it is.
-        by: the member who wrote it, by that member's own account.
-        at: when; in UTC, as ISO 8601 has it.
-        made: when it was first written.
-        expires: after when reading the value warns; ``None`` if never.
-        public: the public keys of a member; see `join_keys`.
-        gone: whether it records that the member, or the entry, was removed.
-        identity: random, and the same when the line is sealed anew.
-        replaces: the identities of lines before it, the latest first.
-        key: which of the team's keys it is sealed under.
-        sealed: nonce, and AES-256-GCM of the padded value; AAD: everything above.
+        names: a member's name, or an entry's service and name.
+        by: the member who wrote it, as claimed by that member.
+        at: when it was written, in UTC and ISO 8601.
+        made: when the member or entry was first written.
+        expires: the time after which reading the value warns; ``None`` if never.
+        public: a member's public keys; see `join_keys`.
+        gone: whether it records the removal of the member or entry.
+        identity: a random ID, which is kept when the line is re-encrypted.
+        replaces: the IDs of its predecessors, the latest first.
+        key: the ID of the team key that encrypts it.
+        sealed: the nonce and the AES-256-GCM ciphertext of the padded value; AAD: all fields above.
     """
 
     names: Names
@@ -94,12 +93,12 @@ class TeamLine(NamedTuple):
 
 
 class Book(NamedTuple):
-    """The contents of the file.
+    """The parsed contents of a team file, still encrypted.
 
     Attributes:
-        envelopes: each holds the team's keys, encrypted by age; more than one after a merge.
-        lines: by what they are about; several after a merge.
-        damaged: the lines that cannot be understood, by number.
+        envelopes: each holds the team's keys, encrypted with age. There can be several after a merge.
+        lines: the lines of each member and entry. There can be several after a merge.
+        damaged: the lines that cannot be parsed, by line number.
     """
 
     envelopes: tuple[bytes, ...]
@@ -128,7 +127,7 @@ class Book(NamedTuple):
         return removed if removed and (len(names) == 1 or not standing) else standing
 
     def replacing(self, lines: Sequence[TeamLine]) -> Book:
-        """The same with these lines in the place of all others about the same; itself if there are none."""
+        """Return a copy in which these lines replace all others with the same names, or ``self`` if there are none."""
         return self if not lines else self._replace(lines={**self.lines, **{line.names: (line,) for line in lines}})
 
 
@@ -138,7 +137,7 @@ def join_keys(publics: Sequence[str]) -> str:
 
 
 def following(before: Iterable[TeamLine], line: TeamLine) -> TeamLine:
-    """The line as one that replaces those before it."""
+    """Give a line a new ID, and list the IDs of the lines that it replaces."""
     earlier = [identity for each in before for identity in (each.identity, *each.replaces)]
     return line._replace(identity=os.urandom(6).hex(), replaces=tuple(dict.fromkeys(earlier))[:_REMEMBERED])
 

@@ -1,4 +1,4 @@
-"""`OpenTeam`: a team's file as a member sees it, with its keys."""
+"""`OpenTeam`: a team file together with its decrypted keys."""
 
 from __future__ import annotations
 
@@ -18,12 +18,13 @@ _NOTHING: Final = memoryview(b"")
 
 
 class OpenTeam(NamedTuple):
-    """A team's file as a member sees it.
+    """A team file that a member has unlocked.
 
     Attributes:
-        raw: its bytes.
-        keys: the team's, by name, the present one first.
-        public: the member's own key.
+        raw: the file's bytes.
+        book: its parsed contents.
+        keys: the team's keys by ID, the current one first.
+        public: the member's own public key.
     """
 
     raw: bytes
@@ -72,7 +73,9 @@ class OpenTeam(NamedTuple):
         return True
 
     def is_sure(self, line: TeamLine) -> bool:
-        """Whether its writer is still a member, or was one when the last one left."""
+        """Return whether a line is encrypted with the current key, so that no removed member can have
+        written it since.
+        """
         return line.key == next(iter(self.keys))
 
     def members(self, *, all_of_them: bool = True) -> dict[str, TeamLine]:
@@ -109,8 +112,9 @@ class OpenTeam(NamedTuple):
         return found
 
     def replacing(self, line: TeamLine, value: memoryview = _NOTHING) -> TeamLine:
-        """The line, sealed, as one that replaces what is there of the same names; it records its writer, and the
-        time."""
+        """Return the line encrypted, with its author and time, as the successor of the existing lines with
+        its names.
+        """
         now = datetime.now(UTC).isoformat(timespec="microseconds")
         before = [each for each in self.book.lines.get(line.names, ()) if not each.gone]
         line = line._replace(by=line.by or self.me(), at=now, made=min((each.made for each in before), default=now))

@@ -1,4 +1,4 @@
-"""The place of a team's file, and the ways to read and to replace it."""
+"""Find, read, lock and replace a team file on disk."""
 
 from __future__ import annotations
 
@@ -144,7 +144,7 @@ def have_merged(path: str) -> None:
 
 
 def rehearse(path: str) -> None:
-    """Refuse what `replace` would refuse."""
+    """Raise the error that `replace` would raise, without writing."""
     FileDraft(path, path, _KIND).rehearse(b"")
 
 

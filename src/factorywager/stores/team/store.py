@@ -72,7 +72,7 @@ class TeamStore:
 
     @property
     def rehearsal(self) -> TeamAdmin:
-        """The same as a dry run, which changes nothing."""
+        """The dry-run version of `admin`, which changes nothing."""
         from .admin import TeamAdmin
 
         return TeamAdmin(self._access, rehearses=True)
@@ -231,10 +231,7 @@ class TeamStore:
         return watch
 
     def _check_absent(self, opened: OpenTeam, ref: Ref) -> None:
-        """
-        Raises:
-            CorruptError: an entry that seems to be missing may be a damaged line.
-        """
+        """Raise `CorruptError` if an entry that seems to be missing could be on a damaged line."""
         raw, found = self._damage
         if raw != opened.raw:
             found = opened.damage()

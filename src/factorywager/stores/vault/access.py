@@ -1,4 +1,4 @@
-"""`VaultAccess`: opens the vault at first use, and again after a rekey or a fork; lends it to one thread at a time."""
+"""`VaultAccess`: opens the vault on first use and after a rekey or a fork, and serializes access between threads."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ T = TypeVar("T")
 
 
 class Moved(Exception):  # noqa: N818 - not a failure: the caller opens the vault again and continues
-    """The vault is not open here, or another generation has come into force."""
+    """The vault is not open in this process, or another generation has replaced the open one."""
 
 
 class OpenVault(NamedTuple):
@@ -42,11 +42,11 @@ class OpenVault(NamedTuple):
 
 
 class VaultAccess:
-    """Opens a vault, and lends it to one thread at a time.
+    """Opens a vault, and gives one thread at a time access to it.
 
     Attributes:
-        home: where the vault is.
-        keys: what opens it.
+        home: the vault's directory.
+        keys: provides the master key.
     """
 
     def __init__(self, home: Home, keys: VaultKeys) -> None:
@@ -111,13 +111,13 @@ class VaultAccess:
             except CorruptError as error:
                 from .salvage import mend_in_force
 
-                # with another hint it is about one value, or the header
+                # an error with another hint concerns a single value or the header
                 if mended or error.hint != REPAIR or not (yield from mend_in_force(self, terms)):
                     raise
                 mended = True
 
     def open(self, terms: Terms, *, moving: bool = False) -> Flow[bool]:
-        """Open the vault in force; ``False`` if there has never been one.
+        """Open the current generation of the vault. Return ``False`` if there has never been a vault.
 
         Args:
             moving: see `VaultKeys.open`.
@@ -173,7 +173,7 @@ class VaultAccess:
                     opened = opened._replace(identity=put_right(self.home, in_force, opened.engine))
             except (FileNotFoundError, StoreError) as error:
                 if self.home.identity() != in_force.identity:
-                    return False  # whatever it was: the files of before are removed one by one
+                    return False  # a rekey was removing the old generation's files
                 if isinstance(error, StoreError):
                     raise
                 raise CorruptError(
@@ -197,10 +197,9 @@ class VaultAccess:
     # --- on the thread that works -------------------------------------------------------------
 
     def _is_in_force(self, opened: OpenVault) -> bool:
-        """Whether an open vault still is the one under its names.
+        """Return whether an open vault's files are still the ones at their paths.
 
-        A program that restores or synchronizes files puts another database in the place of this one, which then has no
-        name any more.
+        A restore or sync tool may replace the database, which leaves the open one unlinked.
         """
         try:
             found = os.stat(opened.engine.path)
@@ -226,7 +225,7 @@ class VaultAccess:
 
     @contextmanager
     def writing(self, deadline: Deadline) -> Iterator[OpenVault]:
-        """Lend the vault in force, in a transaction: a rekey needs the lock that this holds."""
+        """Borrow the current vault inside a write transaction, whose lock also blocks a rekey."""
         with self.lent(deadline) as opened, opened.engine.writing():
             if not self._is_in_force(opened):
                 raise Moved
@@ -275,7 +274,7 @@ class VaultAccess:
         if not lock.take(deadline):
             raise deadline.error("the vault did not become available", unsent=True)
         try:
-            # After the lock: a thread that waits for that is in no stretch, and delays no fork.
+            # Take the lock first, so that a thread that is waiting for it does not delay a fork.
             if not undivided.enter(deadline):
                 raise deadline.error("a fork of this process did not finish", unsent=True)
             try:
@@ -300,7 +299,7 @@ def connect(home: Home, in_force: InForce, master: LockedBuffer, deadline: Deadl
     header, identity, _ = in_force
     path, file = home.file(header.database), (0, 0)
     with suppress(OSError):  # it is reported below
-        found = os.stat(path)  # first: one that is put there meanwhile must not pass for this one
+        found = os.stat(path)  # before opening, so that a file that replaces it is not mistaken for it
         file = found.st_dev, found.st_ino
     key = database_key(master)
     try:

@@ -1,4 +1,4 @@
-"""`VaultAdmin`: the user's actions on the vault as a whole: make it, inspect it, unlock and lock it, change its key."""
+"""`VaultAdmin`: administrative operations on the vault: create, inspect, unlock, lock, rekey and repair."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The second copy of a vault's header, and of what opens it: it serves if the first is damaged or missing.
+"""A spare copy of the vault's header and key, used if the original is damaged or missing.
 
 ``vault-GENERATION.copy`` has the header, and after it
 
@@ -92,7 +92,10 @@ def spare_key(store: Store | None, header: Header, key: LockedBuffer | None, ter
 
 
 def complete(access: VaultAccess, header: Header, terms: Terms) -> Flow[None]:
-    """Give a vault of a released version its copy.  The write that led here has succeeded, so this raises nothing."""
+    """Create the copy that a vault from a legacy release lacks.
+
+    The preceding write succeeded, so errors are ignored.
+    """
     with suppress(StoreError):
         key = None
         if header.mode is not Mode.PASSPHRASE:
@@ -154,7 +157,7 @@ def is_damaged(home: Home) -> bool:
 
 
 def put_right(home: Home, in_force: InForce, engine: VaultEngine) -> Identity | None:
-    """Write the header anew, of which a copy has opened the vault; returns the identity of the header's file."""
+    """Rewrite the header after its copy has opened the vault. Return the identity of the header file."""
     path = home.file("vault.header")
     warn(
         f"{path} was damaged or missing and has been restored from its spare copy; check this disk for errors",

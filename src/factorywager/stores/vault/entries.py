@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ..abilities import Former, Formers
     from .salvage import Lost
 
-    Infos: TypeAlias = list[Info]  # inside the class, `list` is a verb
+    Infos: TypeAlias = list[Info]  # inside the class, `list` is a method
     Versions: TypeAlias = list[Version]
     Places: TypeAlias = list[tuple[Ref, int, int, int]]
 
@@ -58,7 +58,7 @@ class Entries:
             return Several()
         asked = () if wanted is None or len(wanted) > _MOST_ASKED else tuple(wanted)
         only = f" and e.name in ({','.join('?' * len(asked))})" if asked else ""
-        # one statement whatever is asked, because the values must be of one moment
+        # always one statement, so that the values are a consistent snapshot
         rows = self._engine.execute(
             "select e.name, e.revision, v.sealed, e.expires from entries e left join versions v"  # noqa: S608 - only question marks
             " on v.service = e.service and v.name = e.name and v.revision = e.revision"
@@ -70,7 +70,7 @@ class Entries:
             if wanted is None or name in wanted:
                 try:
                     found[name] = self._opened(Ref(service, name), *row)
-                except CorruptError as error:  # it costs only itself
+                except CorruptError as error:  # the other entries are still readable
                     found.unreadable[name] = error
         return found
 
@@ -161,7 +161,7 @@ class Entries:
         return self._opened(ref, *rows[0]) if rows else None
 
     def former(self, service: str, names: Sequence[str], *, latest: bool = False) -> Formers:
-        """The values that entries of a service had before; with ``latest``, those that they have, too."""
+        """Return the previous versions of these entries; with ``latest``, their current versions too."""
         from ...model import Version
 
         wanted = set(names)
@@ -215,7 +215,7 @@ class Entries:
         self._prune(ref, number, kept)
 
     def inherit(self, ref: Ref, former: Sequence[Former], since: datetime | None) -> None:
-        """Put values before the present one, which then is as old as ``since``."""
+        """Insert previous versions before the current one, and date the current one ``since``."""
         rows = self._engine.execute(
             "select v.revision, v.number, v.written from entries e join versions v using (service, name, revision)"
             " where service = ? and name = ?",
@@ -274,7 +274,7 @@ class Entries:
             yield str(error)
 
     def lost(self) -> Sequence[Lost]:
-        """The entries that have no value, because a damage has cost it."""
+        """Return the entries whose current value was lost to damage."""
         from .salvage import lost_in
 
         return lost_in(self._engine)
@@ -324,7 +324,7 @@ class Entries:
 
 
 def _is_own_key(ref: Ref) -> bool:
-    """Whether this names a key that the vault has without storing it; a team's records have one of their own."""
+    """Return whether this names a key that the vault derives instead of storing. A team's records have their own."""
     return ref.name.rpartition("/")[2] == RECORDS and ref.service in (VAULT, TEAM)
 
 

@@ -1,4 +1,4 @@
-"""The findings of ``factorywager doctor`` on the vault."""
+"""The `fw doctor` checks for the vault."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""Making, rekeying and repairing a vault: a new generation is built beside the one in force, and replaces it at once.
+"""Create, rekey and repair a vault: build a new generation beside the current one, then switch atomically.
 
-Each time, one call on one thread builds the database, commits, and cleans up after a failure.  So a caller that gives
-up (a cancelled task, Ctrl-C) can neither commit after that nor remove what was committed.
+Each time, a single call on one thread builds the database, commits, and cleans up after a failure. So a caller that
+gives up (a canceled task, Ctrl-C) can neither commit later nor remove what was committed.
 """
 
 from __future__ import annotations

@@ -50,11 +50,11 @@ Identity: TypeAlias = tuple[int, int, int, int]
 
 
 class InForce(NamedTuple):
-    """The header in force, and the file it was read from.
+    """The vault's current header, and the file that it was read from.
 
     Attributes:
-        identity: ``None`` if that file is missing.
-        damaged: whether it is damaged, missing or another vault's, so that this is its copy.
+        identity: the identity of ``vault.header``; ``None`` if that file is missing.
+        damaged: whether that file is damaged, missing or from another vault, so that the spare copy was used.
     """
 
     header: Header
@@ -145,9 +145,9 @@ class Home:
             raise translate(error, self.file(_HEADER)) from None
 
     def _own(self, in_force: InForce) -> InForce:
-        """The header's copy in the place of one that belongs to nothing here.
+        """Return the spare copy instead of a header that matches no files in this directory.
 
-        It is that of another vault, or an older one, from before a rekey, which was put back alone.
+        Such a header is from another vault, or is an older one, from before a rekey, that was restored on its own.
         """
         from .copies import header_in, name_of
 
@@ -344,7 +344,7 @@ def _proposal(header: Header) -> str:
 
 
 def provided_key(path: str) -> LockedBuffer:
-    """The key at a place of the user's choice, made there when there is none."""
+    """Read the key file at a path that the user chose, creating it first if it does not exist."""
     fresh = random_key()
     try:
         key = read_key_file(path)

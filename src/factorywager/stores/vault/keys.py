@@ -1,4 +1,4 @@
-"""`VaultKeys`: the way to a vault's master key, in each of its modes."""
+"""`VaultKeys`: obtains the vault's master key in each key mode."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The rows of a damaged database of SQLite, which itself gives up at the first page that its cipher refuses.  No I/O.
+"""Read rows from a damaged SQLite database, which SQLite abandons at the first page that fails authentication. No I/O.
 
 Each page has a Poly1305 tag, and with its key it can also be solved for the change that makes a page fit its tag again.
 So a few wrong bytes in a row are put right, wherever they are in the page.  A page with more damage is read as it is:
@@ -36,7 +36,7 @@ Row: TypeAlias = tuple[Any, ...]
 
 
 class DamagedDatabase:
-    """A database file.
+    """Reads a database file page by page, repairing the pages that it can.
 
     Args:
         read: returns the bytes of a page, by number from 1; fewer, or none, beyond the end of the file.
@@ -248,7 +248,7 @@ def _is_burst(change: int) -> bool:
 
 
 def _with_nonce(text: bytes, tag: bytes, number: int, key: memoryview) -> bytes | None:
-    """The page with one byte of its nonce changed, on which everything depends: there is only trying."""
+    """Repair one wrong byte in a page's nonce by trying every value, because everything else depends on the nonce."""
     from cryptography.hazmat.primitives.poly1305 import Poly1305
 
     if not any(tag):  # never written, or cut off

@@ -1,4 +1,4 @@
-"""`passphrase_in`: the passphrase that a file holds.  `other_forms`: the same one as another system writes it."""
+"""Read a passphrase from a file, and list the other Unicode forms in which a system may have encoded it."""
 
 from __future__ import annotations
 

@@ -1,10 +1,10 @@
-"""`Pin`: the user's settings about the key of the vault, and the refusal of a vault that contradicts them.
+"""`KeyModePin`: rejects a vault whose key mode or key file contradicts the user's settings.
 
-An attacker who can write to the vault's directory can put another vault there, with the same identity and a known key;
-only something outside that directory can show the difference: a setting, and a mark that the vault has matched it.
+An attacker who can write to the vault's directory can replace the vault with one that has the same ID and a known key.
+Only something outside that directory can reveal this: a setting, and a marker that the vault once matched it.
 
-``FACTORYWAGER_VAULT_MODE`` needs no mark.  The two settings that name files had no such meaning before 1.4: a vault
-that has never matched them is opened as it was then, with a warning.
+``FACTORYWAGER_VAULT_MODE`` needs no marker. The two settings that name files were not enforced before 1.4, so a vault
+that has never matched them still opens, with a warning.
 """
 
 from __future__ import annotations
@@ -73,8 +73,7 @@ class Pin:
             raise self._refusal(f"the new vault would use key mode {mode}, but {self._said()} requires {self.mode()}")
 
     def binds(self) -> bool:
-        """Whether a vault that contradicts the settings is refused: they name the mode, or it has matched them
-        before."""
+        """Return whether the settings are enforced: they specify the mode, or the vault has matched them before."""
         if self._home.settings.vault_mode:
             return True
         mark = self._mark()
@@ -89,7 +88,7 @@ class Pin:
         )
 
     def opened(self, mode: Mode) -> None:
-        """Note that the user's vault has matched the settings, if they limit it: from now on they bind."""
+        """Record that the vault has matched the settings, if they restrict it. From now on they are enforced."""
         mark = self._mark()
         if mark is None or mode not in self.modes() or self.binds():
             return

@@ -1,4 +1,4 @@
-"""`VaultRehearsal`: dry runs of changes to the vault, which refuse what the changes would refuse."""
+"""`DryRunVaultAdmin`: dry runs of vault changes, which raise the same errors as the real ones."""
 
 from __future__ import annotations
 
@@ -25,7 +25,9 @@ if TYPE_CHECKING:
 
 
 class VaultRehearsal(VaultAdmin):
-    """A dry run of `VaultAdmin`: each method asks, reads and refuses as there, and returns the present status."""
+    """A `VaultAdmin` that prompts, reads and fails like the real one, but changes nothing and returns the current
+    status.
+    """
 
     def init(self, mode: Mode | None, terms: Terms, ask: Ask | None = None) -> Flow[Status]:
         if (yield Work(self._access.home.read, terms.deadline)) is not None:

@@ -1,4 +1,4 @@
-"""Repairs of damaged pages of a vault's database: put them right, or save the rows that are left."""
+"""Repair the damaged pages of a vault's database, or recover the rows that are still readable."""
 
 from __future__ import annotations
 
@@ -24,7 +24,8 @@ if TYPE_CHECKING:
     from .home import InForce
 
 _VERSIONS = 5  # the first page of this table: the third of a new file, behind the schema and the map of its pages
-# Pages for which a nonce is guessed in vain, our choice: in another vault's file that is each.  `save` guesses for all.
+# Stop guessing nonces after this many failures (our choice): in another vault's file, every page fails. `recover_rows`
+# has no such limit.
 _MOST_GUESSED = 3
 
 
@@ -66,7 +67,7 @@ class PageFile:
         return raw
 
     def mend(self, key: LockedBuffer, deadline: Deadline) -> int:
-        """Put right the pages that have a few wrong bytes, until the deadline; returns how many."""
+        """Repair the pages that have a few wrong bytes, until the deadline. Return how many were repaired."""
         found = lost = 0
         for number in range(1, self.count + 1):
             if deadline.passed:
@@ -136,7 +137,7 @@ def mend(path: str, master: LockedBuffer, deadline: Deadline) -> bool:
 
 
 def mend_in_force(access: VaultAccess, terms: Terms) -> Flow[bool]:
-    """Mend the vault that is in force, after an operation has failed."""
+    """Repair the pages of the current database after an operation has failed."""
     home = access.home
     try:
         in_force: InForce | None = yield Work(home.read, terms.deadline)

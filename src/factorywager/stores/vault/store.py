@@ -93,7 +93,7 @@ class VaultStore:
 
     @property
     def rehearsal(self) -> VaultRehearsal:
-        """The same as a dry run, which changes nothing."""
+        """The dry-run version of `admin`, which changes nothing."""
         from .rehearsal import VaultRehearsal
 
         return VaultRehearsal(self.access)

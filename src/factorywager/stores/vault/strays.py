@@ -1,7 +1,7 @@
-"""Databases beside the one in force, and what may be done with them.
+"""Find and clean up stray databases next to the vault's current one.
 
-A rekey that was killed leaves the one of before.  Programs that synchronize folders bring others: the second version of
-a database that was changed on two machines, or the vault that another machine had made.  Entries may be only there.
+An interrupted rekey leaves the previous database behind. File sync tools add others: a conflicting copy of a database
+that was changed on two machines, or a vault created on another machine. These may hold the only copy of a secret.
 """
 
 from __future__ import annotations
@@ -27,10 +27,7 @@ def found(home: Home, in_force: Header) -> list[str]:
 
 
 def refuse(home: Home, in_force: Header) -> None:
-    """
-    Raises:
-        ConflictError: there is another version of the database, and nothing would open it after a rekey.
-    """
+    """Raise `ConflictError` if there is a conflicting copy of the database, which a rekey would make unreadable."""
     for name in found(home, in_force):
         if name.startswith(f"vault-{in_force.generation}"):
             raise ConflictError(

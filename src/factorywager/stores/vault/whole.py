@@ -1,4 +1,4 @@
-"""`WholeEntries`: the vault's rows as entries with their dates and all their values."""
+"""`FullVaultEntries`: reads and writes the vault's entries together with their dates and all their versions."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ class _Place(NamedTuple):
 
 
 class WholeEntries(Entries):
-    """The same rows as those of an `Entries`."""
+    """A view of `VaultEntries` that works with `FullEntry` objects."""
 
     @classmethod
     def of(cls, entries: Entries) -> WholeEntries:

@@ -48,7 +48,7 @@ _LANES = 1
 
 
 class Mode(StrEnum):
-    """The place of the key that opens the master key."""
+    """Where the key that decrypts the master key comes from."""
 
     KEY_FILE = "key-file"
     PASSPHRASE = "passphrase"  # noqa: S105 - its name
@@ -267,7 +267,7 @@ def as_digits(key: LockedBuffer) -> LockedBuffer:
 
 
 def of_digits(view: memoryview) -> LockedBuffer | None:
-    """The key that a store keeps; ``None`` if that is none."""
+    """Decode a key from hexadecimal digits; return ``None`` if they are not a valid key."""
     key = LockedBuffer(KEY_BYTES)
     try:
         if len(view) != 2 * KEY_BYTES:
@@ -333,7 +333,7 @@ def database_key(master: LockedBuffer) -> LockedBuffer:
 
 
 class Sealer:
-    """Seals values into rows with AES-256-GCM and opens them again, each bound to its row.
+    """Encrypts and decrypts values with AES-256-GCM, binding each to its row.
 
     Nonces are 96 random bits: enough for 2³² values under one key (NIST SP 800-38D §8.3).  A rekey starts over.
     """

@@ -1,4 +1,4 @@
-"""The common part of the ``sync`` commands: their options, the pairing in use, and the display of a plan."""
+"""Code shared by the ``sync`` commands: their options, opening the remote, and displaying a plan."""
 
 from __future__ import annotations
 

@@ -48,7 +48,7 @@ class Target(Protocol):
 
 
 class DriverConformance:
-    """Everything.  A subclass, named ``Test…``, needs a fixture ``target``: a `Target`.
+    """The conformance suite for a rotation driver. A subclass, named ``Test…``, needs a ``target`` fixture: a `Target`.
 
     Attributes:
         service: that of the credential's entry, and of further entries that the target's options name.  They are in the

@@ -26,7 +26,7 @@ from .fixtures import Fixtures, keeps
 
 
 class LifeConformance(Fixtures):
-    """An entry's life between set and delete."""
+    """Tests of `get_or_create`, dry runs, leases, expiry dates, observers, `SecretsManager` and `HybridConfig`."""
 
     def test_get_or_create_makes_a_value_once(self, secrets: Caller, service: str) -> None:
         made: list[str] = []

@@ -1,4 +1,4 @@
-"""Fixtures of the conformance tests, and the adaptation of tests to a store's abilities."""
+"""Fixtures for the conformance tests, and helpers that adapt a test to a store's capabilities."""
 
 from __future__ import annotations
 

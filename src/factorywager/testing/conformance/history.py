@@ -1,4 +1,4 @@
-"""Earlier values and known states: in the store itself, or in the history that the library keeps beside it."""
+"""Tests of previous versions, kept by the store or by the library, and of conditional writes."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from .fixtures import Fixtures, needs
 
 
 class HistoryConformance(Fixtures):
-    """Earlier values of an entry."""
+    """Tests of an entry's previous versions."""
 
     @needs(KeepsVersions)
     def test_every_value_is_a_version(self, keeping: Caller, service: str, store: Store) -> None:
@@ -64,7 +64,7 @@ class HistoryConformance(Fixtures):
 
 
 class RevisingConformance(Fixtures):
-    """A store that is not `Revises` is read in its place."""
+    """Tests of conditional writes. On a store without revisions, the value is read and compared instead."""
 
     @pytest.fixture
     def side(self, store: Store, interactive: bool, service: str) -> Side:

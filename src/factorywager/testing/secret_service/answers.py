@@ -1,4 +1,4 @@
-"""`Answer`: the typed values of a reply; `CallError`: a D-Bus error in their place."""
+"""The types of a D-Bus reply (`Answer`) and of an error reply (`CallError`)."""
 
 from __future__ import annotations
 

@@ -1,15 +1,15 @@
-"""The protocols by which other programs ask for credentials, a module for each.  No I/O.
+"""Credential helper protocols, one module per tool. The protocol modules do no I/O.
 
-Each module turns a tool's request into a `Question`, and the store's answer into the bytes and the exit status that the
-tool expects.  To add a tool:
+Each module turns a tool's input into a `CredentialRequest`, and the store's answer into the bytes and exit status that
+the tool expects. To add a tool:
 
-1. ``tools/helpers/NAME.py`` has the functions of `registry.Tool`: ``reads``, ``question``, ``answer``, ``failed``.
-   "There is none" and "the store could not be asked" are different answers; a value that the protocol cannot carry is
-   a `CorruptError` (`question.line` checks the usual rules), raised before a byte is written.
-2. ``tools/registry.py`` gets its name.
-3. If the tool insists on a program's name, ``cli/helpers.py`` gets a line, and ``pyproject.toml`` a script; otherwise
-   users configure ``fw helper NAME``.
-4. ``tests/helpers/test_NAME.py`` runs the tool itself; its rows of docs/reference/tools.md come from `recorded`.
+1. Write ``NAME.py`` in this package, with the functions of `registry.Tool`: ``reads``, ``question``, ``answer``,
+   ``failed``. "Not found" and "the store could not be read" are different answers. A value that the protocol cannot
+   carry is a `CorruptError` (`request.require_single_line` checks the usual rules), raised before a byte is written.
+2. Add its name to ``registry.py``.
+3. If the tool requires a particular program name, add a line to ``cli/helpers.py`` and a script to
+   ``pyproject.toml``; otherwise users configure ``fw helper NAME``.
+4. Add a ``test_NAME.py`` that runs the tool itself; its rows of docs/reference/tools.md come from `recorded`.
 
-`tools.helpers.lookup` does the rest: entries are named ``TOOL:[SCHEME://][USER@]PLACE``, in one service.
+`lookup` does the rest: entries are named ``TOOL:[SCHEME://][USER@]PLACE``, in one service.
 """

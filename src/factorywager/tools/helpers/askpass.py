@@ -1,7 +1,7 @@
-"""The question that ssh, git and sudo put to a program without a terminal: one prompt, one line back (ssh(1), git(1)).
+"""The askpass protocol of ssh, git and sudo: one prompt in, one line out (ssh(1), git(1)).
 
-Only the prompts that a stored value can answer are understood.  A confirmation takes an empty answer for yes, so that
-it, like everything else, gets none and a status other than zero.
+Only prompts that a stored value can answer are supported. A confirmation takes an empty answer for yes, so it gets no
+answer and a non-zero status, like every other prompt.
 """
 
 from __future__ import annotations

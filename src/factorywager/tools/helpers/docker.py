@@ -1,7 +1,8 @@
-"""Docker's credential helpers, which podman, skopeo and buildah use too: docker-credential-helpers, ``client/``.
+"""The Docker credential helper protocol, also used by podman, skopeo and buildah (docker-credential-helpers,
+``client/``).
 
-Three sentences mean something to their callers, and every other text is an error.  Docker itself takes an error for
-"there is none" all the same.
+Three fixed messages have a meaning for callers, and any other text is an error. Docker itself treats an error as
+"not found" anyway.
 """
 
 from __future__ import annotations

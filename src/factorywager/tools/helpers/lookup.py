@@ -1,4 +1,4 @@
-"""From a tool's question to the entry, the same for every tool.
+"""Find, store or erase the entry for a credential request, in the same way for every tool.
 
 An entry is named after its place (``git:https://alice@example.com``), in a service of their own, so that no variable of
 a project's makes git use another account.

@@ -1,4 +1,4 @@
-"""`Question`: a tool's request to the store; `FoundCredential` and `ToolReply`: the answer."""
+"""A tool's `CredentialRequest`, the store's `FoundCredential`, and the `ToolReply` that is sent back."""
 
 from __future__ import annotations
 

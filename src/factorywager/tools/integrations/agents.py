@@ -1,4 +1,4 @@
-"""Coding agents: a server in the project's own file, which they start (`factorywager mcp`).
+"""Add the MCP server (`factorywager mcp`) to a coding agent's configuration file in the project.
 
 Everything else in the file stays as it is, byte for byte.
 """
@@ -57,7 +57,7 @@ _LAYOUTS: Final = {
 
 
 class Agent:
-    """One of them; see `registry.Integrable`."""
+    """The integration for one coding agent; see `interfaces.Integrable`."""
 
     # Agents start a server without a shell, which on Windows finds no batch file, such as a shim of pyenv-win.
     PROGRAM: Final = "factorywager.exe" if os.name == "nt" else "factorywager"

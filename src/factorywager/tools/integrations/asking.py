@@ -1,7 +1,8 @@
-"""Have a tool itself ask for its logins (`LoginCall`), before they count as moved.
+"""Verify that a tool gets its credentials from the store (`LoginCall`), before they count as moved.
 
-Only this shows that the tool reads the changed file, finds our program, and names the entry as it was stored.  The tool
-may not prompt, is in no project, and is ended if it does not answer.  Its reads are in the audit log with their reason.
+Only this shows that the tool reads the changed file, finds our program, and uses the name under which the entry was
+stored. The tool may not prompt, runs outside any project, and is stopped if it does not answer. Its reads appear in
+the audit log with their reason.
 """
 
 from __future__ import annotations
@@ -28,11 +29,11 @@ _MESSAGE: Final = re.compile(r'"message": ?"((?:[^"\\]|\\.)+)"')  # cargo and go
 
 
 class Asked(NamedTuple):
-    """A login that a tool has asked for, or would.
+    """The result of checking one login, or in a dry run the check that would be made.
 
     Attributes:
-        command: what has asked, for people.
-        answered: whether it got the login; if not, this is a dry run, or the store opens only for a person.
+        command: the command that was run, for display.
+        answered: whether it got the login; if not, this is a dry run, or the store must be unlocked interactively.
     """
 
     login: str
@@ -41,10 +42,11 @@ class Asked(NamedTuple):
 
 
 class Asking:
-    """
+    """Runs a tool to check that it gets its credentials from the store.
+
     Args:
-        environment: the tools'.
-        store: what they must have as ``FACTORYWAGER_STORE``, if it is not in their environment.
+        environment: for the tool.
+        store: the value that it needs as ``FACTORYWAGER_STORE``, if that is not in its environment.
         timeout: seconds for each answer.
     """
 

@@ -1,6 +1,7 @@
-"""`ToolChange`: the new texts of a tool's files; `LoginCall`: a call by which the tool prints a login.
+"""The types and text-editing helpers that the integrations share.
 
-The call shows that the tool gets the login from the store, before the old place loses it.
+`ToolChange` holds the new texts of a tool's files. `LoginCall` is a command that makes the tool print a login, which
+shows that it gets the login from the store before the old copy is lost.
 """
 
 from __future__ import annotations

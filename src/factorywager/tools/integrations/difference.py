@@ -1,4 +1,4 @@
-"""The changes in a text, for people: removed and added lines, without any value that was there."""
+"""Show the changes to a configuration file as removed and added lines, with the old values masked."""
 
 from __future__ import annotations
 

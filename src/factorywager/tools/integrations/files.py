@@ -1,4 +1,4 @@
-"""The files of tools: where they are, and `Changed`, which is put in place in one step."""
+"""Locate, read and atomically replace the configuration files of tools."""
 
 from __future__ import annotations
 

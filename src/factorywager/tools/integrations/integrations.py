@@ -1,7 +1,8 @@
-"""`Integrations`: changes the files of other programs so that they ask the store, and takes that back.
+"""`Integrations`: configures other programs to get their credentials from the store, and undoes that.
 
-A process that is killed leaves every file in one of its two versions.  A credential leaves a file after our setting
-is in place, and returns before that goes, so the user or the next change of the same tool's files can always undo it.
+A process that is killed leaves every file in one of its two versions. A credential is removed from a file only after
+our setting is in place, and is written back before the setting is removed. So the user, or the next change of the same
+tool's files, can always undo it.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The ``keyring`` command, which pip and uv start by that name: a script that starts ours.
+"""The ``keyring`` command, which pip and uv run by that name: a script that starts ours.
 
 Nothing is put in the place of another ``keyring``.
 """

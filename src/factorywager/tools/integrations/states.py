@@ -1,4 +1,4 @@
-"""The present state of each tool's configuration, and what `doctor` remarks of those that ask the store."""
+"""Whether each tool is set up to use the store, and the problems that `doctor` reports for those that are."""
 
 from __future__ import annotations
 

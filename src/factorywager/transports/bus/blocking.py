@@ -1,4 +1,4 @@
-"""`BlockingBus`: the session bus for threads.  The first thread that waits reads for all of them."""
+"""`BlockingBus`: a D-Bus session connection for threads. The first waiting thread reads for all of them."""
 
 from __future__ import annotations
 

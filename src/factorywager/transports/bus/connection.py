@@ -1,4 +1,4 @@
-"""`Bus`: a connection to the session bus; where the bus is found, and the errors of a connection."""
+"""`Bus`: the base class of D-Bus session connections, and their errors."""
 
 from __future__ import annotations
 
@@ -128,7 +128,7 @@ _DENIED: Final = (errno.EACCES, errno.EPERM)
 
 
 def graver(before: OSError, error: OSError) -> OSError:
-    """The one to report of the failures at two addresses: that of a bus that is there, if one is."""
+    """Choose which of two connection errors to report, preferring one from a bus that exists."""
     return error if before.errno in _ABSENT else before
 
 

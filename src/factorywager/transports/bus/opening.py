@@ -1,4 +1,4 @@
-"""`opened`: the way to an authenticated socket, one flow for both buses.
+"""Open and authenticate a socket to the session bus, for both the blocking and the asyncio connection.
 
 Source: D-Bus Specification 0.43, "Authentication Protocol" (EXTERNAL).
 """
@@ -50,10 +50,10 @@ def opened(deadline: Deadline) -> Flow[socket.socket]:
 
 
 def turns(calls: Sequence[MethodCall]) -> Sequence[Sequence[MethodCall]]:
-    """The first calls on a connection, of which the very first is ``Hello``, in groups to be sent one after the other.
+    """Split a connection's first calls, which start with ``Hello``, into batches to send in order.
 
-    xdg-dbus-proxy, which is the bus in a Flatpak, mixes up the replies to calls that come before it has answered that
-    (up to 0.1.5).  Whatever else uses it sets ``$container``, too.
+    Up to 0.1.5, xdg-dbus-proxy (the bus inside a Flatpak) mixes up the replies to calls that arrive before it has
+    answered ``Hello``. Everything that uses that proxy sets ``$container``.
     """
     contained = os.environ.get("container")  # noqa: SIM112 - its name is lower-case
     return [calls[:1], calls[1:]] if contained else [calls]

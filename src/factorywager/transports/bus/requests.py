@@ -1,4 +1,4 @@
-"""The requests of flows that use the session bus: `Connect`, `Call`, `Hear`, and `WORLD`."""
+"""Flow requests for the session bus: `ConnectBus`, `BusCall`, `WaitForSignal` and `CURRENT_LOOP`."""
 
 from __future__ import annotations
 
@@ -92,8 +92,7 @@ class Hear(Request[Received]):
 
 
 class _World(Request[Any]):  # the type as a string would be compiled: see `model.named_tuple`
-    """The world that the flow runs in: ``None`` on a thread, the running loop in asyncio.  A connection belongs to one
-    of them."""
+    """Returns the running event loop, or ``None`` in the blocking driver. A connection belongs to one of them."""
 
     __slots__ = ()
 

@@ -13,7 +13,8 @@ from .policy import TlsMode, TlsPolicy
 
 
 def create_tls_context(policy: TlsPolicy) -> ssl.SSLContext:
-    """
+    """Create a client context that enforces the policy.
+
     Raises:
         ArgumentValueError: one of the policy's files cannot be used.
     """

@@ -1,4 +1,4 @@
-"""Descriptors: opened with the right flags, and read with a limit; and what an ``OSError`` of the file system means."""
+"""Low-level file descriptor helpers: open flags, reads with a deadline, and ``OSError`` translation."""
 
 from __future__ import annotations
 
@@ -188,7 +188,7 @@ _SELECTABLE: Final = 1024  # select(2) refuses descriptors from there on (FD_SET
 
 
 def written(text: bytes | bytearray | memoryview, size: int) -> tuple[int, int]:
-    """The beginning and the end of the value in a file or a pipe: one line end after it is no part of it.
+    """Return the span of the value in a file or pipe, without a byte-order mark and one trailing newline.
 
     PowerShell and Notepad write the line end of Windows on every system, and Notepad a byte-order mark before the text.
 
@@ -204,7 +204,7 @@ def written(text: bytes | bytearray | memoryview, size: int) -> tuple[int, int]:
 
 
 def as_written(value: bytes) -> bytes:
-    """A value with a line end after it, in which `written` finds this value again.
+    """Add a newline to a value, such that `find_value_span` recovers the value exactly.
 
     .. versionadded:: 1.4
     """
@@ -307,7 +307,7 @@ def readable(descriptors: list[int], deadline: Deadline) -> list[int]:
 
 
 def poller(descriptors: list[int]) -> Callable[[float | None], list[int]]:
-    """What waits so many seconds, or without end, and returns those of these descriptors that can be read by then."""
+    """Return a function that waits up to a timeout and returns the descriptors that are readable."""
     import select
 
     # poll(2) of macOS does not know terminals, and Windows has none

@@ -1,4 +1,4 @@
-"""Changing a file so that under its name there is always one whole version or the other.
+"""Replace a file atomically, and detect changes that another program made in the meantime.
 
 A `FileDraft` is written beside the file, with its mode, owner, attributes and access list.  Then the two exchange
 names in one step (renameat2(2)), and the draft looks at what came out: if it is not what was expected, another program
@@ -176,7 +176,7 @@ class FileDraft(NamedTuple):
         return waiting is not None and target(waiting)
 
     def rehearse(self, data: bytes) -> None:
-        """Refuse what `write` and `swap` would refuse, and leave nothing behind.
+        """For a dry run: raise the errors that `write` and `swap` would, and leave nothing behind.
 
         Raises:
             AccessDeniedError, StorageFullError: as `write`.

@@ -175,7 +175,7 @@ def create_private(path: str, data: bytes | memoryview, failures: Failures = PLA
 
 
 def create_whole(path: str, data: bytes | memoryview, failures: Failures = PLAIN) -> bool:
-    """Write a new private file under a name that other programs look for: it appears with all its contents.
+    """Create a private file atomically, so that other programs never see it half-written.
 
     Returns:
         ``False``, with nothing changed, if there is such a file.

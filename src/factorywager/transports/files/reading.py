@@ -1,4 +1,4 @@
-"""Reading files: those that a user named, and those that a search came upon."""
+"""Read files safely: those that the user named, those found by a search, and those that must be trusted."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ class Contents(NamedTuple):
 
 
 class FileKind(NamedTuple):
-    """The kind of file that the user has named: ``a baseline``, and the most bytes that one has."""
+    """A kind of input file: its name in messages (``a baseline``), its size limit and its error hints."""
 
     noun: str
     longest: int
@@ -132,7 +132,7 @@ def open_found(path: str | Path) -> int:
 
 
 def read_found(path: str | Path, longest: int) -> bytes:
-    """The first ``longest`` bytes of a file that a search came upon.
+    """Read up to ``longest`` bytes of a regular file, without following a symlink or blocking on a pipe.
 
     Raises:
         OSError: it cannot be opened or read, or is not a regular file.

@@ -1,4 +1,4 @@
-"""The time of a store's last change: that of files, which the shells' hooks look at."""
+"""Files whose modification times tell the shell hooks that a store has changed."""
 
 from __future__ import annotations
 

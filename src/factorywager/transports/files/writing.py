@@ -1,4 +1,4 @@
-"""Writing files that a user named, or that other programs read: in one step, and never over what is not a file."""
+"""Write files atomically, and never replace anything that is not a regular file."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def write_over(path: str, data: bytes, mode: int, failures: Failures = PLAIN) ->
 def emerging(
     path: str, mode: int, failures: Failures = PLAIN, *, over: bool, is_encrypted: bool = False
 ) -> Iterator[int]:
-    """A descriptor of a new file, for writing and reading, which gets its name when the block ends without an error.
+    """Yield the descriptor of a new file, which gets its name only if the block succeeds.
 
     Where the system can, it has no name until then: a process that is killed leaves nothing behind.
 
@@ -121,7 +121,7 @@ def _name(descriptor: int, at: str, mode: int) -> None:
 
 
 def rehearse_over(path: str, failures: Failures = PLAIN, *, makes_directories: bool = False) -> None:
-    """Refuse what `write_over` would refuse; write nothing.
+    """For a dry run: raise the errors that `write_atomically` would, without writing.
 
     Args:
         makes_directories: whether those above the file are made first.

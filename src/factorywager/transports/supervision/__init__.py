@@ -1,1 +1,1 @@
-"""A program under this one: its signals, its terminal and its streams are those that it would have without us."""
+"""Run a program as a child, with the signals, terminal and streams that it would have if run directly."""

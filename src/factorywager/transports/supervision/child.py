@@ -1,5 +1,6 @@
-"""Child processes: a program with our caller's descriptors, signal mask and process group, and nothing of ours; and a
-process that cleans up after us."""
+"""Fork helpers: exec a program with our caller's descriptors, signal mask and process group, or clean up
+after we exit.
+"""
 
 from __future__ import annotations
 
@@ -31,9 +32,9 @@ FORWARDED: Final = frozenset(
 
 
 class StartedProgram:
-    """The news whether a forked process has become its program.
+    """A pipe through which a forked child reports whether its exec succeeded.
 
-    The child holds the writing end, which its execve closes.
+    The child holds the write end, which a successful execve closes.
     """
 
     def __init__(self) -> None:

@@ -41,7 +41,7 @@ while True:
 
 
 class DescriptorHolder:
-    """See the module.
+    """The handle of a helper process that holds descriptors for other programs to open through ``/proc``.
 
     Attributes:
         directory: where its descriptors are.

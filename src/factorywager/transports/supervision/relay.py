@@ -1,4 +1,4 @@
-"""`Relay`: carries what a program writes to where our caller reads it, through a filter, on a thread of its own."""
+"""`OutputRelay`: copy a program's output through a filter to our own output, on a separate thread."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ class Filter(Protocol):
 
 
 class Relay:
-    """One stream.
+    """Filters and forwards one output stream.
 
     Args:
         source: where the program's bytes come from; closed at its end.

@@ -1,4 +1,4 @@
-"""`Renewal`: what a supervisor needs to know about `run --watch`."""
+"""`ReloadPolicy`: what a supervisor needs to know about `run --watch`."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from typing import Protocol
 
 
 class Renewal(Protocol):
-    """The reaction to a change of what a running program was given.
+    """How to signal or restart a running program when its values change.
 
     Attributes:
         signal: the signal that it gets.

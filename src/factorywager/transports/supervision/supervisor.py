@@ -1,4 +1,4 @@
-"""`supervise`: run a program under this process, whose caller cannot tell the difference.
+"""`Supervisor`: run a program as a child process, transparently to our caller.
 
 Signals that are sent to us alone go on to the program, once.  Those that the terminal sends reach it without us, as it
 is in our process group; a `Witness` tells them apart.  The program stays in that group, so that the terminal stops,
@@ -38,7 +38,7 @@ _PATIENCE: Final = 10.0  # seconds that a program has to end before it is killed
 
 
 class Supervisor:
-    """One program, from its start to its end.
+    """Starts one program, forwards signals and output, and waits for it to exit.
 
     Args:
         make: makes the filter of an output stream, whose name it gets; ``None`` leaves all as they are.

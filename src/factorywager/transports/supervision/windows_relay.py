@@ -35,7 +35,7 @@ _GRACE: Final = 1.0  # seconds for the processes that a program leaves behind to
 
 
 class WindowsRelay:
-    """One stream.
+    """Filters and forwards one output stream.
 
     Args:
         target: our own descriptor, where the bytes go.

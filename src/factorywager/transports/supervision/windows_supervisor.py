@@ -32,7 +32,7 @@ _PATIENCE: Final = 10.0  # seconds for terminated processes to be gone
 
 
 class WindowsSupervisor:
-    """One program, from its start to its end.
+    """Starts one program, forwards its output, and waits for it to exit.
 
     Args:
         make: makes the filter of an output stream, whose name it gets; ``None`` leaves all as they are.

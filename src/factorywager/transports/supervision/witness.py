@@ -1,4 +1,4 @@
-"""`Witness`: says whether a signal that we got has reached our whole process group, and so a program that is in it.
+"""A helper process that tells whether a signal reached our whole process group or only us.
 
 A terminal signals the group at Ctrl-C, and `kill PID` only us.  Linux tells these apart for who waits for the signal,
 macOS does not (``psignal_internal`` in ``kern_sig.c`` of XNU), and neither does for `kill -PGID`.  So a process of the
@@ -31,7 +31,7 @@ _SECOND_LOOK: Final = 0.01  # seconds: a kernel signals one member after the oth
 
 
 class Witness:
-    """See the module.  Make it before the program starts, with these signals blocked."""
+    """The handle of the helper process. Create it before the program starts, with these signals blocked."""
 
     def __init__(self, signals: Iterable[int]) -> None:
         self._socket, theirs = socket.socketpair()
@@ -88,4 +88,4 @@ def _has(number: int) -> bool:
 
 
 def let_wait(number: int, frame: object) -> None:
-    """A handler for signals that are blocked: they wait for somebody who asks."""
+    """A no-op handler for blocked signals, so that they stay pending until they are asked for."""

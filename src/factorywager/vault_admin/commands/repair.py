@@ -33,7 +33,7 @@ class Options(RehearsedOptions):
 
 def run(session: Session, options: Options) -> Result[VaultRepair]:
     vault, saved = current.vault(session), Saved(0)
-    # who keeps entries in the system's keyring has no vault, but records
+    # a user of the system keyring may have records but no vault
     is_there = has_vault(default_home()) or not directories()
     if is_there:
         with of_steps(session.output) as progress:

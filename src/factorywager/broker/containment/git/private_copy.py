@@ -37,7 +37,10 @@ def locate_config(git_directory: str) -> str:
 
 
 class PrivateCopy:
-    """See the module. All sandboxes share the copy, and changes that were not applied outside stay in it."""
+    """A git directory's private configuration and hooks.
+
+    All sandboxes share the copy, and changes that were not applied outside stay in it.
+    """
 
     def __init__(self, git: Git, policy: Policy, git_directory: str) -> None:
         self._git, self._policy, self._directory = git, policy, git_directory

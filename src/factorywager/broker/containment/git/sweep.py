@@ -22,7 +22,7 @@ from .private_copy import FOLDER, hash_entry, locate_config
 
 
 class Sweep:
-    """Compares a tree with an earlier snapshot."""
+    """Compares git's files with a snapshot, and disables changes that could make git run programs."""
 
     def __init__(self, git: Git | None, policy: Policy) -> None:
         self._git, self._policy = git, policy

@@ -69,7 +69,7 @@ class Source:
     Attributes:
         text: without comments.
         project: the folder of its app, in which it presumably runs.
-        working: the folders in which it may run.
+        working_folders: the folders in which it may run.
     """
 
     def __init__(self, tree: Tree, path: str, text: str) -> None:

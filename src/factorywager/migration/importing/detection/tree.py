@@ -1,4 +1,4 @@
-"""`Tree`: a bounded listing of a repository.  `Use`: one place in it that loads dotenv files."""
+"""A bounded listing of a repository, and the record of a place in it that loads dotenv files."""
 
 from __future__ import annotations
 

@@ -2,7 +2,7 @@
 
 ::
 
-    use.py         one read and its place
-    quoting.py     a text with its comments and strings blanked, so that an expression sees code only
-    languages.py   the reader of a file
+    env_read.py    one read and its position
+    quoting.py     blanks comments and strings, so that a regular expression sees only code
+    languages.py   chooses the reader for a file
 """

@@ -1,4 +1,4 @@
-"""What ``process.env[name]`` reads: the text of a constant, those of a list, or those that a function is called with.
+"""Resolve ``process.env[name]`` where ``name`` is a constant, a loop variable or a parameter.
 
 .. versionadded:: 1.4
 """

@@ -1,4 +1,4 @@
-"""The reader of a file, by its name."""
+"""Choose the function that finds environment reads in a file, by its name or its ``#!`` line."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def reader(file: str, begins: str) -> Reader | None:
 
     Args:
         file: its name, without its directory.
-        begins: its first characters, for ``#!``.
+        head: its first characters, for ``#!``.
     """
     named = _BY_NAME.get(file)
     extension = file.rpartition(".")[2].lower() if "." in file.lstrip(".") else ""

@@ -1,4 +1,4 @@
-"""What ``os.environ[name]`` reads if `name` is a parameter or the variable of a loop.
+"""Resolve ``os.environ[name]`` where ``name`` is a parameter or a loop variable.
 
 .. versionadded:: 1.4
 """

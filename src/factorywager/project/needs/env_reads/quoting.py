@@ -1,4 +1,4 @@
-"""A program's text with its comments and the contents of its strings blanked; every other character stays in its place.
+"""Blank out the comments and string contents of source code, keeping every character's position.
 
 An expression over what is left sees code only.  A string keeps its quotes, and `BLANK` stands for each character in it,
 so that an expression can match ``ENV["…"]`` and take the name from the text itself.  Code within a string (``${…}``,
@@ -64,7 +64,7 @@ RUBY: Final = Syntax(
 
 
 def blanked(text: str, syntax: Syntax) -> str:
-    """The text with blanks; as long as before."""
+    """Return the text with its comments and string contents blanked; the length stays the same."""
     made: list[str] = []
     open_strings: list[tuple[Quote, int]] = []  # those whose code is read now, with the braces open in it
     braces = 0

@@ -54,7 +54,7 @@ def _blank(found: re.Match[str]) -> str:
 
 
 def _without_documents(text: str) -> str:
-    """The text without the lines of documents whose mark is quoted; one line after the other, as there may be many."""
+    """Blank the here-documents with a quoted delimiter, line by line because there may be many."""
     lines, end = text.split("\n"), None
     for number, line in enumerate(lines):
         if end is not None:

@@ -1,4 +1,4 @@
-"""`Use`: one read of an environment variable in source code; and the variables that every program has."""
+"""One read of an environment variable in source code, and the variables that every program has."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ _NOT_SET_BY_ALL: Final = re.compile(r".*(?:TOKEN|PASSWORD|SECRET|KEY)")
 
 
 class Use(NamedTuple):
-    """One read.
+    """One read of an environment variable in source code.
 
     Attributes:
         name: the variable.

@@ -1,1 +1,1 @@
-"""The D-Bus conversation: messages written and received, and values with limits; no I/O."""
+"""The D-Bus wire protocol, with size limits and without I/O."""

@@ -33,7 +33,7 @@ _NOT_DBUS: Final = (ValueError, LookupError, RecursionError, struct.error)
 
 
 class Received:
-    """One message.
+    """An incoming D-Bus message.
 
     Attributes:
         kind: METHOD_RETURN, ERROR or another message type.
